@@ -16,6 +16,11 @@
     - name: Patch
       ansible.builtin.shell: "{{ patch_command }}"
 
+    # The node is drained already, so this changes nothing. It fails if the reboot is no longer safe.
+    - name: Check that the other nodes can still do without this one
+      ansible.builtin.command: rhapsody node drain
+      changed_when: false
+
     - name: Reboot
       ansible.builtin.reboot:
 

@@ -89,6 +89,7 @@ pub const OPTIONS: &[(&str, Takes)] = &[
     ("--to", Value),
     ("--token", Value),
     ("--until", Value),
+    ("--watch", Value),
 ];
 
 /// Each one-letter option, the name under which [`Options`] stores it, and its kind of value.

@@ -4,6 +4,7 @@
 use crate::app::App;
 use crate::auth::accounts;
 use crate::cluster_files::{self, Overwrite, Target};
+use crate::commands::rolling::records::restored::Seen;
 use anyhow::{Context, anyhow, bail};
 use rhapsody_cib::Cib;
 use rhapsody_host::{Paths, files};
@@ -180,6 +181,10 @@ impl Backup {
     pub fn restore(&self, app: &App, scope: Scope) -> anyhow::Result<()> {
         if app.engine().is_running() {
             bail!("the cluster is running on this node, stop it in order to restore the configuration");
+        }
+        // On one node, the configuration of the running cluster wins, and its planned work goes on.
+        if matches!(scope, Scope::Cluster) {
+            Seen::distrusting().store(&app.paths).context("cannot reset the state of planned work")?;
         }
         match scope {
             Scope::Cluster => app.engine().store_cib(&self.cib())?,

@@ -1,7 +1,7 @@
 //! The alert programs `webhook` and `mail`.
 //!
 //! The engine calls them for every event, as it calls any alert, and they ignore those calls unless `events=all`.
-//! pcsd calls them with the kinds `failover`, `readiness` and `test`.
+//! pcsd calls them with the kinds `failover`, `readiness`, `maintenance` and `test`.
 
 pub mod mail;
 pub mod webhook;
@@ -35,7 +35,7 @@ impl Alert {
 
     /// Whether the alert is to be sent: pcsd's always are, and the engine's only with `events=all`.
     fn is_selected(&self) -> bool {
-        matches!(self.event_field("kind"), "failover" | "readiness" | "test")
+        matches!(self.event_field("kind"), "failover" | "readiness" | "maintenance" | "test")
             || self.option("events") == Some("all")
     }
 

@@ -336,6 +336,8 @@ codes! {
     QUORUM_IGNORED: Invalid,
     READ_WITHOUT_QUORUM: Notice,
     REHEARSAL_REFUSED: Conflict,
+    REPLICA_BEHIND: Notice,
+    REPLICA_NOT_COMPARED: Notice,
     REPORT_FAILED: PeerFailed,
     REPORT_MAY_CONTAIN_SECRETS: Invalid,
     REPORT_WITHOUT_NODE: Invalid,

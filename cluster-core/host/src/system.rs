@@ -9,6 +9,8 @@ pub const INIT_SCRIPTS: &str = "/etc/init.d";
 pub const ADMIN_UNITS: &str = "/etc/systemd/system";
 /// Units and drop-ins that last until the next boot. The directory exists if systemd runs.
 pub const RUNTIME_UNITS: &str = "/run/systemd/system";
+/// Where logind keeps a file for each inhibitor lock.
+pub const INHIBITORS: &str = "/run/systemd/inhibit";
 /// The drop-in in `UNIT.d` of [`RUNTIME_UNITS`] while the cluster manages a unit. The last name in sort order wins,
 /// so it must follow an administrator's `override.conf`.
 pub const DROP_IN: &str = "zz-rhapsody.conf";

@@ -3,9 +3,12 @@
 use rhapsody_ops::work::ForceFlags;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 
 /// The default timeout of each step, in seconds.
 pub const TIMEOUT_S: u64 = 30 * 60;
+/// The longest watch over moved services, in seconds.
+pub const WATCH_MAX_S: u64 = 24 * 60 * 60;
 
 /// The request of `rhapsody.node.standby` and `rhapsody.node.maintenance`, optionally with a reason and a time limit.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
@@ -34,6 +37,10 @@ pub struct NodeDrain {
     pub reason: Option<String>,
     /// The timeout in seconds. 0 selects 30 minutes.
     pub wait_timeout: u64,
+    /// For how many seconds moved services must stay up. The default is 30, or two monitor intervals if that is longer.
+    /// 0 turns the watch off.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub watch_s: Option<u64>,
     pub force_flags: ForceFlags,
 }
 
@@ -62,6 +69,10 @@ pub struct RebootRequest {
     pub last: Option<String>,
     /// The timeout of each step in seconds. 0 selects 30 minutes.
     pub wait_timeout: u64,
+    /// For how many seconds moved services must stay up. The default is 30, or two monitor intervals if that is longer.
+    /// 0 turns the watch off.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub watch_s: Option<u64>,
     /// Only return the order of the nodes and the predicted moves.
     pub dry_run: bool,
     pub force_flags: ForceFlags,
@@ -132,6 +143,12 @@ pub struct RollingReboot {
     pub boot: Option<String>,
     /// The configuration's epoch at the last change of this state.
     pub epoch: u64,
+    /// The time of each watch, if the request has set it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub watch_s: Option<u64>,
+    /// The problems that the cluster had at the start. Any other stops the rolling reboot.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub known_problems: Option<BTreeSet<String>>,
 }
 
 impl RollingReboot {
@@ -182,6 +199,18 @@ pub struct Rehearse {
     /// The timeout of each of the two moves in seconds. 0 selects 30 minutes.
     #[serde(default)]
     pub wait_timeout: u64,
+    /// For how many seconds moved services must stay up. The default is 30, or two monitor intervals if that is longer.
+    /// 0 turns the watch off.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub watch_s: Option<u64>,
+    /// `FORCE` promotes a replica although it lacks data, or its query has failed.
+    #[serde(default, skip_serializing_if = "is_unforced")]
+    pub force_flags: ForceFlags,
+}
+
+/// A pcsd of version 0.3.0 refuses a field that it does not know.
+fn is_unforced(flags: &ForceFlags) -> bool {
+    flags.0.is_empty()
 }
 
 /// The outcome of one move of a rehearsal: `planned` before it is made, `proved` if the service ran on the spare node,

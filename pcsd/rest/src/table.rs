@@ -263,6 +263,8 @@ commands! {
         rolling::RehearsalRequest => Vec<rolling::RehearsedMove> { effect: Action };
     CLUSTER_REHEARSE "rhapsody.cluster.rehearse" Write:
         rolling::Rehearse => Vec<rolling::RehearsedMove> { effect: Action, waits: Idle };
+    CLUSTER_SURVEY_PART "rhapsody.cluster.survey_part" Superuser:
+        readiness::Document => readiness::Document { effect: Internal };
     CLUSTER_FINGERPRINTS "rhapsody.cluster.fingerprints" Superuser:
         Nothing => BTreeMap<String, String> { effect: Internal };
     NODE_WAIT "rhapsody.node.wait" Read: wait::Idle => () { effect: Read, waits: Idle };

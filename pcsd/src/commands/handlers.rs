@@ -108,6 +108,9 @@ operations! {
     ops::CLUSTER_NODE_FORGET => live::forget_nodes;
     ops::CLUSTER_NODE_REMOVE_GUEST => remote_node::remove;
     ops::CLUSTER_NODE_REMOVE_REMOTE => remote_node::remove;
+    ops::NODE_STANDBY_UNSTANDBY_LIST => rolling::advice::warn_and_run;
+    ops::RESOURCE_BAN => rolling::advice::warn_and_run;
+    ops::RESOURCE_MOVE => rolling::advice::warn_and_run;
     rhapsody_ops::conf::QUORUM_DEVICE_UPDATE => conf::update_quorum_device;
 }
 
@@ -276,6 +279,7 @@ handlers! {
     CLUSTER_REBOOT_OBSTACLE => rolling::reboot::machine::report_obstacle;
     CLUSTER_REHEARSAL_PLAN => rolling::rehearsal::list;
     CLUSTER_REHEARSE => rolling::rehearsal::run;
+    CLUSTER_SURVEY_PART => rolling::survey::answer;
     CLUSTER_FINGERPRINTS => rolling::rehearsal::fingerprints::local;
     NODE_WAIT => wait::command;
 

@@ -11,16 +11,44 @@ fn a_node_is_drained_and_returned_and_a_failover_is_rehearsed() {
     c.ok("n1", "rhapsody property set stonith-enabled=false");
     c.ok("n1", "rhapsody resource create job ocf:rhapsody:Dummy");
     c.ok("n1", "rhapsody constraint location job prefers n1=50");
-    c.ok("n1", "rhapsody node drain --reason 'new disks'");
+    c.ok("n1", "rhapsody node drain --reason 'new disks' --watch 1s");
     c.shows("n2", "rhapsody status", &["n1 is drained (by root since", ": new disks)", "Started n2"]);
     c.refused("n2", "rhapsody node drain --wait=1", &["n1 is drained"]);
     c.refused("n2", "rhapsody cluster rehearse --yes", &["n1 is drained"]);
     c.ok("n2", "rhapsody node return n1");
 
-    let report = c.ok("n2", "rhapsody cluster rehearse --yes");
+    let report = c.ok("n2", "rhapsody cluster rehearse --yes --watch 1s");
     assert!(report.contains("n1 -> n2") && report.ends_with("Result: passed\n"), "{report}");
     c.shows("n1", "rhapsody cluster check", &["job: proved on n2 on 20"]);
     let cib = c.ok("n1", "rhapsody cluster cib");
     assert!(!cib.contains("for-now") && !cib.contains("standby"), "{cib}");
     c.refused("n1", "rhapsody cluster reboot --dry-run", &["does not run under systemd"]);
+    c.refused("n1", "rhapsody node drain --watch soon", &["--watch needs a duration"]);
+}
+
+#[test]
+fn a_drain_is_undone_if_its_service_fails_and_a_timer_starts_nothing() {
+    if !can_run_live() {
+        return;
+    }
+    let c = Cluster::start("watch", 2, &[]);
+    c.ok("n1", "rhapsody property set stonith-enabled=false");
+    c.ok(
+        "n1",
+        "rhapsody resource create job ocf:rhapsody:Dummy state=/run/job op monitor interval=1s --disabled",
+    );
+    c.ok("n1", "rhapsody resource meta job resource-stickiness=100 && rhapsody constraint location job prefers n1=50");
+    c.ok("n1", "rhapsody resource enable job --wait=60");
+    let fail_once =
+        "for _ in $(seq 600); do sleep 0.1; test -e /run/job && sleep 1 && rm /run/job && break; done";
+    c.refused(
+        "n2",
+        &format!("({fail_once}) & rhapsody node drain n1"),
+        &["job", "on n2", "the drain was undone"],
+    );
+    c.ok("n1", "test -e /run/job");
+
+    c.ok("n1", "rhapsody node maintenance n1 --until 3s && rm /run/job");
+    c.shows("n2", "rhapsody status", &["The maintenance of n1 is overdue", "job is stopped"]);
+    c.ok("n1", "test ! -e /run/job");
 }

@@ -151,7 +151,7 @@ pub const NOUN: Noun = Noun {
         Verb { words: "check unacknowledge", options: &["-f", "--dry-run"], run: check::unacknowledge },
         Verb {
             words: "reboot",
-            options: &["--dry-run", "--force", "--run", "--wait", "--yes"],
+            options: &["--dry-run", "--force", "--run", "--wait", "--watch", "--yes"],
             run: reboot::start,
         },
         Verb { words: "reboot status", options: &["--output-format"], run: reboot::status },
@@ -159,7 +159,7 @@ pub const NOUN: Noun = Noun {
         Verb { words: "reboot cancel", options: &[], run: reboot::cancel },
         Verb {
             words: "rehearse",
-            options: &["--dry-run", "--output-format", "--wait", "--yes"],
+            options: &["--dry-run", "--force", "--output-format", "--wait", "--watch", "--yes"],
             run: rehearse::run,
         },
         Verb { words: "uidgid", options: &[], run: uidgid::list },

@@ -2,7 +2,7 @@
 //! `--run`.
 
 use crate::Done;
-use crate::commands::node::drain::configure_timeouts;
+use crate::commands::node::drain::{configure_timeouts, watch_seconds};
 use crate::commands::{confirm, no_arguments, node};
 use crate::context::Context;
 use crate::failure::Failure;
@@ -69,6 +69,7 @@ pub fn start(context: &mut Context, words: &[String]) -> Done {
     let mut request = RebootRequest::default();
     request.nodes = words.to_vec();
     request.wait_timeout = configure_timeouts(context)?;
+    request.watch_s = watch_seconds(context)?;
     request.force_flags = context.force_flags();
     let script = Script::from_options(context)?;
     if script.is_some() {

@@ -2,10 +2,10 @@
 
 use crate::Done;
 use crate::commands::confirm;
-use crate::commands::node::drain::configure_timeouts;
+use crate::commands::node::drain::{configure_timeouts, watch_seconds};
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::output::json;
+use crate::output::{json, reports};
 use crate::target::Response;
 use crate::target_file::now;
 use rhapsody_cib::Cib;
@@ -67,7 +67,10 @@ impl Verdict {
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     let is_json = context.format(&["json", "text"])? == "json";
-    let timeout_s = configure_timeouts(context)?;
+    let mut request = Rehearse::default();
+    request.wait_timeout = configure_timeouts(context)?;
+    request.watch_s = watch_seconds(context)?;
+    request.force_flags = context.force_flags();
     let is_dry_run = context.options.has("--dry-run");
     let plan = request_plan(context, words)?;
     if is_dry_run && !is_json {
@@ -80,7 +83,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     } else {
         plan.iter().for_each(|planned| eprintln!("{}", plan_line(planned)));
         confirm::require(context, "Each of these moves interrupts its services twice")?;
-        rehearse(context, cluster, plan, timeout_s)
+        rehearse(context, cluster, plan, request)
     };
     if is_json {
         context.line(json::line(&report));
@@ -114,7 +117,12 @@ fn cluster_name(context: &mut Context) -> Result<String, Failure> {
 }
 
 /// Performs the moves in order. After a failure the remaining moves are left as planned.
-fn rehearse(context: &mut Context, cluster: String, plan: Vec<RehearsedMove>, timeout_s: u64) -> Report {
+fn rehearse(
+    context: &mut Context,
+    cluster: String,
+    plan: Vec<RehearsedMove>,
+    mut request: Rehearse,
+) -> Report {
     let began_at = now();
     let mut moves = Vec::new();
     for mut planned in plan {
@@ -123,7 +131,7 @@ fn rehearse(context: &mut Context, cluster: String, plan: Vec<RehearsedMove>, ti
             moves.push(planned);
             continue;
         }
-        match move_and_return(context, &planned, timeout_s) {
+        match move_and_return(context, &planned, &mut request) {
             Ok(performed) => moves.extend(performed),
             // The error is recorded instead of returned, so that the report also lists the earlier moves.
             Err(reason) => {
@@ -143,17 +151,17 @@ fn rehearse(context: &mut Context, cluster: String, plan: Vec<RehearsedMove>, ti
 fn move_and_return(
     context: &mut Context,
     planned: &RehearsedMove,
-    timeout_s: u64,
+    request: &mut Rehearse,
 ) -> Result<Vec<RehearsedMove>, String> {
     eprintln!("Moving {} to {} and back", planned.resource, printable::line(&planned.to));
-    let mut request = Rehearse::default();
     request.resource = planned.resource.clone();
     request.node = planned.to.clone();
-    request.wait_timeout = timeout_s;
-    let response = context.run_raw(rest::CLUSTER_REHEARSE, &request).map_err(|failure| match failure {
+    let response = context.run_raw(rest::CLUSTER_REHEARSE, request).map_err(|failure| match failure {
         Failure::Message(text) => text,
         _ => REQUEST_FAILED.to_owned(),
     })?;
+    let warnings: Vec<_> = response.reports.iter().filter(|report| !report.is_error()).cloned().collect();
+    reports::print(&warnings, false);
     moves_of(response)
 }
 

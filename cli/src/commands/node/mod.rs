@@ -48,7 +48,11 @@ pub const NOUN: Noun = Noun {
             options: LEAVE_MODE,
             run: |context, words| standby::leave(context, words, Mode::Maintenance),
         },
-        Verb { words: "drain", options: &["--dry-run", "--force", "--reason", "--wait"], run: drain::drain },
+        Verb {
+            words: "drain",
+            options: &["--dry-run", "--force", "--reason", "--wait", "--watch", "--yes"],
+            run: drain::drain,
+        },
         Verb { words: "return", options: &["--force", "--wait"], run: drain::bring_back },
     ],
 };

@@ -7,6 +7,7 @@ use crate::compat::exit::{Exit, Problem};
 use crate::compat::live_attributes;
 use crate::compat::store::Store;
 use rhapsody_cib::Cib;
+use rhapsody_ops::node::standby::reason_attribute;
 
 /// Sets the named attribute, or all existing attributes that match the pattern.
 pub(super) fn update(
@@ -47,6 +48,13 @@ fn refuse_ambiguous(name: &str, matching: &[Attribute], format: Format) -> Resul
 
 /// Sets the attribute. If `--id` names no existing attribute, the attribute with this name gets that id.
 fn set_in_cib(cib: &mut Cib, selection: &Selection, name: &str, value: &str) -> Result<(), Problem> {
+    if let (Location::Node { utilization: false, .. }, Some(reason)) =
+        (&selection.location, reason_attribute(name))
+    {
+        for recorded in attributes::find(cib, &selection.location, None, &|other| other == reason) {
+            cib.remove(recorded.element);
+        }
+    }
     let set_id = selection.set_id.as_deref();
     let Some(id) = &selection.id else {
         return attributes::set(cib, &selection.location, set_id, name, value);

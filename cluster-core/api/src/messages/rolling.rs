@@ -33,6 +33,16 @@ pub fn node_stays_drained(node: &str) -> Message {
     Message::new(code::NODE_IS_OUT, text).with("node", node)
 }
 
+/// A command promotes a replica that lacks data. `reason` is a clause.
+pub fn replica_behind(reason: &str) -> Message {
+    reason_only(code::REPLICA_BEHIND, reason)
+}
+
+/// A command promotes a replica that could not be compared with its primary. `reason` is a clause.
+pub fn replica_not_compared(reason: &str) -> Message {
+    reason_only(code::REPLICA_NOT_COMPARED, reason)
+}
+
 pub fn rolling_reboot_refused(reason: impl Display) -> Message {
     reason_only(code::ROLLING_REBOOT_REFUSED, reason)
 }

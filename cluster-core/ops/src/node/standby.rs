@@ -90,15 +90,26 @@ fn set_flag(work: &mut Work<'_>, names: &[String], attribute: &str, on: bool) ->
     for node in nodes {
         let value = if on { "on" } else { "" };
         set(work, node, attribute, value);
-        // Clear the reason and the end time that pcsd recorded for an earlier standby or maintenance.
-        set(work, node, &format!("rhapsody-{attribute}"), "");
     }
     Ok(())
+}
+
+/// The node attribute in which pcsd records the reason and the end time of this one. Whatever sets a standby or a
+/// maintenance again must remove it, so that the earlier timer does not end the new one.
+pub fn reason_attribute(attribute: &str) -> Option<&'static str> {
+    match attribute {
+        "standby" => Some("rhapsody-standby"),
+        "maintenance" => Some("rhapsody-maintenance"),
+        _ => None,
+    }
 }
 
 /// Sets one attribute of a node, or removes it if `value` is empty. It edits the block that has the attribute, or
 /// else the first one. A new block gets the id that Pacemaker's tools use.
 pub fn set(work: &mut Work<'_>, node: Element, name: &str, value: &str) {
+    if let Some(reason) = reason_attribute(name) {
+        set(work, node, reason, "");
+    }
     let doc = &mut work.cib;
     let block_with_name = doc
         .children_named(node, "instance_attributes")

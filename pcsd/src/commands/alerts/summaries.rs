@@ -32,6 +32,8 @@ pub struct Summaries {
     announced_ready: Option<bool>,
     /// Since when the readiness has differed from `announced_ready`.
     differs_since_ms: Option<u64>,
+    /// The messages about overdue maintenance that have been handled. It is `None` before the first configuration.
+    overdue_maintenance: Option<Vec<String>>,
     /// The times of the messages that count against [`BURST_MAX`].
     sent_ms: VecDeque<u64>,
     queued: Option<Queued>,
@@ -102,6 +104,16 @@ impl Summaries {
         let text = format!("Cluster {}: its readiness has changed. {}", self.cluster, verdict.text);
         let details = json!({"cluster": self.cluster, "ready": verdict.is_ready});
         self.enqueue(Message { kind: "readiness", text, details });
+    }
+
+    /// Queues a message if a maintenance has become overdue. `overdue` describes all that are. Those that already were
+    /// when this pcsd began have had their message.
+    pub fn handle_maintenance(&mut self, overdue: Vec<String>) {
+        let handled = self.overdue_maintenance.replace(overdue.clone());
+        if handled.is_some_and(|handled| overdue.iter().any(|text| !handled.contains(text))) {
+            let text = format!("Cluster {}: {}.", self.cluster, overdue.join(". "));
+            self.enqueue(Message { kind: "maintenance", text, details: json!({"cluster": self.cluster}) });
+        }
     }
 
     fn enqueue(&mut self, message: Message) {
@@ -185,6 +197,19 @@ mod tests {
             steps.map(|(is_ready, now_ms)| sends(is_ready, now_ms)),
             [false, false, false, false, true, false]
         );
+    }
+
+    #[test]
+    fn an_overdue_maintenance_is_sent_once() {
+        let mut summaries = Summaries::new("web".to_owned(), 0);
+        let mut sends = |overdue: &[&str]| {
+            summaries.handle_maintenance(overdue.iter().map(|text| text.to_string()).collect());
+            summaries.next_message(0).map(|message| message.text)
+        };
+        assert_eq!(sends(&[]), None);
+        assert_eq!(sends(&["n2 is overdue"]).unwrap(), "Cluster web: n2 is overdue.");
+        assert_eq!(sends(&["n2 is overdue"]), None);
+        assert_eq!(sends(&[]), None);
     }
 
     #[test]

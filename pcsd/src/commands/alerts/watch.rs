@@ -5,6 +5,7 @@ use super::summaries::{ReadinessVerdict, Summaries};
 use crate::app::App;
 use crate::cluster_files;
 use crate::commands::readiness;
+use crate::commands::rolling::records;
 use crate::http::v1::events::Hub;
 use rhapsody_cib::Cib;
 use rhapsody_engine::{VersionKey, node_state};
@@ -67,6 +68,9 @@ impl Watch {
             let cib = if mentions_alerts(&snapshot.cib) { parse(snapshot.cib).await } else { None };
             self.last_inspection = Some(inspect(app, cib.as_ref(), epochs).await);
             self.start_or_stop_summaries(app, cib.as_ref(), tick_start_ms);
+            if let Some((summaries, cib)) = self.summaries.as_mut().zip(cib) {
+                summaries.handle_maintenance(records::overdue(&cib));
+            }
         }
         if let Some(summaries) = &mut self.summaries {
             summarize(app, summaries, &mut self.readiness_due).await;

@@ -1,5 +1,6 @@
 //! The parts of the check that drains, rolling reboots and rehearsals use.
 
+pub use super::resources::agent_name;
 pub use super::units::unit_name;
 
 use super::resources::Depth;

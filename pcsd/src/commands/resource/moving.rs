@@ -6,6 +6,7 @@ use super::undo_log::UndoEntry;
 use super::{Consequences, Roles, Step, Trial, constraint_ids, effects_of, nodes_in_roles, primitives_of};
 use crate::commands::cib::current;
 use crate::commands::preview::Scenario;
+use crate::commands::rolling::advice;
 use crate::commands::{Ctx, Done, Stop, commit, wait};
 use rhapsody_api::messages;
 use rhapsody_cib::Cib;
@@ -22,6 +23,7 @@ pub async fn autoclean(ctx: &Ctx, params: Move) -> Done {
     let wish = Wish::Moved { to: params.node.clone(), promoted: params.master };
     let expectation = Expectation::of_resource(id, wish, &current(ctx).await?);
 
+    advice::warn(ctx, &move_step(&params)).await;
     let undo = add_constraint(ctx, &params).await?;
     ctx.info(messages::resource_move_constraint_created_for_now(id));
     let arrived = wait::idle(ctx, wait).await;

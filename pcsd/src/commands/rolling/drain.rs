@@ -1,17 +1,22 @@
 //! `node drain`: standby for one node at a time, and only if the services survive it.
 
 use super::follow::{Outcome, Pace, Progress, follow};
-use super::records::{self, DRAIN, Drain, Instances, Reason, STANDBY_REASON};
+use super::gate::{self, Change, Kind, Known, Refusal, Step, Watch};
+use super::records::{self, DRAIN, Drain, DrainStart, Instances, Reason, STANDBY_REASON};
+use super::returning::{self, Hold};
 use super::view::{Instance, View};
-use super::{background_ctx, comma_list, own_name, returning, standby, timeout, update_cib};
+use super::{
+    background_ctx, comma_list, error_summary, own_name, preferences, standby, timeout, update_cib,
+    validate_watch,
+};
 use crate::commands::preview::Scenario;
 use crate::commands::readiness::{main_causes, planned};
 use crate::commands::resource::simulate;
 use crate::commands::{Ctx, Done, Stop};
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
-use rhapsody_readiness::{PredictedFailure, Site, text};
-use rhapsody_rest::rolling::NodeDrain;
+use rhapsody_readiness::{Site, text};
+use rhapsody_rest::rolling::{NodeDrain, RollingReboot};
 use rhapsody_scheduler::Cluster;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -20,20 +25,19 @@ use tokio::time::Instant;
 
 /// How long a drain that is rolled back waits for the services to return.
 const UNDO_TIMEOUT: Duration = Duration::from_secs(120);
+const STANDBY_ENDED: &str = "its standby was ended meanwhile";
 
 /// A drain, by `node drain` or by a rolling reboot.
+#[derive(Clone, Default)]
 pub(super) struct Request {
     pub node: String,
     pub reason: Reason,
     pub force: bool,
-}
-
-/// The reason why a node may not be drained.
-#[derive(Debug, PartialEq)]
-pub(super) struct Refusal {
-    pub reason: String,
-    /// True if `--force` overrides the refusal.
-    pub is_forceable: bool,
+    /// Replaces the default time of the watch.
+    pub watch_s: Option<u64>,
+    pub is_for_reboot: bool,
+    /// The problems at the beginning of the rolling reboot.
+    pub known: Option<Known>,
 }
 
 impl Request {
@@ -47,23 +51,44 @@ impl Request {
             node,
             reason: standby::validate_reason(ctx, params.reason, None)?,
             force: params.force_flags.force(),
+            watch_s: validate_watch(ctx, params.watch_s)?,
+            ..Request::default()
         })
+    }
+
+    /// The reason why the drain must wait for other work.
+    fn blocker(&self, view: &View) -> Option<String> {
+        let own_drain = records::read::<Drain>(&view.cib, &self.node, DRAIN);
+        // A rolling reboot that has stopped keeps only the node that it has drained.
+        let is_in_the_way = |run: &RollingReboot| {
+            !self.is_for_reboot
+                && (run.stopped.is_none() || own_drain.as_ref().is_some_and(Drain::is_for_reboot))
+        };
+        let reboot = records::unfinished_reboot(&view.cib).filter(is_in_the_way);
+        reboot.map(|run| format!("a rolling reboot is not finished ({})", run.progress())).or_else(|| {
+            let has_begun = active_drain(&view.cib, &self.node).is_some();
+            view.other_node_out(&self.node, self.force).filter(|_| !has_begun)
+        })
+    }
+
+    /// What the gate requires before the node is taken out.
+    fn step(&self) -> Step {
+        let node = Some(self.node.clone());
+        Step {
+            change: Some(Change::Standby(self.node.clone())),
+            known: self.known.clone(),
+            rebooted: node.clone().filter(|_| self.is_for_reboot),
+            leaving: node,
+            force: self.force,
+            ..Step::default()
+        }
     }
 }
 
-impl Refusal {
-    fn absolute(reason: String) -> Refusal {
-        Refusal { reason, is_forceable: false }
-    }
-
-    fn forceable(reason: String) -> Refusal {
-        Refusal { reason, is_forceable: true }
-    }
-
-    pub fn report(self, ctx: &Ctx, node: &str) -> Stop {
-        let report = Report::error(messages::node_drain_failed(node, self.reason));
-        ctx.fail(if self.is_forceable { report.forceable("FORCE") } else { report })
-    }
+/// Reports that the node is not drained.
+pub(super) fn refuse(ctx: &Ctx, node: &str, refusal: Refusal) -> Stop {
+    let report = Report::error(messages::node_drain_failed(node, refusal.reason));
+    ctx.fail(if refusal.kind == Kind::Forceable { report.forceable("FORCE") } else { report })
 }
 
 pub async fn command(ctx: &Ctx, params: NodeDrain) -> Done {
@@ -79,11 +104,12 @@ pub async fn preview(ctx: &Ctx, _: &Cib, params: NodeDrain) -> Done<Scenario> {
     let request = Request::new(ctx, params).await?;
     let (view, node) = (View::read(ctx).await?, &request.node);
     view.require_member(ctx, node)?;
-    if let Some(reason) = view.other_node_out(node, request.force) {
+    if let Some(reason) = request.blocker(&view) {
         ctx.warning(messages::node_drain_waits(node, reason));
         return Ok(Scenario::new(view.cib.clone()));
     }
     let record = prepare_record(ctx, &view, &request).await?;
+    gate::preview(ctx, &request.step(), &view).await?;
     let mut cib = view.cib.clone();
     begin(&mut cib, node, &record);
     Ok(Scenario::new(cib))
@@ -103,16 +129,21 @@ pub(super) async fn run(
     loop {
         let view = View::read(ctx).await?;
         view.require_member(ctx, node)?;
-        if let Some(reason) = obstacle(&view) {
+        let claim = || records::claim(&view.cib, node).filter(|_| request.is_for_reboot);
+        if let Some(reason) = obstacle(&view).or_else(claim) {
             return Err(fail(reason));
         }
-        if active_drain(&view.cib, node).is_some() {
-            return complete(ctx, node, pace).await;
-        }
-        let blocker = view.other_node_out(node, request.force);
+        let blocker = request.blocker(&view);
         if blocker.is_some() {
             // The probes must show the cluster as it is once the other node is back.
             has_probed = false;
+        } else if let Some(record) = active_drain(&view.cib, node) {
+            if !record.complete {
+                return complete(ctx, node, record, pace).await;
+            }
+            return confirm(ctx, request, &record, obstacle)
+                .await?
+                .map_err(|refusal| refuse(ctx, node, refusal));
         } else if view.is_idle(ctx, pace.poll).await {
             if !has_probed {
                 has_probed = true;
@@ -120,10 +151,13 @@ pub(super) async fn run(
                 // Probing takes time, so read the CIB again.
                 continue;
             }
-            // If two drains begin together, only one can change this version of the configuration.
             let record = prepare_record(ctx, &view, request).await?;
+            gate::pass(ctx, &request.step(), None, &obstacle)
+                .await?
+                .map_err(|refusal| refuse(ctx, node, refusal))?;
+            // If two drains begin together, only one can change this version of the configuration.
             if view.update_if_unchanged(ctx, |cib| begin(cib, node, &record)).await? {
-                return complete(ctx, node, pace).await;
+                return complete(ctx, node, record, pace).await;
             }
         }
         if Instant::now() >= pace.deadline {
@@ -134,21 +168,38 @@ pub(super) async fn run(
     }
 }
 
+/// Asks the gate again for a node that is drained already, because its reboot usually follows. Changes nothing.
+pub(super) async fn confirm(
+    ctx: &Ctx,
+    request: &Request,
+    record: &Drain,
+    obstacle: impl Fn(&View) -> Option<String>,
+) -> Done<Result<(), Refusal>> {
+    let start = record.start.clone();
+    let watch = start.as_ref().filter(|_| request.watch_s != Some(0)).map(|start| start.watch.last_look());
+    let known = start.map(|start| start.known);
+    let step = Step { change: None, known, watch, drained: Some(request.node.clone()), ..request.step() };
+    gate::pass(ctx, &step, None, obstacle).await
+}
+
 /// The record of the node's drain, if the node is still in standby.
-fn active_drain(cib: &Cib, node: &str) -> Option<Drain> {
+pub(super) fn active_drain(cib: &Cib, node: &str) -> Option<Drain> {
     records::read::<Drain>(cib, node, DRAIN).filter(|_| records::is_on(cib, node, "standby"))
 }
 
-/// Runs [`check`] on a blocking thread. Returns the drain's record with its reason, or reports the refusal.
+/// Runs [`check`] and [`describe_start`] on a blocking thread. Returns the drain's record, or reports the refusal.
 async fn prepare_record(ctx: &Ctx, view: &Arc<View>, request: &Request) -> Done<Drain> {
     let site = planned::site(ctx).await;
-    let (view, node, force) = (view.clone(), request.node.clone(), request.force);
-    let record = simulate(ctx, move || Ok(check(&view, &site, &node, force))).await?;
-    let reason = Reason { since: super::now(), ..request.reason.clone() };
-    record.map(|record| Drain { reason, ..record }).map_err(|refusal| refusal.report(ctx, &request.node))
+    let (view, drain) = (view.clone(), request.clone());
+    let prepare = move || {
+        let record = check(&view, &site, &drain.node, drain.force)?;
+        let start = Some(describe_start(&view, &site, &drain, &record));
+        Ok(Drain { reason: Reason { since: super::now(), ..drain.reason }, start, ..record })
+    };
+    simulate(ctx, move || Ok(prepare())).await?.map_err(|refusal| refuse(ctx, &request.node, refusal))
 }
 
-/// Checks that the cluster survives without the node, and returns the drain's record, without its reason.
+/// Checks that the cluster survives without the node, and returns the drain's record, without its reason and start.
 ///
 /// `force` accepts a node that is in standby already, and services that would stay down. It never accepts the loss of
 /// quorum or of another node, or a node whose resources a standby would not stop.
@@ -162,41 +213,48 @@ pub(super) fn check(view: &View, site: &Site, node: &str, force: bool) -> Result
         let reason = format!("{node} is in standby already, and its return would end that");
         return Err(Refusal::forceable(reason));
     }
-    let prediction = check_stop(view, site, node, force)?;
+    let prediction = gate::readiness::without(view, site, node)?;
+    let lost = text::unacknowledged(&prediction);
+    if !lost.is_empty() && !force {
+        let reason = format!("{} would stay down ({})", comma_list(lost), main_causes(&prediction));
+        return Err(Refusal::forceable(reason));
+    }
 
     let mut clones = count_clone_instances(view, node);
     // If the node is drained again before it has returned, its return must still wait for the earlier instances.
     if let Some(earlier_drain) = earlier_drain {
         clones.extend(earlier_drain.clones);
     }
+    let accepted = prediction.acknowledged.into_keys().chain(prediction.lost);
     Ok(Drain {
-        reason: Reason::default(),
         // A failed drain ends the standby unless it is complete. A standby that existed before must stay, so such a
         // drain counts as complete from the start.
         complete: is_in_standby,
-        down: view.down_services().into_iter().chain(prediction.acknowledged.into_keys()).collect(),
+        down: view.down_services().into_iter().chain(accepted).collect(),
         clones,
+        ..Drain::default()
     })
 }
 
-/// Predicts a stop of the node, which usually follows a drain. Refuses if that would lose quorum, another node or a
-/// service.
-fn check_stop(view: &View, site: &Site, node: &str, force: bool) -> Result<PredictedFailure, Refusal> {
-    let readiness = rhapsody_readiness::check_combination(&view.cib, site, &[format!("stop:{node}")]);
-    let failure = readiness.map_err(Refusal::absolute)?.failures.pop().unwrap_or_default();
-    if !failure.quorate {
-        return Err(Refusal::absolute("the other nodes would have no quorum without it".to_owned()));
+/// Records the services that leave the node, and the problems that the cluster has with and without it.
+pub(super) fn describe_start(view: &View, site: &Site, request: &Request, record: &Drain) -> DrainStart {
+    let node = request.node.as_str();
+    let mut drained = view.cib.clone();
+    records::set(&mut drained, node, "standby", "on");
+    // The other instances of a clone have been running all along.
+    let moves = |instance: &Instance| {
+        instance.node == node
+            && (instance.promoted || view.cluster.config.clone_of(instance.primitive).is_none())
+            && !record.down.contains(instance.id)
+    };
+    let moved = view.instances().filter(moves).map(|instance| instance.id.to_owned()).collect();
+    DrainStart {
+        is_for_reboot: request.is_for_reboot,
+        force: request.force,
+        known: Known::of(view, site, Some(&drained)),
+        watch: Watch::new(view, moved, Some(node), request.watch_s),
+        homes: view.placements().into_iter().filter(|placement| placement.node == node).collect(),
     }
-    if let Some(other) = failure.down.iter().find(|other| *other != node) {
-        let causes = comma_list(failure.notes.iter().cloned().chain(failure.causes.iter().map(text::cause)));
-        return Err(Refusal::absolute(format!("{other} would be fenced or reset ({causes})")));
-    }
-    let lost = text::unacknowledged(&failure);
-    if !lost.is_empty() && !force {
-        let reason = format!("{} would stay down ({})", comma_list(lost), main_causes(&failure));
-        return Err(Refusal::forceable(reason));
-    }
-    Ok(failure)
 }
 
 /// Returns the reason, if a standby would not stop the resources on the node.
@@ -241,12 +299,13 @@ pub(super) fn begin(cib: &mut Cib, node: &str, record: &Drain) {
     // The end of an earlier standby must not end the drain.
     records::set(cib, node, STANDBY_REASON, "");
     records::write(cib, node, DRAIN, record);
+    preferences::remove(cib, preferences::OF_DRAIN);
 }
 
 /// Evaluates whether the services have left the node and run elsewhere.
 pub(super) fn progress(view: &View, node: &str) -> Progress {
     let (Some(record), Some(state)) = (active_drain(&view.cib, node), view.node(node)) else {
-        return Progress::Failed("its standby was ended meanwhile".to_owned());
+        return Progress::Failed(STANDBY_ENDED.to_owned());
     };
     let down = &view.down_services() - &record.down;
     if !view.cluster.observed.quorate {
@@ -264,41 +323,79 @@ pub(super) fn progress(view: &View, node: &str) -> Progress {
     }
 }
 
-/// Waits until the node's services run elsewhere, and then marks the drain as complete.
+/// Waits until the node's services run elsewhere and have passed the gate, and then marks the drain as complete.
 ///
-/// If they cannot, the drain fails and is undone by ending the standby. After a mere timeout it fails too, but the node
-/// stays in standby.
-pub(super) async fn complete(ctx: &Ctx, node: &str, pace: Pace) -> Done {
-    let reason = match follow(ctx, pace, |view| progress(view, node)).await? {
-        Outcome::Reached => {
-            return edit_if_under_way(ctx, node, |record, _| record.complete = true).await.map(drop);
-        }
-        Outcome::TimedOut(reason) => format!("{reason}; it stays in standby"),
-        Outcome::Failed(reason) => {
-            if edit_if_under_way(ctx, node, |_, cib| records::set(cib, node, "standby", "")).await? {
-                // Only the failure of the drain is reported. If the return fails too, the status shows the node as
-                // returning.
-                let _ =
-                    returning::complete(&background_ctx(&ctx.app), node, Pace::within(UNDO_TIMEOUT)).await;
-                format!("{reason}; the drain was undone")
-            } else {
-                reason
+/// If they do not, the drain fails and is undone. After a mere timeout it fails too, but the node stays in standby.
+pub(super) async fn complete(ctx: &Ctx, node: &str, record: Drain, pace: Pace) -> Done {
+    let fail = |reason: String| ctx.stop(messages::node_drain_failed(node, reason));
+    let verdict = match follow(ctx, pace, |view| progress(view, node)).await? {
+        Outcome::Reached => pass_gate(ctx, node, &record, pace).await?,
+        Outcome::TimedOut(reason) => return Err(fail(format!("{reason}; it stays in standby"))),
+        Outcome::Failed(reason) => Err(Refusal { reason, kind: Kind::ServiceFailed }),
+    };
+    let hold = if verdict.is_err() { Hold::prepare(ctx, node).await? } else { Hold::default() };
+    // Returns the record as it is after this edit, or after that of a pcsd that came first.
+    let conclude = |cib: &mut Cib| {
+        if is_under_way(cib, node, &record) {
+            match &verdict {
+                Ok(()) => records::write(cib, node, DRAIN, &Drain { complete: true, ..record.clone() }),
+                Err(refusal) => undo(cib, node, record.clone(), refusal, &hold),
             }
         }
+        let stored = records::read::<Drain>(cib, node, DRAIN).filter(|stored| stored.reason == record.reason);
+        Ok(stored.map(|stored| (stored, records::is_on(cib, node, "standby"))))
     };
-    Err(ctx.stop(messages::node_drain_failed(node, reason)))
+    match update_cib(ctx, conclude).await? {
+        Some((Drain { undone: Some(reason), .. }, _)) => {
+            // The status shows the node as returning if this fails.
+            let quiet = background_ctx(&ctx.app);
+            match returning::complete(&quiet, node, Pace::within(UNDO_TIMEOUT)).await {
+                Ok(()) => Err(fail(format!("{reason}; the drain was undone"))),
+                Err(Stop) => {
+                    Err(fail(format!("{reason}; the drain was undone, but {}", error_summary(&quiet))))
+                }
+            }
+        }
+        Some((_, true)) => verdict.map_err(|refusal| fail(refusal.reason)),
+        _ => Err(fail(STANDBY_ENDED.to_owned())),
+    }
 }
 
-/// Edits the drain's record and the CIB, and returns whether it did. A complete drain is left alone, because the
-/// administrator may be working on the node.
-async fn edit_if_under_way(ctx: &Ctx, node: &str, edit: impl Fn(&mut Drain, &mut Cib)) -> Done<bool> {
-    let edit_cib = |cib: &mut Cib| {
-        let Some(mut record) = active_drain(cib, node).filter(|record| !record.complete) else {
-            return Ok(false);
-        };
-        edit(&mut record, cib);
-        records::write(cib, node, DRAIN, &record);
-        Ok(true)
+async fn pass_gate(ctx: &Ctx, node: &str, record: &Drain, pace: Pace) -> Done<Result<(), Refusal>> {
+    let mut step = Step { drained: Some(node.to_owned()), ..Step::default() };
+    if let Some(DrainStart { force, known, watch, .. }) = record.start.clone() {
+        step = Step { force, known: Some(known), watch: Some(watch.longer_by(pace.delay)), ..step };
+    }
+    // A pcsd without the command has nothing left to do once another one has completed the drain.
+    let is_standing_in = !pace.delay.is_zero();
+    let is_over = |view: &View| {
+        let has_ended = active_drain(&view.cib, node).is_none();
+        (has_ended || (is_standing_in && !is_under_way(&view.cib, node, record)))
+            .then(|| STANDBY_ENDED.to_owned())
     };
-    update_cib(ctx, edit_cib).await
+    let verdict = gate::pass(ctx, &step, None, is_over).await?;
+    if is_standing_in && active_drain(&View::read(ctx).await?.cib, node).is_some_and(|stored| stored.complete)
+    {
+        return Ok(Ok(()));
+    }
+    Ok(verdict)
+}
+
+/// Whether the drain of `record` may still be completed or undone. A complete drain is left alone, because the
+/// administrator may be working on the node. But a pcsd of version 0.3.0 marks it as complete without any watch.
+pub(super) fn is_under_way(cib: &Cib, node: &str, record: &Drain) -> bool {
+    active_drain(cib, node).is_some_and(|stored| {
+        let is_unwatched = stored.start.is_none() && record.start.is_some();
+        stored.reason == record.reason && !record.complete && (!stored.complete || is_unwatched)
+    })
+}
+
+/// Ends the standby of a drain that has failed. If a service has failed, the node's return moves the services back.
+pub(super) fn undo(cib: &mut Cib, node: &str, mut record: Drain, refusal: &Refusal, hold: &Hold) {
+    record.undone = Some(refusal.reason.clone());
+    if let Some(start) = record.start.as_mut().filter(|_| refusal.kind != Kind::ServiceFailed) {
+        start.homes.clear();
+    }
+    records::write(cib, node, DRAIN, &record);
+    returning::begin(cib, node, hold);
 }

@@ -2,18 +2,23 @@
 //!
 //! All of it is built from standby, location constraints and the predictions of `cluster check`, so it works on both
 //! engines. Its state is in node attributes ([`records`]), and each pcsd completes the work of an interrupted command
-//! ([`watch`]).
+//! ([`watch`]). Each step passes the [`gate`] first.
 
+pub mod advice;
 pub mod drain;
 mod follow;
+mod gate;
+mod preferences;
 pub mod reboot;
 pub mod records;
 pub mod rehearsal;
 pub mod returning;
 pub mod standby;
 pub mod start_state;
+pub mod survey;
 #[cfg(test)]
 mod tests;
+mod timers;
 mod view;
 pub mod watch;
 
@@ -21,16 +26,14 @@ use super::commit::{apply, attempts};
 use super::{Ctx, Done, Sink, Stop, cib};
 use crate::app::App;
 use crate::auth::User;
-use rhapsody_api::Report;
+use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
-use rhapsody_rest::rolling::TIMEOUT_S;
+use rhapsody_rest::rolling::{TIMEOUT_S, WATCH_MAX_S};
 use std::sync::Arc;
 use std::time::Duration;
 
 /// A longer timeout in a request is reduced to this.
 const TIMEOUT_MAX_S: u64 = 24 * 60 * 60;
-/// The start of the id of the finding that a replica lags. The resource and the node follow.
-const REPLICA_BEHIND: &str = "replica-behind@";
 
 /// The current time in seconds since 1970, as the records store it.
 fn now() -> i64 {
@@ -40,6 +43,16 @@ fn now() -> i64 {
 /// Converts the timeout of a request, in which 0 selects the default.
 fn timeout(seconds: u64) -> Duration {
     Duration::from_secs(if seconds == 0 { TIMEOUT_S } else { seconds.min(TIMEOUT_MAX_S) })
+}
+
+/// Refuses a watch that is longer than the limit.
+fn validate_watch(ctx: &Ctx, seconds: Option<u64>) -> Done<Option<u64>> {
+    if seconds.is_some_and(|seconds| seconds > WATCH_MAX_S) {
+        return Err(
+            ctx.stop(messages::request_refused(format!("a watch lasts at most {WATCH_MAX_S} seconds")))
+        );
+    }
+    Ok(seconds)
 }
 
 /// The name of this node, from the engine if that is running.

@@ -1,19 +1,24 @@
 //! `node return`: ends a standby. The next node may be drained once this node's instances are back.
 
 use super::follow::{Pace, Progress, follow};
+use super::gate::{self, Change, Step};
+use super::preferences::{self, OF_DRAIN, Preference, Terms};
 use super::records::{self, DRAIN, Drain, Instances, STANDBY_REASON};
-use super::view::{Instance, View};
-use super::{REPLICA_BEHIND, background_ctx, own_name, start_state, timeout, update_cib};
+use super::view::{Instance, Placement, View};
+use super::{background_ctx, own_name, start_state, timeout, update_cib};
 use crate::commands::readiness::planned;
-use crate::commands::resource::simulate;
-use crate::commands::{Ctx, Done, lifecycle};
+use crate::commands::{Ctx, Done, cluster, lifecycle};
 use rhapsody_api::messages;
 use rhapsody_cib::{Cib, Role};
+use rhapsody_engine::AttributeUpdate;
 use rhapsody_rest::cluster::Where;
 use rhapsody_rest::rolling::NodeReturn;
 use rhapsody_rest::wait::Wait;
+use std::collections::BTreeSet;
 use std::time::Duration;
 use tokio::time::Instant;
+
+const STANDBY_AGAIN: &str = "it was put in standby again";
 
 /// Starts the cluster on the node if needed, and returns the node. `--force` only ends the standby and removes the record
 /// of the drain.
@@ -41,18 +46,79 @@ pub async fn command(ctx: &Ctx, params: NodeReturn) -> Done {
     }
 
     planned::authorize(ctx).await?;
-    View::read(ctx).await?.require_member(ctx, &node)?;
+    let view = View::read(ctx).await?;
+    view.require_member(ctx, &node)?;
+    end_transient_standby(ctx, &view, &node).await?;
     if force {
         let edit = |cib: &mut Cib| {
             end_standby(cib, &node);
-            records::set(cib, &node, DRAIN, "");
             Ok(())
         };
-        return update_cib(ctx, edit).await;
+        update_cib(ctx, edit).await?;
+        return remove_record(ctx, &node).await;
     }
     run(ctx, &node, pace).await?;
     ctx.info(messages::node_returned(&node));
     Ok(())
+}
+
+/// Ends a standby that lasts until the node's reboot. That of a start state is made permanent first.
+async fn end_transient_standby(ctx: &Ctx, view: &View, node: &str) -> Done {
+    if !view.is_online(node) || view.attribute(node, start_state::ATTRIBUTE).is_some() {
+        return Ok(());
+    }
+    let update = AttributeUpdate {
+        node: Some(node.to_owned()),
+        name: "standby".to_owned(),
+        value: None,
+        dampen_ms: None,
+    };
+    ctx.app.engine().set_attribute(update).await.map(drop).map_err(|error| cluster::refused(ctx, &error))
+}
+
+/// Keeps the promoted roles where they are while a drained node returns. A location constraint could otherwise promote
+/// its replica as soon as that has started, before it has the data.
+#[derive(Default)]
+pub(super) struct Hold {
+    preferences: Vec<Preference>,
+    began: i64,
+}
+
+impl Hold {
+    pub async fn prepare(ctx: &Ctx, node: &str) -> Done<Hold> {
+        let hold = Hold::new(&*View::read(ctx).await?, node);
+        preferences::activate(ctx, &hold.preferences, hold.began).await;
+        Ok(hold)
+    }
+
+    pub fn new(view: &View, node: &str) -> Hold {
+        let Some(record) = records::read::<Drain>(&view.cib, node, DRAIN) else { return Hold::default() };
+        let is_held = |placement: &Placement| {
+            placement.promoted
+                && placement.node != node
+                && view.instances_at(placement).any(|instance| record.clones.contains_key(instance.id))
+        };
+        let preferences =
+            view.placements().into_iter().filter(is_held).map(Preference::destination).collect();
+        Hold { preferences, began: record.reason.since }
+    }
+
+    fn store(&self, cib: &mut Cib) {
+        preferences::remove(cib, OF_DRAIN);
+        preferences::add(
+            cib,
+            &self.preferences,
+            &Terms { work: OF_DRAIN, began: Some(self.began), ..Terms::default() },
+        );
+    }
+}
+
+/// Begins the return of a node.
+pub(super) fn begin(cib: &mut Cib, node: &str, hold: &Hold) {
+    if records::is_on(cib, node, "standby") {
+        hold.store(cib);
+    }
+    end_standby(cib, node);
 }
 
 /// Removes the node's `standby` attribute and its recorded reason.
@@ -68,8 +134,11 @@ pub(super) async fn run(ctx: &Ctx, node: &str, pace: Pace) -> Done {
         // Wait until the start state is applied, because it would put the node in standby again.
         let has_joined = view.node(node).is_some_and(|state| state.attr(start_state::ATTRIBUTE).is_none());
         let is_ready = has_joined && view.is_online(node) && view.cluster.observed.quorate;
-        if is_ready && view.update_if_unchanged(ctx, |cib| end_standby(cib, node)).await? {
-            return complete(ctx, node, pace).await;
+        if is_ready {
+            let hold = Hold::prepare(ctx, node).await?;
+            if view.update_if_unchanged(ctx, |cib| begin(cib, node, &hold)).await? {
+                return complete(ctx, node, pace).await;
+            }
         }
         if Instant::now() >= pace.deadline {
             let reason = "it has not joined a partition with quorum";
@@ -79,53 +148,77 @@ pub(super) async fn run(ctx: &Ctx, node: &str, pace: Pace) -> Done {
     }
 }
 
-/// Waits for a node whose standby has ended, and then removes the record of its drain.
+/// Waits until the instances of a node whose standby has ended run and have caught up. Then it moves back the services
+/// of a drain that was undone, and removes the record of the drain.
 pub(super) async fn complete(ctx: &Ctx, node: &str, pace: Pace) -> Done {
-    if let Some(reason) = await_instances(ctx, node, pace).await? {
-        return Err(ctx.stop(messages::node_return_failed(node, reason)));
+    let fail = |reason: String| ctx.stop(messages::node_return_failed(node, reason));
+    if let Some(reason) = follow(ctx, pace, |view| progress(view, node)).await?.into_failure() {
+        return Err(fail(reason));
     }
+    let record = records::read::<Drain>(&View::read(ctx).await?.cib, node, DRAIN).unwrap_or_default();
+    let homes = record.start.filter(|_| record.undone.is_some()).map(|start| start.homes).unwrap_or_default();
+    let preferences: Vec<Preference> = homes.iter().cloned().map(Preference::destination).collect();
+    let step = Step { change: Some(Change::Return(node.to_owned(), preferences.clone())), ..Step::default() };
+    let is_out = |view: &View| records::is_on(&view.cib, node, "standby").then(|| STANDBY_AGAIN.to_owned());
+    gate::pass(ctx, &step, Some(pace.deadline), is_out).await?.map_err(|refusal| fail(refusal.reason))?;
+
+    let failure =
+        move_back(ctx, node, &homes, Hold { preferences, began: record.reason.since }, pace).await?;
+    remove_record(ctx, node).await?;
+    // The end of the hold may move a promoted role back.
+    let settled = follow(ctx, pace, |_| Progress::Reached(Duration::ZERO)).await?;
+    failure.or(settled.into_failure()).map_or(Ok(()), |reason| Err(fail(reason)))
+}
+
+/// Moves the services to their homes. Returns the reason if one does not arrive.
+async fn move_back(
+    ctx: &Ctx,
+    node: &str,
+    homes: &BTreeSet<Placement>,
+    hold: Hold,
+    pace: Pace,
+) -> Done<Option<String>> {
+    if homes.is_empty() {
+        return Ok(None);
+    }
+    preferences::activate(ctx, &hold.preferences, hold.began).await;
     let edit = |cib: &mut Cib| {
-        if !records::is_on(cib, node, "standby") {
-            records::set(cib, node, DRAIN, "");
+        if records::read::<Drain>(cib, node, DRAIN).is_some_and(|record| record.reason.since == hold.began) {
+            hold.store(cib);
         }
         Ok(())
     };
-    update_cib(ctx, edit).await
+    update_cib(ctx, edit).await?;
+    let evaluate = |view: &View| match homes.difference(&view.placements()).next() {
+        Some(home) => Progress::Stuck(format!("{} has not moved back to it", home.resource)),
+        None => Progress::Reached(Duration::ZERO),
+    };
+    Ok(follow(ctx, pace, evaluate).await?.into_failure())
 }
 
-/// Waits until the node's instances run and none of its replicas lags. Returns the reason if that does not happen.
-async fn await_instances(ctx: &Ctx, node: &str, pace: Pace) -> Done<Option<String>> {
-    loop {
-        let outcome = follow(ctx, pace, |view| progress(view, node)).await?;
-        if let Some(reason) = outcome.into_failure() {
-            return Ok(Some(reason));
+/// Removes the record and the constraints of a drain, unless the node is in standby again.
+async fn remove_record(ctx: &Ctx, node: &str) -> Done {
+    let edit = |cib: &mut Cib| {
+        if records::is_on(cib, node, "standby") {
+            return Ok(None);
         }
-        let lag = replica_lag(ctx, node).await?;
-        if lag.is_none() || Instant::now() >= pace.deadline {
-            return Ok(lag);
+        let record = records::read::<Drain>(cib, node, DRAIN);
+        records::set(cib, node, DRAIN, "");
+        if record.is_some() {
+            preferences::remove(cib, OF_DRAIN);
         }
-        tokio::time::sleep(pace.poll).await;
+        Ok(record)
+    };
+    if let Some(record) = update_cib(ctx, edit).await? {
+        preferences::deactivate(ctx, record.reason.since).await;
     }
-}
-
-/// Returns the finding about a lagging replica on the node. Some agents give a replica a promotion score although it
-/// lags, and report the lag elsewhere.
-async fn replica_lag(ctx: &Ctx, node: &str) -> Done<Option<String>> {
-    let (view, site) = (View::read(ctx).await?, planned::site(ctx).await);
-    let findings = simulate(ctx, move || Ok(rhapsody_readiness::findings(&view.cib, &site))).await?;
-    let suffix = format!("@{node}");
-    let lag = findings.into_iter().find(|finding| {
-        finding.acknowledged.is_none()
-            && finding.id.starts_with(REPLICA_BEHIND)
-            && finding.id.ends_with(&suffix)
-    });
-    Ok(lag.map(|finding| finding.text))
+    Ok(())
 }
 
 /// Evaluates whether the node's clone instances run again, and its replicas have caught up.
 pub(super) fn progress(view: &View, node: &str) -> Progress {
     if records::is_on(&view.cib, node, "standby") {
-        return Progress::Failed("it was put in standby again".to_owned());
+        return Progress::Failed(STANDBY_AGAIN.to_owned());
     }
     if !view.is_online(node) {
         return Progress::Waiting("it is offline".to_owned());
@@ -133,6 +226,11 @@ pub(super) fn progress(view: &View, node: &str) -> Progress {
     if view.node(node).is_some_and(|state| state.maintenance) {
         let reason = format!("it is in maintenance; end that with 'rhapsody node unmaintenance {node}'");
         return Progress::Failed(reason);
+    }
+    if view.node(node).is_some_and(|state| state.standby) {
+        return Progress::Stuck(
+            "it is still in standby, until its reboot or because of a failure".to_owned(),
+        );
     }
     match records::read::<Drain>(&view.cib, node, DRAIN) {
         Some(record) => progress_of_instances(view, node, &record),

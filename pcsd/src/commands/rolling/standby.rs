@@ -1,12 +1,13 @@
 //! Standby and maintenance of nodes, with a recorded reason and an optional end time.
 
 use super::records::{self, Mode, Reason};
-use super::{now, own_name};
+use super::{advice, now, own_name};
 use crate::commands::commit::{apply, attempts};
 use crate::commands::live::operate;
+use crate::commands::resource::Step;
 use crate::commands::{Ctx, Done, Stop, cib};
 use rhapsody_api::messages;
-use rhapsody_cib::{Cib, duration, time};
+use rhapsody_cib::{duration, time};
 use rhapsody_ops::table;
 use rhapsody_rest::rolling::NodesOut;
 use serde_json::json;
@@ -49,6 +50,7 @@ async fn take_out_of_service(ctx: &Ctx, request: NodesOut, mode: Mode, operation
     // Each operation's parameter has the name of the attribute that it sets.
     let params =
         if request.all { json!({attribute: true}) } else { json!({attribute: true, "node_names": nodes}) };
+    advice::warn(ctx, &Step { command: operation.to_owned(), params: params.clone() }).await;
     for attempt in attempts() {
         let old = cib::current(ctx).await?;
         let (mut new, outcome) = operate(ctx, operation, params.clone(), old.clone()).await?;
@@ -76,7 +78,7 @@ pub(super) fn validate_reason(ctx: &Ctx, reason: Option<String>, until: Option<&
     }
     let since = now();
     let until = until.map(|text| parse_end(text, since)).transpose().map_err(refuse)?;
-    Ok(Reason { by: ctx.user.name.clone(), since, reason, until })
+    Ok(Reason { by: ctx.user.name.clone(), since, reason, until, overdue: None })
 }
 
 fn is_short_line(text: &str) -> bool {
@@ -95,33 +97,6 @@ pub(super) fn parse_end(text: &str, now: i64) -> Result<i64, String> {
         Some(end) => Ok(end),
         None => {
             Err(format!("'{shown}' is neither a duration such as '2h' nor a time such as '2030-01-31 18:00'"))
-        }
-    }
-}
-
-/// The next time at which [`expire`] has something to do. It is 0 if a reason has outlived its mode.
-pub(super) fn next_expiry(cib: &Cib) -> Option<i64> {
-    let mut times = Vec::new();
-    for mode in Mode::ALL {
-        for (node, reason) in records::read_all::<Reason>(cib, mode.reason_attribute) {
-            times.extend(if records::is_on(cib, &node, mode.attribute) { reason.until } else { Some(0) });
-        }
-    }
-    times.into_iter().min()
-}
-
-/// Ends each standby or maintenance whose time is up, and removes the reasons of those that another tool has ended.
-pub(super) fn expire(cib: &mut Cib, now: i64) {
-    for Mode { attribute, reason_attribute } in Mode::ALL {
-        for (node, reason) in records::read_all::<Reason>(cib, reason_attribute) {
-            let is_on = records::is_on(cib, &node, attribute);
-            if is_on && reason.until.is_none_or(|until| until > now) {
-                continue;
-            }
-            records::set(cib, &node, reason_attribute, "");
-            if is_on {
-                records::set(cib, &node, attribute, "");
-            }
         }
     }
 }

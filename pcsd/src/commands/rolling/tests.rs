@@ -1,89 +1,20 @@
 //! Tests of the decisions in planned work, on simulated clusters of three nodes.
 
+mod clusters;
+mod gate;
+mod ownership;
+
 use super::follow::Progress;
-use super::reboot::{Supervisor, order};
-use super::records::{self, DRAIN, Drain, Reason, STANDBY_REASON};
+use super::reboot::{order, supervisor};
+use super::records::{self, DRAIN, STANDBY_REASON};
 use super::rehearsal::plan;
 use super::rehearsal::proofs::refuted_attributes;
 use super::view::View;
-use super::{drain, now, returning, standby};
-use rhapsody_cib::Cib;
-use rhapsody_readiness::{Evidence, ResourceProblem, Scope, Site, outlook, proofs};
+use super::{drain, returning, standby};
+use clusters::*;
+use rhapsody_readiness::{Evidence, ResourceProblem, Scope, Site, proofs};
 use rhapsody_rest::rolling::{RebootStep, RehearsedMove, RollingReboot};
 use std::time::Duration;
-
-const WEB: &str = "<primitive id='web' class='ocf' provider='heartbeat' type='Dummy'/>";
-/// A promotable clone. Its longest monitor interval is 7 s.
-const DB: &str = "<clone id='db-clone'><meta_attributes id='dm'>\
-    <nvpair id='dp' name='promotable' value='true'/>\
-    </meta_attributes><primitive id='db' class='ocf' provider='pacemaker' type='Stateful'><operations>\
-    <op id='du' name='monitor' interval='7s'/><op id='dq' name='monitor' interval='5s' role='Promoted'/>\
-    </operations></primitive></clone>";
-const WEB_WITH_DB: &str =
-    "<rsc_colocation id='c' rsc='web' with-rsc='db-clone' with-rsc-role='Promoted' score='INFINITY'/>";
-
-/// The two values of `force`.
-const FORCED: bool = true;
-const UNFORCED: bool = false;
-
-fn site() -> Site {
-    Site::new(now(), None)
-}
-
-fn location(resource: &str, node: &str, score: &str) -> String {
-    format!("<rsc_location id='{resource}-{node}' rsc='{resource}' node='{node}' score='{score}'/>")
-}
-
-/// Builds a settled cluster. The agent of `db` prefers n1, and so does `web` if nothing else decides.
-fn cluster(resources: &str, constraints: &str) -> View {
-    let mut cib = Cib::parse(&format!(
-        "<cib validate-with='pacemaker-3.9' epoch='1' admin_epoch='0' num_updates='0'>\
-         <configuration><crm_config>\
-         <cluster_property_set id='options'><nvpair id='f' name='stonith-enabled' value='false'/>\
-         </cluster_property_set></crm_config>\
-         <nodes><node id='1' uname='n1'/><node id='2' uname='n2'/><node id='3' uname='n3'/></nodes>\
-         <resources>{resources}</resources><constraints>{constraints}</constraints><rsc_defaults>\
-         <meta_attributes id='d'><nvpair id='s' name='resource-stickiness' value='10'/></meta_attributes>\
-         </rsc_defaults></configuration><status/></cib>"
-    ))
-    .unwrap();
-    for (node, score) in [("n1", "1001"), ("n2", "1000"), ("n3", "990")] {
-        records::set(&mut cib, node, "master-db", score);
-    }
-    View::new(outlook(&cib, &site()).cib)
-}
-
-/// The cluster right after an edit, before it has reacted.
-fn edited(view: &View, edit: impl FnOnce(&mut Cib)) -> View {
-    let mut cib = view.cib.clone();
-    edit(&mut cib);
-    View::new(cib)
-}
-
-/// The cluster after it has reacted to an edit.
-fn settled(view: &View, edit: impl FnOnce(&mut Cib)) -> View {
-    View::new(outlook(&edited(view, edit).cib, &site()).cib)
-}
-
-fn with_attribute(view: &View, node: &str, name: &str, value: &str) -> View {
-    settled(view, |cib| records::set(cib, node, name, value))
-}
-
-fn drained(view: &View, node: &str, force: bool) -> View {
-    let record = drain::check(view, &site(), node, force).unwrap();
-    settled(view, |cib| drain::begin(cib, node, &record))
-}
-
-fn offline(view: &View, node: &str) -> View {
-    edited(view, |cib| {
-        let state = cib.node_state(node).unwrap();
-        for (name, value) in
-            [("in_ccm", "false"), ("crmd", "offline"), ("join", "down"), ("expected", "down")]
-        {
-            cib.set_attr(state, name, value);
-        }
-    })
-}
 
 fn refusal(view: &View, node: &str, force: bool) -> String {
     drain::check(view, &site(), node, force).unwrap_err().reason
@@ -99,7 +30,25 @@ fn a_drain_is_refused_if_a_service_would_be_lost() {
     let pinned = web_pinned_to_n1();
     assert!(refusal(&pinned, "n1", UNFORCED).starts_with("web would stay down"));
     assert!(drain::check(&pinned, &site(), "n2", UNFORCED).is_ok());
-    assert!(matches!(drain::progress(&drained(&pinned, "n1", FORCED), "n1"), Progress::Stuck(_)));
+}
+
+#[test]
+fn a_forced_drain_accepts_the_predicted_loss_and_no_other() {
+    assert_eq!(
+        drain::progress(&drained(&web_pinned_to_n1(), "n1", FORCED), "n1"),
+        Progress::Reached(Duration::ZERO)
+    );
+    let surprised = with_attribute(&drained(&cluster(WEB, ""), "n1", FORCED), "n2", "standby", "on");
+    assert!(matches!(
+        drain::progress(&with_attribute(&surprised, "n3", "standby", "on"), "n1"),
+        Progress::Stuck(_)
+    ));
+}
+
+#[test]
+fn a_node_with_a_standby_until_its_reboot_has_not_returned() {
+    let in_standby = edited(&cluster(WEB, ""), |cib| set_transient(cib, "n3", "standby", "on"));
+    assert!(matches!(returning::progress(&in_standby, "n3"), Progress::Stuck(_)));
 }
 
 #[test]
@@ -185,7 +134,7 @@ fn the_node_with_the_services_reboots_last() {
     let steps = |view: &View, last| {
         let nodes = ["n1", "n2", "n3"].map(str::to_owned).into();
         let plan = order::plan(view, &site(), nodes, last, UNFORCED).unwrap();
-        plan.iter().map(|step| format!("{}: {}", step.node, step.moves.join(", "))).collect::<Vec<_>>()
+        plan.steps.iter().map(|step| format!("{}: {}", step.node, step.moves.join(", "))).collect::<Vec<_>>()
     };
     let database = cluster(&format!("{DB}{WEB}"), WEB_WITH_DB);
     assert_eq!(steps(&database, None), ["n2: ", "n3: ", "n1: db-clone is promoted on n2, web moves to n2"]);
@@ -197,33 +146,40 @@ fn the_node_with_the_services_reboots_last() {
     assert_eq!(steps(&prefers_n1, None)[2], "n1: web moves to n2, then web moves to n1");
 }
 
-/// The epoch at which the rolling reboot of [`reason_to_stop`] was stored.
-const REBOOT_EPOCH: u64 = 8;
-
-/// Why n1 would stop a rolling reboot with a timeout of 60 s, whose current node n2 is offline.
-fn reason_to_stop(step: RebootStep, seen_epoch: u64, elapsed_s: i64) -> Option<String> {
-    let mut run = RollingReboot::default();
-    run.nodes = vec!["n2".to_owned()];
-    run.step = step;
-    run.timeout_s = 60;
-    run.epoch = REBOOT_EPOCH;
-    let view = offline(&cluster(WEB, ""), "n2");
-    Supervisor::without_reboot(seen_epoch).reason_to_stop(&run, &view, "n1", elapsed_s)
+#[test]
+fn a_service_runs_on_an_updated_node_before_the_last_old_one_is_patched() {
+    for preferred in ["n1", "n2", "n3"] {
+        for last in [None, Some("n1"), Some("n2"), Some("n3")] {
+            let (view, nodes) =
+                (cluster(WEB, &location("web", preferred, "50")), ["n1", "n2", "n3"].map(str::to_owned));
+            let steps = order::plan(&view, &site(), nodes.into(), last, UNFORCED).unwrap().steps;
+            // The moves that begin with "then" come after a node's reboot.
+            let mut host = preferred;
+            for text in steps[..2].iter().flat_map(|step| &step.moves).chain(steps[2].moves.first()) {
+                host = text.rsplit(' ').next().unwrap();
+            }
+            assert_ne!(host, steps[2].node, "{steps:?}");
+        }
+    }
 }
 
 #[test]
 fn other_nodes_stop_a_reboot_whose_node_is_lost_or_late() {
-    let reason_after = |step, elapsed_s| reason_to_stop(step, REBOOT_EPOCH - 1, elapsed_s);
-    assert_eq!(reason_after(RebootStep::Drain, 0).unwrap(), "n2 has left the cluster");
-    assert_eq!(reason_after(RebootStep::Reboot, 60), None);
-    assert_eq!(reason_after(RebootStep::Reboot, 600).unwrap(), "n2 was not back within 60 s");
-    assert_eq!(reason_after(RebootStep::Command, 600), None);
-}
-
-#[test]
-fn a_reboot_from_a_restored_configuration_is_stopped() {
-    let later_epoch = REBOOT_EPOCH + 12;
-    assert!(reason_to_stop(RebootStep::Reboot, later_epoch, 0).unwrap().contains("restored"));
+    let view = offline(&cluster(WEB, ""), "n2");
+    let reason_after = |step, here, elapsed_s| {
+        let mut run = RollingReboot::default();
+        run.nodes = vec!["n2".to_owned()];
+        run.step = step;
+        run.timeout_s = 60;
+        run.boot = Some("before".to_owned());
+        supervisor::reason_to_stop(&run, &view, here, Duration::from_secs(elapsed_s))
+    };
+    assert_eq!(reason_after(RebootStep::Drain, "n1", 0).unwrap(), "n2 has left the cluster");
+    assert_eq!(reason_after(RebootStep::Reboot, "n1", 60), None);
+    assert_eq!(reason_after(RebootStep::Reboot, "n1", 600).unwrap(), "n2 was not back within 60 s");
+    assert_eq!(reason_after(RebootStep::Command, "n1", 600), None);
+    assert_eq!(reason_after(RebootStep::Drain, "n2", 120), None, "the watch does not count");
+    assert!(reason_after(RebootStep::Drain, "n2", 600).is_some());
 }
 
 /// One line for each planned move, such as `db-clone to n2, with web, skipped: REASON`.
@@ -233,7 +189,7 @@ fn planned_moves(view: &View, site: &Site) -> Vec<String> {
         let reason = planned.reason.map(|reason| format!(", skipped: {reason}")).unwrap_or_default();
         format!("{} to {}{others}{reason}", planned.resource, planned.to)
     };
-    plan::all_moves(view, site, &[]).into_iter().map(describe).collect()
+    plan::all_moves(view, site, &[]).into_iter().map(|planned| describe(planned.report)).collect()
 }
 
 #[test]
@@ -294,45 +250,6 @@ fn a_proof_replaces_an_inconclusive_probe_while_its_fingerprint_holds() {
     let [same, other] = ["same", "other"].map(report);
     assert!(same.contains("web: proved on n2 on 2027-01-1") && !same.contains("it hangs"), "{same}");
     assert!(!other.contains("proved on") && other.contains("it hangs"), "{other}");
-}
-
-/// A CIB in which n1 and n2 have the reason of a standby until the time 100. That of n2 was ended by another tool.
-fn cib_with_standby_reasons() -> Cib {
-    let reason =
-        Reason { by: "ann".to_owned(), since: 10, reason: Some("new disks".to_owned()), until: Some(100) };
-    let mut cib = cluster(WEB, "").cib;
-    for (node, standby) in [("n1", "on"), ("n2", "off")] {
-        records::set(&mut cib, node, "standby", standby);
-        records::write(&mut cib, node, STANDBY_REASON, &reason);
-    }
-    cib
-}
-
-#[test]
-fn the_status_shows_a_reason_only_during_its_standby() {
-    let warnings = records::warnings(&cib_with_standby_reasons());
-    let [warning] = &warnings[..] else { panic!("one node is in standby") };
-    assert!(warning.text.starts_with("n1 is in standby (by ann since 19"));
-    assert!(warning.text.ends_with(": new disks)"));
-}
-
-#[test]
-fn a_reason_ends_with_its_time_or_with_its_standby() {
-    let mut cib = cib_with_standby_reasons();
-    assert_eq!(standby::next_expiry(&cib), Some(0));
-    standby::expire(&mut cib, 99);
-    assert_eq!(standby::next_expiry(&cib), Some(100));
-    assert!(records::is_on(&cib, "n1", "standby"));
-    standby::expire(&mut cib, 100);
-    assert!(!records::is_on(&cib, "n1", "standby"));
-}
-
-#[test]
-fn the_end_of_an_earlier_standby_does_not_end_a_drain() {
-    let mut cib = cib_with_standby_reasons();
-    drain::begin(&mut cib, "n1", &Drain::default());
-    standby::expire(&mut cib, 100);
-    assert!(records::is_on(&cib, "n1", "standby"));
 }
 
 #[test]

@@ -19,6 +19,8 @@ use std::time::Duration;
 pub const NO_NODE: &str = "";
 /// The time that a monitor is allowed, beyond its interval, to set a promotion score.
 const MONITOR_MARGIN_MS: u64 = 1000;
+/// How many monitors a replica gets to regain its promotion score after a switchover.
+const REATTACH_MONITORS: u32 = 4;
 
 /// A CIB, and the scheduler's reading of it.
 pub struct View {
@@ -98,6 +100,11 @@ impl View {
 
     pub fn node(&self, name: &str) -> Option<&NodeState> {
         Some(&self.cluster.observed[self.cluster.config.node(name)?])
+    }
+
+    /// A permanent or transient node attribute.
+    pub fn attribute(&self, node: &str, name: &str) -> Option<&str> {
+        self.node(node)?.attr(name)
     }
 
     /// The names of the cluster nodes, without remote and guest nodes.
@@ -243,6 +250,21 @@ impl View {
         operations.filter(|op| op.enabled && op.name == "monitor" && op.interval_ms > 0)
     }
 
+    /// The interval of the most frequent monitor, in the role in which that is longest. `None` if there is no monitor.
+    pub fn monitor_interval_ms(&self, primitive: ResourceIdx) -> Option<u64> {
+        let shortest = |promoted: bool| {
+            self.monitors(primitive).filter(|op| is_for_role(op, promoted)).map(|op| op.interval_ms).min()
+        };
+        shortest(false).max(shortest(true))
+    }
+
+    /// How long it may take until all replicas have a promotion score again after a switchover.
+    pub fn reattach_time(&self) -> Duration {
+        let promotable = self.services().filter(|&primitive| self.cluster.config.is_promotable(primitive));
+        let longest = promotable.map(|primitive| self.score_refresh_time(primitive)).max();
+        longest.unwrap_or_default() * REATTACH_MONITORS
+    }
+
     /// The time within which an agent replaces a promotion score from before the instance's start.
     pub fn score_refresh_time(&self, primitive: ResourceIdx) -> Duration {
         let longest = self.monitors(primitive).map(|op| op.interval_ms).max();
@@ -261,11 +283,8 @@ impl View {
             .filter(|record| record.result == Verdict::Done)
             .map(|record| record.interval_ms.into())
             .collect();
-        let is_for_role = |op: &&Operation| {
-            (op.role == Some(Role::Promoted)) == instance.promoted && op.role != Some(Role::Stopped)
-        };
-        let mut intervals =
-            self.monitors(instance.primitive).filter(is_for_role).map(|op| op.interval_ms).peekable();
+        let monitors = self.monitors(instance.primitive).filter(|op| is_for_role(op, instance.promoted));
+        let mut intervals = monitors.map(|op| op.interval_ms).peekable();
         intervals.peek().is_none() || intervals.any(|interval| succeeded_intervals.contains(&interval))
     }
 
@@ -301,6 +320,11 @@ impl View {
         };
         format!("the {} of {id} failed on {node} ({result})", action.task)
     }
+}
+
+/// Whether the monitor is one of a running instance in this role.
+fn is_for_role(monitor: &Operation, promoted: bool) -> bool {
+    (monitor.role == Some(Role::Promoted)) == promoted && monitor.role != Some(Role::Stopped)
 }
 
 /// Extracts `db` from an operation key such as `db:1_start_0`, in which `task_part` is `_start_`.

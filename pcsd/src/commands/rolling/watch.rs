@@ -4,13 +4,17 @@
 //! with it. Without such work the cost is one query of that version each second.
 
 use super::follow::Pace;
-use super::records::{self, DRAIN, Drain, MAINTENANCE_REASON, REBOOT, REHEARSAL, STANDBY_REASON};
+use super::records::restored::Seen;
+use super::records::{self, DRAIN, Drain, Reason};
+use super::timers::{self, Clock};
 use super::view::View;
 use super::{
-    background_ctx, drain, error_summary, now, own_name, reboot, rehearsal, returning, standby, start_state,
+    background_ctx, drain, error_summary, now, own_name, preferences, reboot, rehearsal, returning,
+    start_state,
 };
 use crate::app::App;
 use crate::commands::{Ctx, Done, cib};
+use rhapsody_cib::Cib;
 use rhapsody_engine::VersionKey;
 use rhapsody_rest::rolling::TIMEOUT_S;
 use std::collections::HashMap;
@@ -37,6 +41,9 @@ struct Watch {
     has_proofs: bool,
     /// The version of the CIB, including its status, in which refuted proofs were last looked for.
     proofs_checked_at: Option<VersionKey>,
+    /// It is loaded again each time that the cluster has been stopped, since a restore or a new cluster replaces it.
+    seen: Option<Seen>,
+    clock: Clock,
     supervisor: reboot::Supervisor,
     /// The background jobs, by their name in the log.
     jobs: HashMap<String, JoinHandle<()>>,
@@ -48,7 +55,10 @@ pub async fn run(app: Arc<App>) {
     let mut watch = Watch::default();
     loop {
         tokio::time::sleep(TICK).await;
-        let Ok(key) = app.engine().version().await else { continue };
+        let Ok(key) = app.engine().version().await else {
+            (watch.seen, watch.version) = (None, None);
+            continue;
+        };
         start_state::apply(&app).await;
         watch.withdraw_refuted_proofs(&app, key).await;
         watch.check_if_needed(&app, key).await;
@@ -85,10 +95,10 @@ impl Watch {
         // Search the text first, to avoid parsing a CIB that has no records.
         let snapshot = cib::snapshot(ctx).await?;
         self.has_proofs = snapshot.cib.contains(rhapsody_readiness::proofs::ATTRIBUTE_PREFIX);
-        let attributes = [DRAIN, REBOOT, REHEARSAL, STANDBY_REASON, MAINTENANCE_REASON];
-        if !attributes.iter().any(|name| snapshot.cib.contains(name)) {
+        let mut names = records::ATTRIBUTES.iter().chain([&preferences::ATTRIBUTE]);
+        if !names.any(|name| snapshot.cib.contains(name)) {
             let epoch = snapshot.key.map_or(0, |(_, epoch, ..)| epoch);
-            self.supervisor = reboot::Supervisor::without_reboot(epoch);
+            self.remember(&ctx.app, Seen::new(epoch, None, now())).await;
             self.due = None;
             return Ok(());
         }
@@ -96,18 +106,68 @@ impl Watch {
         let (view, here) = (View::read(ctx).await?, own_name(&ctx.app).await);
         self.due = Some(NEXT_TICK);
         // Until it is online with quorum, this node may have an old configuration.
-        if !view.cluster.observed.quorate || !view.is_online(&here) {
+        if !view.cluster.observed.quorate || !view.is_online(&here) || self.tidy(ctx, &view).await? {
             return Ok(());
         }
-        let next_expiry = standby::next_expiry(&view.cib);
-        if next_expiry.is_some_and(|time| time <= now()) {
-            return view.update_if_unchanged(ctx, |cib| standby::expire(cib, now())).await.map(drop);
+        self.remember(&ctx.app, Seen::new(view.cib.version().epoch, Some(&view.cib), now())).await;
+
+        let (timers, rehearsal) = (timers::all(&view.cib), records::rehearsal(&view.cib));
+        let reasons = timers
+            .iter()
+            .map(|timer| &timer.reason)
+            .chain(rehearsal.iter().map(|(_, record)| &record.reason));
+        self.clock.track(&reasons.collect::<Vec<&Reason>>());
+        let next_end = timers.iter().filter_map(|timer| timer.reason.until).min();
+        for timer in timers {
+            let Some(late) = self.clock.lateness(ctx, &view, &timer.reason).await else { continue };
+            let (name, view, here) =
+                (format!("{} of {}", timer.mode.attribute, timer.node), view.clone(), here.clone());
+            self.spawn(ctx, name, move |ctx| async move { timer.expire(&ctx, view, &here, late).await });
         }
         let has_work = self.spawn_jobs(ctx, &view, &here).await?;
         if !has_work {
-            self.due = next_expiry;
+            self.due = next_end;
         }
         Ok(())
+    }
+
+    /// Makes restored records inert, and removes what has outlived its work. Returns whether there was any of that.
+    async fn tidy(&mut self, ctx: &Ctx, view: &View) -> Done<bool> {
+        let restored = self.seen.get_or_insert_with(|| Seen::load(&ctx.app.paths)).restored(&view.cib);
+        let outdated = timers::outdated_reasons(&view.cib);
+        // A node of version 0.3.0 ends a return without knowing of its constraints.
+        let has_leftovers = records::read_all::<Drain>(&view.cib, DRAIN).is_empty()
+            && !preferences::find(&view.cib, preferences::OF_DRAIN).is_empty();
+        if restored.is_empty() && outdated.is_empty() && !has_leftovers {
+            return Ok(false);
+        }
+        let edit = |cib: &mut Cib| {
+            restored.iter().for_each(|record| record.make_inert(cib));
+            outdated.iter().for_each(|(node, attribute)| records::set(cib, node, attribute, ""));
+            if has_leftovers {
+                preferences::remove(cib, preferences::OF_DRAIN);
+            }
+        };
+        if view.update_if_unchanged(ctx, edit).await? && !restored.is_empty() {
+            tracing::warn!(
+                "a restored configuration has records of planned work; that work is not continued"
+            );
+        }
+        // This change has replaced each restored record, and its epoch may be lower than the one that was seen last.
+        self.remember(&ctx.app, Seen::after_tidying(&view.cib, &restored, now())).await;
+        Ok(true)
+    }
+
+    async fn remember(&mut self, app: &Arc<App>, seen: Seen) {
+        if self.seen.as_ref().is_some_and(|last| !last.differs_from(&seen)) {
+            return;
+        }
+        self.seen = Some(seen.clone());
+        let app = app.clone();
+        // After a failure the file is merely older, so it makes no record count as restored.
+        if let Ok(Err(error)) = tokio::task::spawn_blocking(move || seen.store(&app.paths)).await {
+            tracing::debug!("cannot store the state of planned work: {error}");
+        }
     }
 
     /// Spawns the jobs for unfinished drains, returns, rehearsals and reboots. Returns whether there are any of those.
@@ -118,12 +178,17 @@ impl Watch {
             if !(is_standby && record.complete) {
                 has_work = true;
                 let name = format!("drain of {node}");
-                self.spawn(ctx, name, move |ctx| complete_drain_or_return(ctx, node, is_standby));
+                self.spawn(ctx, name, move |ctx| complete_drain_or_return(ctx, node, record, is_standby));
             }
         }
-        if records::rehearsal(&view.cib).is_some() {
+        if let Some((_, record)) = records::rehearsal(&view.cib) {
             has_work = true;
-            self.spawn(ctx, "rehearsal".to_owned(), |ctx| async move { rehearsal::recover(&ctx).await });
+            let overdue = self.clock.lateness(ctx, view, &record.reason).await.map(|_| record);
+            self.spawn(
+                ctx,
+                "rehearsal".to_owned(),
+                |ctx| async move { rehearsal::recover(&ctx, overdue).await },
+            );
         }
         if let Some(run) = self.supervisor.supervise(ctx, view, here).await? {
             has_work = true;
@@ -156,10 +221,10 @@ impl Watch {
 }
 
 /// A node with the record of a drain is being drained while it is in standby, and is returning afterwards.
-async fn complete_drain_or_return(ctx: Ctx, node: String, is_standby: bool) -> Done {
+async fn complete_drain_or_return(ctx: Ctx, node: String, record: Drain, is_standby: bool) -> Done {
     let pace = Pace { poll: TICK, delay: TAKEOVER_DELAY, ..Pace::within(Duration::from_secs(TIMEOUT_S)) };
     if is_standby {
-        drain::complete(&ctx, &node, pace).await
+        drain::complete(&ctx, &node, record, pace).await
     } else {
         returning::complete(&ctx, &node, pace).await
     }

@@ -17,7 +17,7 @@ mod results;
 mod settings;
 mod usage;
 
-pub use results::{Alike, Comparisons, mark_not_compared};
+pub use results::{Alike, Comparisons, mark_not_compared, remove_losses};
 
 use super::blocking;
 use crate::commands::{Ctx, Done, cib, cluster};

@@ -6,6 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The most losses that the problem of one service on one spare names.
 const LOSSES_NAMED_MAX: usize = 3;
+/// The end of the fix of a loss. The evidence has no field that tells those from the results of other probes.
+const COMPARED_AGAIN: &str = "'rhapsody cluster check' compares it again";
 /// The warnings about differences that often keep a service from starting or from serving its clients.
 const DOUBTFUL_DIFFERENCES: [&str; 4] = ["path-missing", "path-extra", "path-access", "path-unwritable"];
 
@@ -77,12 +79,20 @@ fn add_comparison(probed: &mut NodeEvidence, node: &str, id: String, comparison:
     let is_already_missing = matches!(probed.resources.get(&id), Some(ResourceProblem::Missing { .. }));
     if !comparison.losses.is_empty() && !is_already_missing {
         let text = comparison.losses[..comparison.losses.len().min(LOSSES_NAMED_MAX)].join("; ");
-        let fix = format!("correct that on {node}; 'rhapsody cluster check' compares it again");
+        let fix = format!("correct that on {node}; {COMPARED_AGAIN}");
         probed.resources.insert(id, ResourceProblem::Missing { text, fix });
     }
     probed.findings.extend(comparison.warnings);
     // Drop the plain digests of these files, which would also report node-specific settings as differences.
     probed.files.retain(|path, _| !comparison.compared_files.contains(path));
+}
+
+/// Removes the losses that the comparisons have added to the evidence.
+pub fn remove_losses(evidence: &mut Evidence) {
+    let is_loss = |problem: &ResourceProblem| matches!(problem, ResourceProblem::Missing { fix, .. } if fix.ends_with(COMPARED_AGAIN));
+    for probed in evidence.nodes.values_mut() {
+        probed.resources.retain(|_, problem| !is_loss(problem));
+    }
 }
 
 /// Records that it is unknown whether a service would start on a spare, because the two nodes were not compared.

@@ -3,14 +3,16 @@
 pub mod machine;
 pub(super) mod order;
 mod steps;
-mod supervisor;
+pub(super) mod supervisor;
 
 pub(super) use steps::take_step;
 pub(super) use supervisor::Supervisor;
 
-use super::records::{self, DRAIN, Drain, REBOOT};
+use super::gate::{Known, Refusal};
+use super::records::{self, REBOOT};
+use super::returning::Hold;
 use super::view::{NO_NODE, View};
-use super::{now, own_name, returning, timeout, update_cib};
+use super::{drain, gate, now, own_name, returning, timeout, update_cib, validate_watch};
 use crate::auth::User;
 use crate::commands::readiness::planned;
 use crate::commands::resource::simulate;
@@ -22,8 +24,6 @@ use rhapsody_rest::rolling::{CommandEnded, NodeReboot, RebootRequest, RebootStep
 use rhapsody_rest::{CLUSTER_REBOOT_OBSTACLE, Nothing};
 use std::time::Duration;
 
-/// The reason that the drains of a rolling reboot record. It distinguishes them from an administrator's drains.
-const DRAIN_REASON: &str = "rolling reboot";
 /// The timeout for a node's response to whether it can reboot.
 const NODE_TIMEOUT: Duration = Duration::from_secs(20);
 /// The error of the user's command is cut to this length, because it is stored in the CIB.
@@ -37,12 +37,20 @@ pub async fn start(ctx: &Ctx, request: RebootRequest) -> Done<Vec<NodeReboot>> {
     let force = request.force_flags.force();
     let nodes = select_nodes(ctx, &view, &request.nodes, force)?;
     require_nodes_can_reboot(ctx, &nodes).await?;
+    let watch_s = validate_watch(ctx, request.watch_s)?;
 
+    if !request.dry_run {
+        planned::probe(ctx).await;
+    }
     let site = planned::site(ctx).await;
     let last = request.last;
-    let plan = simulate(ctx, move || Ok(order::plan(&view, &site, nodes, last.as_deref(), force))).await?;
-    let plan = plan.map_err(|refused| refused.refusal.report(ctx, &refused.node))?;
+    let prepare =
+        move || Ok((order::plan(&view, &site, nodes, last.as_deref(), force), Known::of(&view, &site, None)));
+    let (plan, known) = simulate(ctx, prepare).await?;
+    let order::Plan { steps: plan, handovers } =
+        plan.map_err(|refused| drain::refuse(ctx, &refused.node, refused.refusal))?;
     if request.dry_run {
+        gate::handover::warn_of_unsupported(ctx, &handovers);
         return Ok(plan);
     }
 
@@ -53,6 +61,8 @@ pub async fn start(ctx: &Ctx, request: RebootRequest) -> Done<Vec<NodeReboot>> {
     run.nodes = plan.iter().map(|step| step.node.clone()).collect();
     run.runs_command = request.runs_command;
     run.timeout_s = timeout(request.wait_timeout).as_secs();
+    run.watch_s = watch_s;
+    run.known_problems = Some(known.0);
     update_cib(ctx, |cib| require_no_reboot(ctx, cib).map(|()| store(cib, run.clone()))).await?;
     Ok(plan)
 }
@@ -79,11 +89,14 @@ pub async fn resume(ctx: &Ctx, _: Nothing) -> Done {
 
 /// Ends the rolling reboot early.
 pub async fn cancel(ctx: &Ctx, _: Nothing) -> Done {
+    planned::authorize(ctx).await?;
+    let run = records::unfinished_reboot(&cib::whole(ctx).await?).unwrap_or_default();
+    let hold = Hold::prepare(ctx, run.node().unwrap_or_default()).await?;
     let cancel = |run: &mut RollingReboot, node: &str, cib: &mut Cib| {
         // Leave the node drained during its command, which may still run or may have left the node half patched.
         let stays_drained = run.step == RebootStep::Command;
         if !stays_drained {
-            end_standby_of_reboot(cib, node);
+            end_standby_of_reboot(cib, node, None, &hold);
         }
         run.step = RebootStep::Cancelled;
         run.stopped = None;
@@ -199,8 +212,7 @@ async fn edit_if_unchanged(
 /// Writes the state to the first node of the rolling reboot that still exists, and removes it from all others.
 fn store(cib: &mut Cib, mut run: RollingReboot) {
     run.step_since = now();
-    // This change raises the epoch by one.
-    run.epoch = cib.version().epoch + 1;
+    run.known_problems = run.node().and(run.known_problems.clone());
     let configured: Vec<String> = records::nodes(cib).map(|(node, _)| node.to_owned()).collect();
     let holder = run.nodes.iter().find(|node| configured.contains(node));
     for node in configured.iter().filter(|node| Some(*node) != holder) {
@@ -211,10 +223,11 @@ fn store(cib: &mut Cib, mut run: RollingReboot) {
     }
 }
 
-/// Ends the standby of a node, if a rolling reboot has drained it.
-fn end_standby_of_reboot(cib: &mut Cib, node: &str) {
-    let record = records::read::<Drain>(cib, node, DRAIN);
-    if record.is_some_and(|record| record.reason.reason.as_deref() == Some(DRAIN_REASON)) {
-        returning::end_standby(cib, node);
+/// Ends the standby of a node, if it is that of a rolling reboot. `refusal` is the gate's, if that is the reason.
+fn end_standby_of_reboot(cib: &mut Cib, node: &str, refusal: Option<&Refusal>, hold: &Hold) {
+    match (drain::active_drain(cib, node).filter(|_| records::claim(cib, node).is_none()), refusal) {
+        (Some(record), Some(refusal)) => drain::undo(cib, node, record, refusal, hold),
+        (Some(_), None) => returning::begin(cib, node, hold),
+        (None, _) => {}
     }
 }

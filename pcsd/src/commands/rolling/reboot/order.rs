@@ -1,9 +1,13 @@
 //! The order of a rolling reboot. A service that moves to a node that has yet to reboot must move again, so the next
 //! node is the one whose drain causes the fewest such moves.
+//!
+//! In any order, the last old node that can run a service is drained before it is patched. So the service has then run
+//! on an updated node, and has passed the gate's watch there.
 
-use crate::commands::rolling::drain::{self, Refusal};
-use crate::commands::rolling::records;
+use crate::commands::rolling::gate::Refusal;
+use crate::commands::rolling::gate::handover::{self, Handover};
 use crate::commands::rolling::view::{Placement, View, promotion_score_attribute};
+use crate::commands::rolling::{drain, records};
 use rhapsody_cib::{Cib, nvpair};
 use rhapsody_readiness::{Site, outlook};
 use rhapsody_rest::rolling::NodeReboot;
@@ -13,6 +17,13 @@ use rhapsody_rest::rolling::NodeReboot;
 pub struct RefusedDrain {
     pub node: String,
     pub refusal: Refusal,
+}
+
+/// The nodes in their order, and the switchovers that their drains are predicted to cause.
+#[derive(Debug)]
+pub struct Plan {
+    pub steps: Vec<NodeReboot>,
+    pub handovers: Vec<Handover>,
 }
 
 /// A node that could reboot next.
@@ -31,9 +42,9 @@ pub fn plan(
     mut remaining: Vec<String>,
     last: Option<&str>,
     force: bool,
-) -> Result<Vec<NodeReboot>, RefusedDrain> {
+) -> Result<Plan, RefusedDrain> {
     let mut view = settled(&view.cib, site);
-    let mut steps = Vec::new();
+    let (mut steps, mut handovers) = (Vec::new(), Vec::new());
     while let Some(Candidate { node, drained, .. }) = best_candidate(&view, site, &remaining, last) {
         if let Err(refusal) = drain::check(&view, site, &node, force) {
             return Err(RefusedDrain { node, refusal });
@@ -46,9 +57,10 @@ pub fn plan(
         step.moves = describe_moves(&view, &drained);
         step.moves.extend(describe_moves(&drained, &returned).iter().map(|text| format!("then {text}")));
         steps.push(step);
+        handovers.extend(handover::between(&view, &drained));
         view = returned;
     }
-    Ok(steps)
+    Ok(Plan { steps, handovers })
 }
 
 /// Finds the node with the fewest repeated moves. Among equals, it is the one with the fewest services.

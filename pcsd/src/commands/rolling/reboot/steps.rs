@@ -1,17 +1,16 @@
 //! The steps that a node takes when it is the current node of a rolling reboot.
 
-use super::{DRAIN_REASON, edit_if_unchanged, end_standby_of_reboot, machine};
+use super::{edit_if_unchanged, end_standby_of_reboot, machine};
 use crate::commands::fence_test::probe::boot_id;
-use crate::commands::readiness::planned;
-use crate::commands::resource::simulate;
 use crate::commands::rolling::follow::Pace;
-use crate::commands::rolling::records::{self, DRAIN, Drain, Reason};
+use crate::commands::rolling::gate::{self, Kind, Known, Refusal, Step, Watch};
+use crate::commands::rolling::records::{self, REBOOT_REASON, Reason};
+use crate::commands::rolling::returning::{self, Hold};
 use crate::commands::rolling::view::View;
-use crate::commands::rolling::{comma_list, drain, error_summary, returning, timeout};
+use crate::commands::rolling::{comma_list, drain, error_summary, timeout};
 use crate::commands::{Ctx, Done};
 use rhapsody_api::core::{FenceEvent, FenceState};
 use rhapsody_cib::Cib;
-use rhapsody_readiness::Site;
 use rhapsody_rest::rolling::{RebootStep, RollingReboot};
 use std::time::Duration;
 
@@ -33,17 +32,28 @@ pub async fn take_step(ctx: Ctx, run: RollingReboot) -> Done {
     }
 }
 
+fn drain_request(run: &RollingReboot, node: &str) -> drain::Request {
+    drain::Request {
+        node: node.to_owned(),
+        reason: Reason { by: run.by.clone(), reason: Some(REBOOT_REASON.to_owned()), ..Reason::default() },
+        force: run.force,
+        watch_s: run.watch_s,
+        is_for_reboot: true,
+        known: run.known_problems.clone().map(Known),
+    }
+}
+
+/// Returns a reason to give up a step whose rolling reboot has been changed by a user or by another node.
+fn cancellation(view: &View, run: &RollingReboot) -> Option<String> {
+    (records::reboot(&view.cib).as_ref() != Some(run)).then(|| "the rolling reboot was cancelled".to_owned())
+}
+
 async fn drain_node(ctx: &Ctx, run: &RollingReboot, node: &str, pace: Pace) -> Done {
-    let reason = Reason { by: run.by.clone(), reason: Some(DRAIN_REASON.to_owned()), ..Reason::default() };
-    let request = drain::Request { node: node.to_owned(), reason, force: run.force };
     let obstacle = |view: &View| {
-        if records::reboot(&view.cib).as_ref() != Some(run) {
-            return Some("the rolling reboot was cancelled".to_owned());
-        }
-        view.other_node_offline(node).filter(|_| !run.force)
+        cancellation(view, run).or_else(|| view.other_node_offline(node).filter(|_| !run.force))
     };
-    if drain::run(ctx, &request, pace, obstacle).await.is_err() {
-        return stop_and_undo_drain(ctx, run, error_summary(ctx)).await;
+    if drain::run(ctx, &drain_request(run, node), pace, obstacle).await.is_err() {
+        return stop_and_undo_drain(ctx, run, Refusal::absolute(error_summary(ctx))).await;
     }
     let next_step = if run.runs_command { RebootStep::Command } else { RebootStep::Reboot };
     edit_if_unchanged(ctx, run, |run, _| run.step = next_step).await.map(drop)
@@ -51,10 +61,11 @@ async fn drain_node(ctx: &Ctx, run: &RollingReboot, node: &str, pace: Pace) -> D
 
 /// Records the boot id and reboots the machine, which ends this process.
 async fn reboot_node(ctx: &Ctx, run: &RollingReboot, node: &str) -> Done {
-    let (view, site) = (View::read(ctx).await?, planned::site(ctx).await);
-    let (name, force) = (node.to_owned(), run.force);
-    if let Some(reason) = simulate(ctx, move || Ok(reboot_obstacle(&view, &site, &name, force))).await? {
-        return stop_and_undo_drain(ctx, run, reason).await;
+    // The user's command may have run for a long time since the drain.
+    let record = drain::active_drain(&View::read(ctx).await?.cib, node).unwrap_or_default();
+    let obstacle = |view: &View| cancellation(view, run).or_else(|| reboot_obstacle(view, node, run.force));
+    if let Err(refusal) = drain::confirm(ctx, &drain_request(run, node), &record, obstacle).await? {
+        return stop_and_undo_drain(ctx, run, refusal).await;
     }
     let boot = boot_id().unwrap_or_default();
     let Some(run) = edit_if_unchanged(ctx, run, |run, _| run.boot = Some(boot.clone())).await? else {
@@ -67,35 +78,34 @@ async fn reboot_node(ctx: &Ctx, run: &RollingReboot, node: &str) -> Done {
     };
     tokio::time::sleep(SHUTDOWN_TIMEOUT).await;
     // If the cluster on this node has stopped for a shutdown after all, this fails and the start request remains.
-    stop_and_undo_drain(ctx, &run, format!("{node} cannot reboot: {reason}")).await?;
+    stop_and_undo_drain(ctx, &run, Refusal::absolute(format!("{node} cannot reboot: {reason}"))).await?;
     machine::clear_start_request(&ctx.app);
     Ok(())
 }
 
-/// Repeats the checks of the drain just before the reboot, because the user's command may have run for a long time.
-fn reboot_obstacle(view: &View, site: &Site, node: &str, force: bool) -> Option<String> {
-    let is_empty = view.node(node).is_some_and(|state| state.standby && state.active.is_empty());
-    let Some(record) = records::read::<Drain>(&view.cib, node, DRAIN).filter(|_| is_empty) else {
+/// Returns the reason, if the drain no longer holds.
+fn reboot_obstacle(view: &View, node: &str, force: bool) -> Option<String> {
+    let is_empty = view.node(node).is_some_and(|state| state.active.is_empty() && !state.maintenance);
+    let Some(record) = drain::active_drain(&view.cib, node).filter(|_| is_empty) else {
         return Some(format!("{node} is no longer drained"));
     };
-    if let Some(reason) = view.other_node_out(node, force) {
-        return Some(reason);
+    if view.cluster.config.settings.maintenance {
+        return Some("the cluster is in maintenance mode".to_owned());
     }
     let newly_down = &view.down_services() - &record.down;
-    if !newly_down.is_empty() {
-        return Some(format!("{} does not run", comma_list(newly_down)));
-    }
-    drain::check(view, site, node, force).err().map(|refusal| refusal.reason)
+    let outage = (!newly_down.is_empty()).then(|| format!("{} does not run", comma_list(newly_down)));
+    view.other_node_out(node, force).or(outage)
 }
 
 /// Stops the rolling reboot before the node has rebooted, and ends the node's standby.
-async fn stop_and_undo_drain(ctx: &Ctx, run: &RollingReboot, reason: String) -> Done {
+async fn stop_and_undo_drain(ctx: &Ctx, run: &RollingReboot, refusal: Refusal) -> Done {
     let node = run.node().unwrap_or_default();
+    let hold = Hold::prepare(ctx, node).await?;
     let stop = |run: &mut RollingReboot, cib: &mut Cib| {
         run.step = RebootStep::Drain;
         run.boot = None;
-        run.stopped = Some(reason.clone());
-        end_standby_of_reboot(cib, node);
+        run.stopped = Some(refusal.reason.clone());
+        end_standby_of_reboot(cib, node, Some(&refusal), &hold);
     };
     edit_if_unchanged(ctx, run, stop).await.map(drop)
 }
@@ -113,9 +123,31 @@ async fn begin_return(ctx: &Ctx, run: &RollingReboot) -> Done {
     edit_if_unchanged(ctx, run, advance).await.map(drop)
 }
 
+/// Returns the node, and watches what it runs then: the instances of clones, and the services that have moved back.
 async fn return_node(ctx: &Ctx, run: &RollingReboot, node: &str, pace: Pace) -> Done {
+    let stop =
+        async |reason: String| edit_if_unchanged(ctx, run, |run, _| run.stopped = Some(reason.clone())).await;
+    let before = View::read(ctx).await?;
+    if let Some(claim) = records::claim(&before.cib, node) {
+        return stop(claim).await.map(drop);
+    }
     if returning::run(ctx, node, pace).await.is_err() {
-        return edit_if_unchanged(ctx, run, |run, _| run.stopped = Some(error_summary(ctx))).await.map(drop);
+        return stop(error_summary(ctx)).await.map(drop);
+    }
+    let after = View::read(ctx).await?;
+    let services =
+        after.instances().filter(|instance| instance.node == node).map(|instance| instance.id.to_owned());
+    let request = drain_request(run, node);
+    let watch = Some(Watch::new(&before, services.collect(), None, run.watch_s));
+    let step = Step { known: request.known.clone(), watch, force: run.force, ..Step::default() };
+    if let Err(refusal) = gate::pass(ctx, &step, None, |view| cancellation(view, run)).await? {
+        let is_stopped = stop(refusal.reason).await?.is_some();
+        if is_stopped && refusal.kind == Kind::ServiceFailed {
+            // The node that has just been updated is the likely cause, so the others serve again.
+            let request = drain::Request { known: None, watch_s: Some(0), ..request };
+            drain::run(ctx, &request, Pace::within(timeout(run.timeout_s)), |_| None).await?;
+        }
+        return Ok(());
     }
     let fencing = fencing_since(ctx, run.since).await;
     edit_if_unchanged(ctx, run, |run, _| advance_to_next_node(run, fencing.clone())).await.map(drop)

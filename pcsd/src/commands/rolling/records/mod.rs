@@ -2,10 +2,12 @@
 //!
 //! A record never duplicates the attributes `standby` and `maintenance`, because any tool may change those.
 
+pub mod restored;
 mod status;
 
-pub use status::warnings;
+pub use status::{overdue, warnings};
 
+use super::gate::{Known, Watch};
 use super::view::Placement;
 use rhapsody_cib::time::format_local;
 use rhapsody_cib::{Cib, Element, boolean, nvpair};
@@ -24,9 +26,12 @@ pub const REHEARSAL: &str = "rhapsody-rehearsal";
 pub const STANDBY_REASON: &str = "rhapsody-standby";
 /// The attribute with the [`Reason`] of a node's maintenance.
 pub const MAINTENANCE_REASON: &str = "rhapsody-maintenance";
+pub const ATTRIBUTES: [&str; 5] = [DRAIN, REBOOT, REHEARSAL, STANDBY_REASON, MAINTENANCE_REASON];
+/// The reason that the drains of a rolling reboot record.
+pub const REBOOT_REASON: &str = "rolling reboot";
 
 /// A mode that takes a node out of service.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq)]
 pub struct Mode {
     /// The node attribute that turns the mode on.
     pub attribute: &'static str,
@@ -37,6 +42,18 @@ impl Mode {
     pub const STANDBY: Mode = Mode { attribute: "standby", reason_attribute: STANDBY_REASON };
     pub const MAINTENANCE: Mode = Mode { attribute: "maintenance", reason_attribute: MAINTENANCE_REASON };
     pub const ALL: [Mode; 2] = [Mode::STANDBY, Mode::MAINTENANCE];
+
+    /// Whether the mode still has the value that is set with a reason. Another value is another administrator's.
+    pub fn is_as_recorded(self, cib: &Cib, node: &str) -> bool {
+        get(cib, node, self.attribute) == Some("on")
+    }
+
+    /// The nodes that are in this mode for a recorded reason.
+    pub fn reasons(self, cib: &Cib) -> Vec<(String, Reason)> {
+        let mut reasons = read_all(cib, self.reason_attribute);
+        reasons.retain(|(node, _)| self.is_as_recorded(cib, node));
+        reasons
+    }
 }
 
 /// The user, time and reason of planned work. Times are in seconds since 1970.
@@ -49,6 +66,9 @@ pub struct Reason {
     pub reason: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub until: Option<i64>,
+    /// A sentence on why a maintenance was not ended at its time.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub overdue: Option<String>,
 }
 
 /// The record of a drain. It exists until the node has returned, and no other node is drained meanwhile.
@@ -63,6 +83,24 @@ pub struct Drain {
     pub down: BTreeSet<String>,
     /// The cloned primitives that ran on the node.
     pub clones: BTreeMap<String, Instances>,
+    /// It is missing in a record that version 0.3.0 has written or changed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub start: Option<DrainStart>,
+    /// The reason why the drain was undone. The pcsd that notices it may not be the one that has the command.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub undone: Option<String>,
+}
+
+/// What the gate must know of the beginning of a drain.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct DrainStart {
+    pub is_for_reboot: bool,
+    pub force: bool,
+    pub known: Known,
+    pub watch: Watch,
+    /// The placements on the node, which are restored if a service fails elsewhere.
+    pub homes: BTreeSet<Placement>,
 }
 
 /// The number of a clone's instances before a drain.
@@ -135,9 +173,11 @@ pub fn read<T: DeserializeOwned>(cib: &Cib, node: &str, name: &str) -> Option<T>
     serde_json::from_str(get(cib, node, name)?).ok()
 }
 
-/// Stores a record as JSON.
+/// Stores a record as JSON, with the epoch that this change of the configuration will have. See [`restored`].
 pub fn write(cib: &mut Cib, node: &str, name: &str, record: &impl Serialize) {
-    set(cib, node, name, &serde_json::to_string(record).unwrap_or_default());
+    let mut json = serde_json::json!(record);
+    json["epoch"] = (cib.version().epoch + 1).into();
+    set(cib, node, name, &json.to_string());
 }
 
 /// Reads the record of this name from each node that has one, and returns it with the node's name.
@@ -164,7 +204,23 @@ pub fn rehearsal(cib: &Cib) -> Option<(String, Rehearsal)> {
     read_all(cib, REHEARSAL).pop()
 }
 
+/// Describes the drain or standby with which an administrator has taken the node out.
+pub fn claim(cib: &Cib, node: &str) -> Option<String> {
+    let reason = Mode::STANDBY.reasons(cib).into_iter().find(|(name, _)| name == node);
+    match (read::<Drain>(cib, node, DRAIN), reason) {
+        (_, Some((_, reason))) => Some(format!("{node} is in standby ({reason})")),
+        (Some(drain), _) if drain.is_for_reboot() => None,
+        (Some(drain), _) => Some(format!("{node} is {} ({})", drain.state(cib, node), drain.reason)),
+        (None, _) => is_on(cib, node, "standby").then(|| format!("{node} is in standby")),
+    }
+}
+
 impl Drain {
+    pub fn is_for_reboot(&self) -> bool {
+        let has_its_reason = || self.reason.reason.as_deref() == Some(REBOOT_REASON);
+        self.start.as_ref().map_or_else(has_its_reason, |start| start.is_for_reboot)
+    }
+
     /// The phase of the drain, in words that follow "the node is".
     pub fn state(&self, cib: &Cib, node: &str) -> &'static str {
         match (is_on(cib, node, "standby"), self.complete) {

@@ -1,6 +1,7 @@
 //! The warnings about planned work that the status shows.
 
-use super::{DRAIN, Drain, Mode, Reason, Rehearsal, is_on, read_all, rehearsal, unfinished_reboot};
+use super::{DRAIN, Drain, Mode, Reason, Rehearsal, read_all, rehearsal, unfinished_reboot};
+use crate::commands::rolling::preferences;
 use rhapsody_cib::Cib;
 use rhapsody_cib::time::format_local;
 use rhapsody_rest::rolling::{RebootStep, RollingReboot};
@@ -10,13 +11,12 @@ use rhapsody_status::Warning;
 /// rehearsal.
 pub fn warnings(cib: &Cib) -> Vec<Warning> {
     let mut warnings = Vec::new();
-    for Mode { attribute, reason_attribute } in Mode::ALL {
-        for (node, reason) in read_all::<Reason>(cib, reason_attribute) {
-            if is_on(cib, &node, attribute) {
-                warnings.push(warning("NODE_IS_OUT", &format!("{node} is in {attribute} ({reason})")));
-            }
+    for mode in Mode::ALL {
+        for (node, reason) in mode.reasons(cib).into_iter().filter(|(_, reason)| reason.overdue.is_none()) {
+            warnings.push(warning("NODE_IS_OUT", &format!("{node} is in {} ({reason})", mode.attribute)));
         }
     }
+    warnings.extend(overdue(cib).iter().map(|text| warning("MAINTENANCE_OVERDUE", text)));
     warnings
         .extend(read_all::<Drain>(cib, DRAIN).iter().map(|(node, drain)| drain_warning(cib, node, drain)));
     warnings.extend(unfinished_reboot(cib).map(|run| reboot_warning(&run)));
@@ -24,9 +24,27 @@ pub fn warnings(cib: &Cib) -> Vec<Warning> {
     warnings
 }
 
+/// A message for each maintenance that its timer could not end.
+pub fn overdue(cib: &Cib) -> Vec<String> {
+    let describe = |(node, reason): (String, Reason)| {
+        Some(format!(
+            "The maintenance of {node} is overdue ({reason}). {}. When the work is done, run 'rhapsody node unmaintenance {node}'",
+            reason.overdue.as_ref()?
+        ))
+    };
+    Mode::MAINTENANCE.reasons(cib).into_iter().filter_map(describe).collect()
+}
+
 fn drain_warning(cib: &Cib, node: &str, drain: &Drain) -> Warning {
-    let state = drain.state(cib, node);
-    warning("NODE_IS_OUT", &format!("{node} is {state} ({}): 'rhapsody node return {node}'", drain.reason))
+    let (state, reason) = (drain.state(cib, node), &drain.reason);
+    let ids = preferences::find(cib, preferences::OF_DRAIN)
+        .into_iter()
+        .filter_map(|element| cib.attr(element, "id"));
+    let constraints: String = ids.map(|id| format!(", with the constraint {id}")).collect();
+    warning(
+        "NODE_IS_OUT",
+        &format!("{node} is {state} ({reason}){constraints}: 'rhapsody node return {node}'"),
+    )
 }
 
 fn reboot_warning(run: &RollingReboot) -> Warning {

@@ -2,7 +2,6 @@
 //!
 //! Its constraints only prefer nodes, and they expire, so a leftover one keeps no service down.
 
-mod constraints;
 pub mod fingerprints;
 mod mover;
 mod moving;
@@ -12,20 +11,20 @@ pub mod proofs;
 pub(super) use moving::recover;
 
 use super::view::{NO_NODE, View};
-use super::{records, timeout};
+use super::{gate, records, timeout, validate_watch};
 use crate::commands::readiness::{self, planned};
 use crate::commands::resource::simulate;
 use crate::commands::{Ctx, Done, Stop};
 use rhapsody_api::messages;
 use rhapsody_rest::readiness::Check;
-use rhapsody_rest::rolling::{RehearsalRequest, Rehearse, RehearsedMove};
+use rhapsody_rest::rolling::{MoveResult, RehearsalRequest, Rehearse, RehearsedMove};
 
 /// Lists the moves that a rehearsal would make, and those that it would skip. Unless it is a dry run, an interrupted
 /// rehearsal is undone first.
 pub async fn list(ctx: &Ctx, request: RehearsalRequest) -> Done<Vec<RehearsedMove>> {
     planned::authorize(ctx).await?;
     if !request.dry_run {
-        recover(ctx).await?;
+        recover(ctx, None).await?;
     }
     let view = View::read(ctx).await?;
     require_no_other_work(ctx, &view)?;
@@ -34,7 +33,11 @@ pub async fn list(ctx: &Ctx, request: RehearsalRequest) -> Done<Vec<RehearsedMov
     // Probe the nodes, so that the plan skips the starts that would fail.
     readiness::check(ctx, Check { probe: true, ..Check::default() }).await?;
     let site = planned::site(ctx).await;
-    simulate(ctx, move || Ok(plan::all_moves(&view, &site, &resources))).await
+    let moves = simulate(ctx, move || Ok(plan::all_moves(&view, &site, &resources))).await?;
+    let possible = moves.iter().filter(|planned| planned.report.result == MoveResult::Planned);
+    let handovers: Vec<_> = possible.flat_map(|planned| planned.handovers.clone()).collect();
+    gate::handover::warn_of_unsupported(ctx, &handovers);
+    Ok(moves.into_iter().map(|planned| planned.report).collect())
 }
 
 /// Moves the service to the node and back. A failed move is returned as a result, not as an error.
@@ -45,7 +48,12 @@ pub async fn run(ctx: &Ctx, request: Rehearse) -> Done<Vec<RehearsedMove>> {
     if view.node(&request.node).is_none() {
         return Err(ctx.stop(messages::node_not_found(&request.node)));
     }
-    moving::there_and_back(ctx, &resource, &request.node, timeout(request.wait_timeout)).await
+    let options = mover::Options {
+        timeout: timeout(request.wait_timeout),
+        watch_s: validate_watch(ctx, request.watch_s)?,
+        force: request.force_flags.force(),
+    };
+    moving::there_and_back(ctx, &resource, &request.node, options).await
 }
 
 fn refuse(ctx: &Ctx, reason: &str) -> Stop {

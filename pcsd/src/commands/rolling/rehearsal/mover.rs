@@ -1,16 +1,16 @@
 //! Makes the moves of a rehearsal: it stores the constraints and the record, and waits for the services.
 
-use super::constraints::{self, Preference};
 use super::{plan, refuse};
-use crate::commands::readiness::planned;
-use crate::commands::resource::simulate;
 use crate::commands::rolling::follow::{Pace, Progress, follow};
+use crate::commands::rolling::gate::stability::WATCH_MIN_S;
+use crate::commands::rolling::gate::{self, Change, Known, Step, Watch};
+use crate::commands::rolling::preferences::{self, OF_REHEARSAL, Preference, Terms};
 use crate::commands::rolling::records::{self, REHEARSAL, Rehearsal};
 use crate::commands::rolling::view::{Failure, Placement, View};
 use crate::commands::rolling::{comma_list, now, update_cib};
 use crate::commands::{Ctx, Done};
 use rhapsody_cib::Cib;
-use rhapsody_readiness::findings;
+use rhapsody_scheduler::config::ResourceIdx;
 use rustix::fs::{FlockOperation, flock};
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -19,10 +19,19 @@ use tokio::time::Instant;
 
 /// The polling interval, which is also the resolution of a measured outage.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
-/// A service must stay up this long after its start to count as proved.
-const PROOF_HOLD: Duration = Duration::from_secs(2);
 /// The time beyond the timeout of a step before another node takes over.
 const TAKEOVER_MARGIN_S: i64 = 30;
+const CANCELLED: &str = "the command was cancelled";
+
+/// The options of a rehearsal's request.
+#[derive(Clone, Copy, Default)]
+pub struct Options {
+    /// The timeout of each wait.
+    pub timeout: Duration,
+    /// Replaces the default time of each watch.
+    pub watch_s: Option<u64>,
+    pub force: bool,
+}
 
 /// The rehearsal that this process carries out.
 pub struct Mover<'a> {
@@ -30,8 +39,11 @@ pub struct Mover<'a> {
     /// The name of this node.
     here: String,
     pub record: Rehearsal,
-    /// The timeout of each wait.
-    timeout: Duration,
+    pub options: Options,
+    /// The problems before the move. A rehearsal that was taken over reports no success, and needs none.
+    pub known: Option<Known>,
+    /// The time that the gate may take after a move.
+    pub time_at_gate: Duration,
     /// The lock that shows that a process runs this node's rehearsal. The kernel releases it if the process dies.
     _lock: File,
 }
@@ -54,53 +66,127 @@ enum Direction {
 
 impl<'a> Mover<'a> {
     /// Takes this node's rehearsal lock. Returns `None` if that fails, usually because another rehearsal holds it.
-    pub fn lock(ctx: &'a Ctx, here: String, record: Rehearsal, timeout: Duration) -> Option<Mover<'a>> {
+    pub fn lock(ctx: &'a Ctx, here: String, record: Rehearsal, options: Options) -> Option<Mover<'a>> {
         let file = File::create(ctx.app.paths.pcsd("rehearsal.lock")).ok()?;
         flock(&file, FlockOperation::NonBlockingLockExclusive).ok()?;
-        Some(Mover { ctx, here, record, timeout, _lock: file })
+        Some(Mover { ctx, here, record, options, known: None, time_at_gate: Duration::ZERO, _lock: file })
+    }
+
+    /// Must come before the constraints are stored.
+    pub async fn activate(&self, preferences: &[Preference]) {
+        preferences::activate(self.ctx, preferences, self.record.reason.since).await;
     }
 
     /// Replaces the constraints, and extends the time for which this node owns the rehearsal.
     pub fn store(&self, cib: &mut Cib, preferences: &[Preference]) {
         remove_rehearsal(cib);
         // Allow two timeouts, because the constraints of the outward move must also last while a replica catches up.
-        let until = now() + 2 * self.timeout.as_secs() as i64 + TAKEOVER_MARGIN_S;
+        let until =
+            now() + (2 * self.options.timeout + self.time_at_gate).as_secs() as i64 + TAKEOVER_MARGIN_S;
         let mut record = self.record.clone();
         record.reason.until = Some(until);
-        record.constraints = constraints::add(cib, preferences, &self.here, until);
+        let (owner, began) = (Some(self.here.as_str()), Some(record.reason.since));
+        let terms = Terms { work: OF_REHEARSAL, owner, began, until: Some(until) };
+        record.constraints = preferences::add(cib, preferences, &terms);
         records::write(cib, &self.here, REHEARSAL, &record);
     }
 
-    /// Waits for the move that the stored constraints cause.
+    /// Waits for the move that the stored constraints cause, and watches the services on the spare.
     pub async fn await_outward_move(&self, before: &View, arrivals: &BTreeSet<Placement>) -> Done<Leg> {
-        self.await_move(before, arrivals, Direction::Outward).await
+        let mut leg = self.await_move(before, arrivals, Direction::Outward).await?;
+        if leg.failure.is_none() {
+            leg.failure = self.pass_gate(before, arrivals, self.options.watch_s).await?;
+        }
+        Ok(leg)
+    }
+
+    /// The preferences that keep each promoted role that has moved where it is now.
+    pub fn holds(&self, view: &View) -> Vec<Preference> {
+        let has_moved = |placement: &Placement| {
+            placement.promoted
+                && !self.record.homes.contains(placement)
+                && self.record.homes.iter().any(|home| home.resource == placement.resource)
+        };
+        view.placements().into_iter().filter(has_moved).map(Preference::destination).collect()
     }
 
     /// Moves everything back, and ends the rehearsal.
     ///
     /// If the rehearsal has moved a promoted role, this first waits until the former primaries have caught up as
     /// replicas. If they do not, nothing is moved back, and the result has the reason. During that wait the constraints
-    /// of the outward move stay in place if it has succeeded (`has_arrived`), and are removed otherwise.
+    /// of the outward move stay in place if it has succeeded (`has_arrived`), and the [holds](Self::holds) otherwise.
     pub async fn restore(&self, before: &View, has_arrived: bool) -> Done<Leg> {
         let homes = &self.record.homes;
+        let preferences: Vec<Preference> = homes.iter().cloned().map(Preference::destination).collect();
         let mut obstacle = None;
         if homes.iter().any(|home| home.promoted) {
             if !has_arrived {
-                self.update_as_owner(|cib| self.store(cib, &[])).await?;
+                let holds = self.holds(&*View::read(self.ctx).await?);
+                self.activate(&holds).await;
+                self.update_as_owner(|cib| self.store(cib, &holds)).await?;
             }
-            obstacle = self.await_replicas().await?;
+            obstacle = self.await_replicas(&preferences).await?;
+        } else {
+            self.activate(&preferences).await;
         }
         let began = Instant::now();
-        let leg = if obstacle.is_some() {
-            Leg { began, began_unix_s: now(), arrived: None, failure: obstacle }
-        } else {
-            let preferences: Vec<Preference> = homes.iter().cloned().map(Preference::destination).collect();
-            self.update_as_owner(|cib| self.store(cib, &preferences)).await?;
-            let leg = self.await_move(before, homes, Direction::Back).await?;
-            Leg { began, ..leg }
-        };
-        self.update_as_owner(remove_rehearsal).await?;
+        if let Some(reason) = obstacle {
+            // Without the constraints, a preference for the former primary could promote it after all. The rehearsal
+            // then stays unfinished, and pcsd completes it when that replica has caught up.
+            let release = Step { change: Some(Change::Prefer(Vec::new())), ..Step::default() };
+            if gate::pass(self.ctx, &release, None, |_| None).await?.is_ok() {
+                self.end().await?;
+            }
+            return Ok(Leg { began, began_unix_s: now(), arrived: None, failure: Some(reason) });
+        }
+        self.update_as_owner(|cib| self.store(cib, &preferences)).await?;
+        let spare = View::read(self.ctx).await?;
+        let mut leg = Leg { began, ..self.await_move(before, homes, Direction::Back).await? };
+        self.end().await?;
+        if has_arrived && leg.failure.is_none() {
+            // The services ran here before, so the shortest watch is enough.
+            leg.failure = self.pass_gate(&spare, homes, self.options.watch_s.or(Some(WATCH_MIN_S))).await?;
+        }
         Ok(leg)
+    }
+
+    async fn end(&self) -> Done {
+        self.update_as_owner(remove_rehearsal).await?;
+        preferences::deactivate(self.ctx, self.record.reason.since).await;
+        Ok(())
+    }
+
+    /// The watch over the services that move to `destination`.
+    pub fn watch(before: &View, destination: &BTreeSet<Placement>, seconds: Option<u64>) -> Watch {
+        let moves = |primitive: &ResourceIdx| {
+            destination.iter().any(|placement| placement.resource == before.top_level_id(*primitive))
+        };
+        let ids = before
+            .services()
+            .filter(moves)
+            .map(|primitive| before.cluster.config[primitive].name.to_string());
+        // A member of a group may be down for a reason of its own.
+        Watch::new(before, &ids.collect() - &before.down_services(), None, seconds)
+    }
+
+    /// Returns the reason, if the move to `destination` may not be reported as a success.
+    async fn pass_gate(
+        &self,
+        before: &View,
+        destination: &BTreeSet<Placement>,
+        watch_s: Option<u64>,
+    ) -> Done<Option<String>> {
+        let watch = Some(Mover::watch(before, destination, watch_s));
+        let step = Step { known: self.known.clone(), watch, force: self.options.force, ..Step::default() };
+        let obstacle = |view: &View| {
+            let cancellation = self.ctx.reports.is_abandoned().then(|| CANCELLED.to_owned());
+            let placements = view.placements();
+            // A service that has failed is in no placement, and the gate has a better reason for that.
+            let has_left = |home: &&Placement| placements.iter().any(|other| other.resource == home.resource);
+            let missing = destination.difference(&placements).find(has_left);
+            cancellation.or(missing.map(|home| format!("{} has left {}", home.resource, home.node)))
+        };
+        Ok(gate::pass(self.ctx, &step, None, obstacle).await?.err().map(|refusal| refusal.reason))
     }
 
     /// Edits the CIB, unless another node has taken the rehearsal over.
@@ -137,13 +223,9 @@ impl<'a> Mover<'a> {
                 return Progress::Stuck(reason);
             }
             arrived = arrived.or_else(|| Some(Instant::now()));
-            match (missing_monitor(view, destination), direction) {
-                (Some(reason), _) => Progress::Waiting(reason),
-                (None, Direction::Outward) => Progress::Reached(PROOF_HOLD),
-                (None, Direction::Back) => Progress::Reached(Duration::ZERO),
-            }
+            missing_monitor(view, destination).map_or(Progress::Reached(Duration::ZERO), Progress::Waiting)
         };
-        let pace = Pace { poll: POLL_INTERVAL, ..Pace::within(self.timeout) };
+        let pace = Pace { poll: POLL_INTERVAL, ..Pace::within(self.options.timeout) };
         let failure = follow(self.ctx, pace, evaluate).await?.into_failure();
         Ok(Leg { began, began_unix_s, arrived, failure })
     }
@@ -162,23 +244,24 @@ impl<'a> Mover<'a> {
         if let Some(node) = before.members().find(|node| before.is_online(node) && !view.is_online(node)) {
             return Some(format!("{node} has left the cluster"));
         }
-        self.ctx.reports.is_abandoned().then(|| "the command was cancelled".to_owned())
+        self.ctx.reports.is_abandoned().then(|| CANCELLED.to_owned())
     }
 
     /// Waits until the former primaries may be promoted again. Returns the reason if that does not happen.
-    async fn await_replicas(&self) -> Done<Option<String>> {
-        let pace = Pace::within(self.timeout);
-        loop {
-            let outcome = follow(self.ctx, pace, |view| self.progress_of_replicas(view)).await?;
-            if let Some(reason) = outcome.into_failure() {
-                return Ok(Some(reason));
-            }
-            let problem = self.replication_problem().await?;
-            if problem.is_none() || Instant::now() >= pace.deadline {
-                return Ok(problem);
-            }
-            tokio::time::sleep(pace.poll).await;
+    async fn await_replicas(&self, preferences: &[Preference]) -> Done<Option<String>> {
+        let pace = Pace::within(self.options.timeout);
+        if let Some(reason) =
+            follow(self.ctx, pace, |view| self.progress_of_replicas(view)).await?.into_failure()
+        {
+            return Ok(Some(reason));
         }
+        self.activate(preferences).await;
+        let change = Some(Change::Prefer(preferences.to_vec()));
+        let step = Step { change, force: self.options.force, ..Step::default() };
+        Ok(gate::pass(self.ctx, &step, Some(pace.deadline), |_| None)
+            .await?
+            .err()
+            .map(|refusal| refusal.reason))
     }
 
     /// Evaluates whether each former primary has a promotion score again.
@@ -201,17 +284,6 @@ impl<'a> Mover<'a> {
         Progress::Reached(hold)
     }
 
-    /// Returns the reason, if `cluster check` objects to the promotion of a former primary.
-    async fn replication_problem(&self) -> Done<Option<String>> {
-        let (view, site) = (View::read(self.ctx).await?, planned::site(self.ctx).await);
-        let snapshot = view.clone();
-        let mut problems = simulate(self.ctx, move || Ok(findings(&snapshot.cib, &site))).await?;
-        // The other findings did not keep the node from being the primary a moment ago.
-        problems.retain(plan::is_about_replication);
-        let homes = self.former_primaries(&view);
-        Ok(homes.iter().find_map(|home| plan::promotion_obstacle(&view, &problems, home)))
-    }
-
     /// The placements that were promoted before the rehearsal and are not now.
     fn former_primaries(&self, view: &View) -> Vec<Placement> {
         let placements = view.placements();
@@ -221,12 +293,10 @@ impl<'a> Mover<'a> {
 
 /// Removes the rehearsal's record and its constraints.
 fn remove_rehearsal(cib: &mut Cib) {
-    for (node, record) in records::read_all::<Rehearsal>(cib, REHEARSAL) {
+    for (node, _) in records::read_all::<Rehearsal>(cib, REHEARSAL) {
         records::set(cib, &node, REHEARSAL, "");
-        for id in &record.constraints {
-            constraints::remove(cib, id);
-        }
     }
+    preferences::remove(cib, OF_REHEARSAL);
 }
 
 /// Describes a service that is not at its destination, or that has gone down since the move began.

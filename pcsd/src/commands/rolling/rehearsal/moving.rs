@@ -1,11 +1,13 @@
 //! The course of a rehearsal: it plans the move, makes it, restores the placement and reports both directions.
 
-use super::mover::{Leg, Mover};
+use super::mover::{Leg, Mover, Options};
 use super::plan::{self, PlannedMove};
 use super::{proofs, refuse, require_no_other_work};
 use crate::commands::readiness::planned;
 use crate::commands::resource::simulate;
 use crate::commands::rolling::follow::Pace;
+use crate::commands::rolling::gate::{self, Change, Known, Step};
+use crate::commands::rolling::preferences::{self, OF_REHEARSAL, Terms};
 use crate::commands::rolling::records::{self, Reason, Rehearsal};
 use crate::commands::rolling::view::View;
 use crate::commands::rolling::{now, own_name};
@@ -19,8 +21,6 @@ use tokio::time::Instant;
 
 /// The timeout for restoring the placement after an interruption.
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(600);
-/// How many monitors a replica gets to regain its promotion score after the previous switchover.
-const REATTACH_MONITORS: u32 = 4;
 
 /// Moves the service to the node and back, and records the proof. Returns the report of each direction, or one report
 /// if the move is skipped.
@@ -28,13 +28,12 @@ pub async fn there_and_back(
     ctx: &Ctx,
     resource: &str,
     node: &str,
-    timeout: Duration,
+    options: Options,
 ) -> Done<Vec<RehearsedMove>> {
     let here = own_name(&ctx.app).await;
-    let mut mover = Mover::lock(ctx, here, Rehearsal::default(), timeout)
+    let mut mover = Mover::lock(ctx, here, Rehearsal::default(), options)
         .ok_or_else(|| refuse(ctx, "a rehearsal is under way"))?;
-    let (before, PlannedMove { report, arrivals, .. }) =
-        begin(ctx, &mut mover, resource, node, timeout).await?;
+    let (before, PlannedMove { report, arrivals, .. }) = begin(ctx, &mut mover, resource, node).await?;
     if report.result == MoveResult::Skipped {
         return Ok(vec![report]);
     }
@@ -63,17 +62,21 @@ pub async fn there_and_back(
     Ok(vec![outward_report, back_report])
 }
 
-/// Takes over a rehearsal whose process or node is gone, and restores the placement.
-pub async fn recover(ctx: &Ctx) -> Done {
+/// Takes over a rehearsal whose process or node is gone, and restores the placement. `overdue` is a record whose time
+/// is up.
+pub async fn recover(ctx: &Ctx, overdue: Option<Rehearsal>) -> Done {
     let (view, here) = (View::read(ctx).await?, own_name(&ctx.app).await);
     let Some((owner, record)) = records::rehearsal(&view.cib) else { return Ok(()) };
     // Leave the rehearsal to another node that is online and within its time. If this node is the owner, the lock
     // shows whether its command still runs.
-    if owner != here && view.is_online(&owner) && record.reason.until.is_some_and(|until| until > now()) {
+    if owner != here && view.is_online(&owner) && overdue.as_ref() != Some(&record) {
         return Ok(());
     }
-    let Some(mover) = Mover::lock(ctx, here, record, RECOVERY_TIMEOUT) else { return Ok(()) };
-    if view.update_if_unchanged(ctx, |cib| mover.store(cib, &[])).await? {
+    let options = Options { timeout: RECOVERY_TIMEOUT, ..Options::default() };
+    let Some(mover) = Mover::lock(ctx, here, record, options) else { return Ok(()) };
+    let holds = mover.holds(&view);
+    mover.activate(&holds).await;
+    if view.update_if_unchanged(ctx, |cib| mover.store(cib, &holds)).await? {
         let has_arrived = false;
         let back = mover.restore(&view, has_arrived).await?;
         let result = back.failure.unwrap_or_else(|| "the placement is restored".to_owned());
@@ -89,16 +92,17 @@ async fn begin(
     mover: &mut Mover<'_>,
     resource: &str,
     node: &str,
-    timeout: Duration,
 ) -> Done<(Arc<View>, PlannedMove)> {
+    let Options { timeout, watch_s, force } = mover.options;
     let pace = Pace::within(timeout);
+    planned::probe(ctx).await;
     let requested_at = Instant::now();
     loop {
         let view = await_idle_cluster(ctx, pace).await?;
-        let planned = plan_move(ctx, &view, resource, node).await?;
+        let (mut planned, known) = plan_move(ctx, &view, resource, node).await?;
         if planned.report.result == MoveResult::Skipped {
             // The obstacle may be a promotion score that is about to return, so plan again for a while.
-            if requested_at.elapsed() >= reattach_time(&view).min(timeout / 2) {
+            if requested_at.elapsed() >= view.reattach_time().min(timeout / 2) {
                 return Ok((view, planned));
             }
             tokio::time::sleep(pace.poll).await;
@@ -111,7 +115,23 @@ async fn begin(
             homes: planned.homes.clone(),
             constraints: Vec::new(),
         };
-        if view.update_if_unchanged(ctx, |cib| mover.store(cib, &planned.preferences)).await? {
+        mover.known = Some(known);
+        mover.time_at_gate =
+            2 * (Mover::watch(&view, &planned.arrivals, watch_s).time() + gate::patience(&view));
+        mover.activate(&planned.preferences).await;
+        let step =
+            Step { change: Some(Change::Prefer(planned.preferences.clone())), force, ..Step::default() };
+        let cancellation =
+            |_: &View| ctx.reports.is_abandoned().then(|| "the command was cancelled".to_owned());
+        let verdict = gate::pass(ctx, &step, None, cancellation).await?;
+        if verdict.is_ok()
+            && view.update_if_unchanged(ctx, |cib| mover.store(cib, &planned.preferences)).await?
+        {
+            return Ok((view, planned));
+        }
+        preferences::deactivate(ctx, mover.record.reason.since).await;
+        if let Err(refusal) = verdict {
+            (planned.report.result, planned.report.reason) = (MoveResult::Skipped, Some(refusal.reason));
             return Ok((view, planned));
         }
     }
@@ -132,20 +152,19 @@ async fn await_idle_cluster(ctx: &Ctx, pace: Pace) -> Done<Arc<View>> {
     }
 }
 
-/// Runs [`plan::single_move`] on a blocking thread.
-async fn plan_move(ctx: &Ctx, view: &Arc<View>, resource: &str, node: &str) -> Done<PlannedMove> {
+/// Runs [`plan::single_move`] on a blocking thread. Also returns the problems that the cluster has before the move, and
+/// is predicted to have after it.
+async fn plan_move(ctx: &Ctx, view: &Arc<View>, resource: &str, node: &str) -> Done<(PlannedMove, Known)> {
     let site = planned::site(ctx).await;
     let (view, id, spare) = (view.clone(), resource.to_owned(), node.to_owned());
-    let compute = move || Ok(plan::single_move(&view, &site, &findings(&view.cib, &site), &id, &spare));
-    simulate(ctx, compute).await?.ok_or_else(|| refuse(ctx, &format!("{node} is no spare for {resource}")))
-}
-
-/// How long to wait before skipping a move. After the previous switchover, a replica regains its promotion score only
-/// in a later monitor.
-fn reattach_time(view: &View) -> Duration {
-    let promotable = view.services().filter(|&primitive| view.cluster.config.is_promotable(primitive));
-    let longest = promotable.map(|primitive| view.score_refresh_time(primitive)).max();
-    longest.unwrap_or_default() * REATTACH_MONITORS
+    let compute = move || {
+        let planned = plan::single_move(&view, &site, &findings(&view.cib, &site), &id, &spare)?;
+        let mut moved = view.cib.clone();
+        preferences::add(&mut moved, &planned.preferences, &Terms { work: OF_REHEARSAL, ..Terms::default() });
+        Some((planned, Known::of(&view, &site, Some(&moved))))
+    };
+    let planned = simulate(ctx, move || Ok(compute())).await?;
+    planned.ok_or_else(|| refuse(ctx, &format!("{node} is no spare for {resource}")))
 }
 
 /// Completes the planned report for the outward move, and makes one for the move back.

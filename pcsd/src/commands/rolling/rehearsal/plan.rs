@@ -1,16 +1,14 @@
 //! Plans the moves of a rehearsal, by simulating each of them.
 
-use super::constraints::{self, Preference};
+use crate::commands::rolling::gate::handover::{self, Handover, is_about_replication};
+use crate::commands::rolling::preferences::{self, OF_REHEARSAL, Preference, Terms};
 use crate::commands::rolling::view::{Placement, View};
-use crate::commands::rolling::{REPLICA_BEHIND, comma_list, records};
+use crate::commands::rolling::{comma_list, records};
 use rhapsody_cib::Cib;
 use rhapsody_readiness::{Finding, Outlook, Recovery, Site, findings, outlook};
 use rhapsody_rest::rolling::{MoveResult, RehearsedMove};
 use rhapsody_scheduler::Cluster;
 use std::collections::BTreeSet;
-
-/// The lifetime of the constraints in a simulation. They only have to outlast it.
-const SIMULATED_LIFETIME_S: i64 = 3600;
 
 /// One planned move.
 pub struct PlannedMove {
@@ -21,6 +19,8 @@ pub struct PlannedMove {
     pub homes: BTreeSet<Placement>,
     /// The placements that replace them.
     pub arrivals: BTreeSet<Placement>,
+    /// The replicas that the move promotes.
+    pub handovers: Vec<Handover>,
 }
 
 /// The simulation of one move.
@@ -47,7 +47,7 @@ enum Verdict {
 }
 
 /// Plans the moves of `resources`, or of all if it is empty. A move is left out if an earlier one includes it.
-pub fn all_moves(view: &View, site: &Site, resources: &[String]) -> Vec<RehearsedMove> {
+pub fn all_moves(view: &View, site: &Site, resources: &[String]) -> Vec<PlannedMove> {
     let settled = View::new(outlook(&view.cib, site).cib);
     let findings = findings(&view.cib, site);
     let mut homes: Vec<Placement> = settled.placements().into_iter().collect();
@@ -64,8 +64,8 @@ pub fn all_moves(view: &View, site: &Site, resources: &[String]) -> Vec<Rehearse
                 continue;
             }
             if let Some(planned) = single_move(&settled, site, &findings, &home.resource, node) {
-                covered.extend(planned.arrivals.into_iter().filter(|arrival| arrival.node == node));
-                moves.push(planned.report);
+                covered.extend(planned.arrivals.iter().filter(|arrival| arrival.node == node).cloned());
+                moves.push(planned);
             }
         }
     }
@@ -93,7 +93,7 @@ pub fn single_move(
     }
 
     let mut constrained = view.cib.clone();
-    constraints::add(&mut constrained, &preferences, node, site.now.saturating_add(SIMULATED_LIFETIME_S));
+    preferences::add(&mut constrained, &preferences, &Terms { work: OF_REHEARSAL, ..Terms::default() });
     let Outlook { cib, recoveries, failed_starts, .. } = outlook(&constrained, site);
     let after = View::new(cib);
     let new_placements = after.placements();
@@ -111,7 +111,8 @@ pub fn single_move(
         Verdict::Skipped(reason) => (MoveResult::Skipped, Some(reason)),
         Verdict::NotASpare => return None,
     };
-    Some(PlannedMove { report, preferences, homes, arrivals: prediction.arrivals })
+    let handovers = handover::between(view, &prediction.after);
+    Some(PlannedMove { report, preferences, homes, arrivals: prediction.arrivals, handovers })
 }
 
 /// The top-level resources other than `moved` that the move starts, restarts or promotes.
@@ -209,9 +210,4 @@ pub fn promotion_obstacle(view: &View, findings: &[Finding], placement: &Placeme
 fn is_about(finding: &Finding, primitives: &[&str], node: &str) -> bool {
     let parts: Vec<&str> = finding.id.split('@').collect();
     matches!(parts[..], [_, id, finding_node] if primitives.contains(&id) && finding_node == node)
-}
-
-/// Whether the finding says that a replica lags, or that its monitor reports a problem.
-pub fn is_about_replication(finding: &Finding) -> bool {
-    finding.id.starts_with(REPLICA_BEHIND) || finding.id.starts_with("monitor-complains@")
 }

@@ -1,0 +1,59 @@
+//! Warns if a standby, a move or a ban promotes a replica that lacks data. These commands are never refused for that,
+//! because an administrator needs them in an emergency.
+
+use super::gate::handover::{self, Handover};
+use super::view::View;
+use crate::commands::readiness::planned;
+use crate::commands::replicas::Comparison;
+use crate::commands::resource::{Step, simulate};
+use crate::commands::{Ctx, Done, Sink, cib, live};
+use futures_util::future::join_all;
+use rhapsody_api::messages;
+use rhapsody_readiness::outlook;
+use serde_json::Value;
+use std::time::Duration;
+
+/// The longest time for which the comparison delays the command.
+const TIMEOUT: Duration = Duration::from_secs(3);
+
+/// The handler of the operations that may move a promoted role.
+pub async fn warn_and_run(ctx: &Ctx, name: &str, params: Value) -> Done<Value> {
+    let request = live::Request::parse(ctx, name, params)?;
+    warn(ctx, &request.step).await;
+    request.run(ctx).await
+}
+
+/// Compares the replicas that the operation would promote with their primaries.
+pub async fn warn(ctx: &Ctx, step: &Step) {
+    // The operation reports its own errors when it runs.
+    let silent = ctx.reporting_to(Sink::default());
+    let handovers = predict(&silent, step).await.unwrap_or_default();
+    let compare = async |handover: &Handover| {
+        let comparison = tokio::time::timeout(TIMEOUT, handover.compare(&silent, &[])).await;
+        match comparison.unwrap_or_else(|_| Comparison::Failed("no answer came in time".to_owned())) {
+            Comparison::Unsupported(_) => {}
+            comparison => {
+                let Some(reason) = handover.describe(&comparison) else { return };
+                let is_behind = matches!(comparison, Comparison::Behind(_));
+                ctx.warning(if is_behind {
+                    messages::replica_behind(&reason)
+                } else {
+                    messages::replica_not_compared(&reason)
+                });
+            }
+        }
+    };
+    join_all(handovers.iter().map(compare)).await;
+}
+
+async fn predict(ctx: &Ctx, step: &Step) -> Done<Vec<Handover>> {
+    // Search the text first, to avoid parsing a CIB without a promotable clone.
+    let text = cib::snapshot(ctx).await?.cib;
+    if !text.contains("promotable") && !text.contains("<master ") {
+        return Ok(Vec::new());
+    }
+    planned::authorize(ctx).await?;
+    let (before, site) = (View::read(ctx).await?, planned::site(ctx).await);
+    let (changed, _) = live::operate(ctx, &step.command, step.params.clone(), before.cib.clone()).await?;
+    simulate(ctx, move || Ok(handover::between(&before, &View::new(outlook(&changed, &site).cib)))).await
+}

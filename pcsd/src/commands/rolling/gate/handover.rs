@@ -1,0 +1,154 @@
+//! Predicts which replicas a step would promote, and compares them with their primaries.
+
+use crate::commands::Ctx;
+use crate::commands::replicas::{self, Comparison, Role};
+use crate::commands::rolling::preferences::{self, Preference, Terms};
+use crate::commands::rolling::view::{Instance, View};
+use crate::commands::rolling::{records, survey};
+use rhapsody_api::messages;
+use rhapsody_cib::Cib;
+use rhapsody_readiness::{Finding, Site, is_stopped_replica, outlook};
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+/// A replica that follows closely reaches a position of its primary within this time.
+const LAG_MAX: Duration = Duration::from_secs(1);
+
+/// A change that may move a promoted role.
+#[derive(Clone)]
+pub enum Change {
+    /// The node goes into standby.
+    Standby(String),
+    /// These preferences replace the constraints of planned work.
+    Prefer(Vec<Preference>),
+    /// The same, at the end of a node's return. Its replicas must have caught up even if they are not promoted.
+    Return(String, Vec<Preference>),
+}
+
+/// A replica that must have its primary's data.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Handover {
+    /// The id of the primitive.
+    pub id: String,
+    pub from: String,
+    pub to: String,
+    /// False if the replica only has to be ready for a later promotion.
+    pub is_promoted: bool,
+    /// The reason, if the two instances cannot be asked.
+    pub unsupported: Option<String>,
+}
+
+impl Change {
+    pub fn handovers(&self, view: &View, site: &Site) -> Vec<Handover> {
+        if !view.instances().any(|instance| instance.promoted) {
+            return Vec::new();
+        }
+        let mut cib = view.cib.clone();
+        match self {
+            Change::Standby(node) => records::set(&mut cib, node, "standby", "on"),
+            Change::Prefer(preferred) | Change::Return(_, preferred) => {
+                replace_constraints(&mut cib, preferred)
+            }
+        }
+        let mut handovers = between(view, &View::new(outlook(&cib, site).cib));
+        if let Change::Return(node, _) = self {
+            // A replica without a score may be meant to lag.
+            let is_candidate =
+                |replica: &Instance| replica.node == node && !replica.promoted && replica.score > 0;
+            for replica in view.instances().filter(is_candidate) {
+                if !handovers.iter().any(|other| other.id == replica.id && other.to == *node) {
+                    handovers.extend(Handover::to(view, &replica, false));
+                }
+            }
+        }
+        handovers
+    }
+}
+
+fn replace_constraints(cib: &mut Cib, preferred: &[Preference]) {
+    preferences::remove(cib, preferences::OF_DRAIN);
+    preferences::remove(cib, preferences::OF_REHEARSAL);
+    preferences::add(cib, preferred, &Terms { work: preferences::OF_DRAIN, ..Terms::default() });
+}
+
+/// The replicas that are promoted only in `after`.
+pub fn between(before: &View, after: &View) -> Vec<Handover> {
+    let was_promoted = |new: &Instance| {
+        before.instances().any(|old| old.promoted && old.id == new.id && old.node == new.node)
+    };
+    let promotions = after.instances().filter(|instance| instance.promoted && !was_promoted(instance));
+    promotions.filter_map(|replica| Handover::to(before, &replica, true)).collect()
+}
+
+impl Handover {
+    /// Returns `None` if the service has no primary, since that promotion is a recovery.
+    fn to(view: &View, replica: &Instance, is_promoted: bool) -> Option<Handover> {
+        let primary = view.instances().find(|other| other.promoted && other.id == replica.id)?;
+        let remote =
+            [primary.node, replica.node].into_iter().find(|node| view.members().all(|name| name != *node));
+        let unsupported = replicas::unsupported(view.cluster.config[primary.primitive].agent()?)
+            .or_else(|| Some(format!("{} is not a cluster node", remote?)));
+        let (id, from, to) = (replica.id.to_owned(), primary.node.to_owned(), replica.node.to_owned());
+        Some(Handover { id, from, to, is_promoted, unsupported })
+    }
+
+    /// Asks both instances. If that is not possible, a finding of `cluster check` may still show that the replica lags.
+    pub async fn compare(&self, ctx: &Ctx, findings: &[Finding]) -> Comparison {
+        let comparison = match &self.unsupported {
+            Some(reason) => Comparison::Unsupported(reason.clone()),
+            None => self.compare_positions(ctx).await,
+        };
+        let subject = format!("@{}@{}", self.id, self.to);
+        match findings.iter().find(|finding| is_about_replication(finding) && finding.id.ends_with(&subject))
+        {
+            Some(finding) if matches!(comparison, Comparison::Unsupported(_)) => {
+                Comparison::Behind(format!("has the finding {}", finding.id))
+            }
+            _ => comparison,
+        }
+    }
+
+    async fn compare_positions(&self, ctx: &Ctx) -> Comparison {
+        let primary = survey::position(ctx, &self.from, &self.id, Role::Primary).await;
+        let compare = async || {
+            replicas::compare(&primary, &survey::position(ctx, &self.to, &self.id, Role::Replica).await)
+        };
+        match compare().await {
+            Comparison::Behind(_) => {
+                tokio::time::sleep(LAG_MAX).await;
+                compare().await
+            }
+            comparison => comparison,
+        }
+    }
+
+    /// Says what is wrong or unknown, as a clause. Returns `None` if the replica has caught up.
+    pub fn describe(&self, comparison: &Comparison) -> Option<String> {
+        let Handover { id, from, to, .. } = self;
+        match comparison {
+            Comparison::CaughtUp => None,
+            Comparison::Behind(state) if self.is_promoted => {
+                Some(format!("the replica of {id} on {to} {state}, so its promotion would lose data"))
+            }
+            Comparison::Behind(state) => Some(format!("the replica of {id} on {to} {state}")),
+            Comparison::Failed(reason) | Comparison::Unsupported(reason) => {
+                Some(format!("it is not known whether {id} on {to} has all the data of {from} ({reason})"))
+            }
+        }
+    }
+}
+
+/// Warns once for each service whose instances cannot be asked, before any of these handovers is made.
+pub fn warn_of_unsupported(ctx: &Ctx, handovers: &[Handover]) {
+    let mut warned = BTreeSet::new();
+    for handover in handovers.iter().filter(|handover| warned.insert(&handover.id)) {
+        let reason =
+            handover.unsupported.clone().and_then(|why| handover.describe(&Comparison::Unsupported(why)));
+        reason.iter().for_each(|reason| ctx.warning(messages::replica_not_compared(reason)));
+    }
+}
+
+/// Whether the finding says that a replica lags, or that its monitor reports a problem.
+pub fn is_about_replication(finding: &Finding) -> bool {
+    is_stopped_replica(finding) || finding.id.starts_with("monitor-complains@")
+}

@@ -1,0 +1,143 @@
+//! Timers, restored records, and the records of the last release.
+
+use super::clusters::*;
+use crate::commands::rolling::follow::Progress;
+use crate::commands::rolling::records::restored::Seen;
+use crate::commands::rolling::records::{self, DRAIN, Drain, Mode, Reason, STANDBY_REASON};
+use crate::commands::rolling::timers::{self, Timer};
+use crate::commands::rolling::view::View;
+use crate::commands::rolling::{drain, preferences};
+use rhapsody_cib::Cib;
+use rhapsody_host::Paths;
+
+/// The cluster with n1 in this mode until the time 100.
+fn with_timer(view: &View, mode: Mode) -> View {
+    let reason = Reason { by: "ann".to_owned(), since: 10, until: Some(100), ..Reason::default() };
+    settled(view, |cib| {
+        records::set(cib, "n1", mode.attribute, "on");
+        records::write(cib, "n1", mode.reason_attribute, &reason);
+    })
+}
+
+fn timer(view: &View) -> Timer {
+    timers::all(&view.cib).pop().unwrap()
+}
+
+fn status(cib: &Cib) -> String {
+    records::warnings(cib).into_iter().map(|warning| warning.text).collect::<Vec<_>>().join("\n")
+}
+
+#[test]
+fn a_timer_does_not_outlive_its_own_standby() {
+    let timed = with_timer(&cluster(WEB, ""), Mode::STANDBY);
+    assert!(status(&timed.cib).starts_with("n1 is in standby (by ann since 19"));
+    assert!(timers::outdated_reasons(&timed.cib).is_empty());
+    for value in ["off", "true"] {
+        let cib = with_attribute(&timed, "n1", "standby", value).cib;
+        assert!(timers::all(&cib).is_empty() && status(&cib).is_empty());
+        assert_eq!(timers::outdated_reasons(&cib), [("n1".to_owned(), STANDBY_REASON)]);
+    }
+    assert!(timers::all(&edited(&timed, |cib| drain::begin(cib, "n1", &Drain::default())).cib).is_empty());
+}
+
+#[test]
+fn a_maintenance_ends_only_if_the_cluster_would_do_nothing() {
+    let timed = with_timer(&cluster(WEB, ""), Mode::MAINTENANCE);
+    let obstacle = |view: &View| timer(view).predict_end(view).err();
+    assert_eq!(obstacle(&timed), None);
+    assert_eq!(obstacle(&offline(&timed, "n1")).unwrap(), "the cluster does not run on n1");
+    assert_eq!(obstacle(&with_attribute(&timed, "n1", "standby", "on")).unwrap(), "web would be stopped");
+    assert!(obstacle(&edited(&timed, |cib| set_property(cib, "maintenance-mode", "true"))).is_some());
+}
+
+#[test]
+fn an_overdue_maintenance_has_a_warning_and_no_timer() {
+    let timed = with_timer(&cluster(WEB, ""), Mode::MAINTENANCE);
+    let cib = edited(&timed, |cib| timer(&timed).mark_overdue(cib, "web would be stopped")).cib;
+    assert!(timers::all(&cib).is_empty() && records::is_on(&cib, "n1", "maintenance"));
+    let text = status(&cib);
+    assert!(
+        text.starts_with("The maintenance of n1 is overdue") && text.contains("but web would be stopped."),
+        "{text}"
+    );
+}
+
+#[test]
+fn a_record_is_restored_if_it_is_neither_known_nor_newer() {
+    let cib = with_timer(&cluster(WEB, ""), Mode::STANDBY).cib;
+    let epoch = cib.version().epoch + 1;
+    assert!(Seen::new(epoch - 1, None, 1000).restored(&cib).is_empty(), "it is new");
+    assert!(Seen::new(epoch + 5, Some(&cib), 1000).restored(&cib).is_empty(), "it has been there all along");
+    let restored = Seen::new(epoch + 5, None, 1000).restored(&cib);
+    let mut inert = cib.clone();
+    restored[0].make_inert(&mut inert);
+    assert!(timers::all(&inert).is_empty() && records::is_on(&inert, "n1", "standby"));
+}
+
+#[test]
+fn a_missing_file_trusts_the_records_and_a_damaged_one_does_not() {
+    let root = tempfile::tempdir().unwrap();
+    let paths = Paths::below(root.path());
+    assert_eq!(Seen::load(&paths), Seen::default());
+    std::fs::create_dir_all(Seen::path(&paths).parent().unwrap()).unwrap();
+    let seen = Seen::new(7, Some(&with_timer(&cluster(WEB, ""), Mode::STANDBY).cib), 1000);
+    seen.store(&paths).unwrap();
+    assert_eq!(Seen::load(&paths), seen);
+    let bytes = std::fs::read(Seen::path(&paths)).unwrap();
+    for length in 0..bytes.len() {
+        std::fs::write(Seen::path(&paths), &bytes[..length]).unwrap();
+        assert_eq!(Seen::load(&paths), Seen::distrusting());
+    }
+}
+
+/// The CIB of version 0.3.0 in the middle of this work, in which web moves from n1 to n2.
+fn unfinished(work: &str) -> Cib {
+    let path = format!("{}/../tests/fixtures/0.3.0/unfinished/{work}.xml", env!("CARGO_MANIFEST_DIR"));
+    Cib::parse(&std::fs::read_to_string(path).unwrap()).unwrap()
+}
+
+#[test]
+fn the_unfinished_work_of_the_last_release_goes_on() {
+    for (work, is_for_reboot) in [("drain", false), ("reboot", true)] {
+        let cib = unfinished(work);
+        let record = drain::active_drain(&cib, "n1").unwrap();
+        assert!(drain::is_under_way(&cib, "n1", &record) && Seen::default().restored(&cib).is_empty());
+        assert_eq!(records::claim(&cib, "n1").is_none(), is_for_reboot);
+        assert_eq!(records::unfinished_reboot(&cib).is_some(), is_for_reboot);
+        assert!(
+            matches!(drain::progress(&View::new(cib), "n1"), Progress::Stuck(_)),
+            "web is still starting"
+        );
+    }
+    let cib = unfinished("rehearsal");
+    let (owner, record) = records::rehearsal(&cib).unwrap();
+    assert_eq!((owner.as_str(), record.node.as_str(), record.homes.len()), ("n3", "n2", 1));
+    assert_eq!(preferences::find(&cib, preferences::OF_REHEARSAL).len(), record.constraints.len());
+}
+
+#[test]
+fn the_restored_work_of_the_last_release_is_inert() {
+    for work in ["drain", "reboot", "rehearsal"] {
+        let mut cib = unfinished(work);
+        let later = Seen::new(cib.version().epoch + 10, None, i64::MAX / 2);
+        later.restored(&cib).iter().for_each(|record| record.make_inert(&mut cib));
+        assert!(records::read::<Drain>(&cib, "n1", DRAIN).is_none_or(|record| record.complete), "{work}");
+        assert!(records::unfinished_reboot(&cib).is_none_or(|run| run.stopped.is_some()), "{work}");
+        assert!(records::rehearsal(&cib).is_none() && !cib.to_xml().contains("for-now"), "{work}");
+    }
+}
+
+#[test]
+fn a_drain_that_an_older_pcsd_has_marked_complete_can_still_be_undone() {
+    let view = drained(&cluster(WEB, ""), "n1", UNFORCED);
+    let record = drain::active_drain(&view.cib, "n1").unwrap();
+    let is_under_way = |start| {
+        let stored = Drain { complete: true, start, ..record.clone() };
+        drain::is_under_way(
+            &edited(&view, |cib| records::write(cib, "n1", DRAIN, &stored)).cib,
+            "n1",
+            &record,
+        )
+    };
+    assert!(is_under_way(None) && !is_under_way(record.start.clone()));
+}
