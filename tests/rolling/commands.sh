@@ -19,7 +19,7 @@ services() {
 
 is_clean() {
   on "$1" rhapsody cluster cib >"$work/cib" &&
-    ! grep -qE 'rhapsody-(drain|rehearsal|standby)|for-now|name="standby" value="on"' "$work/cib"
+    ! grep -qE 'rhapsody-(drain|rehearsal|standby)|for-now|planned-move|name="standby" value="on"' "$work/cib"
 }
 
 test_drain() {

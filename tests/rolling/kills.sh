@@ -1,5 +1,6 @@
 # shellcheck shell=bash disable=SC2154
 # Kills the command, a pcsd or a node at each step. No service may stay down, and the status must name what is left.
+# The watches are short, because there are many.
 
 hold() { ok n1 touch "$shared/hold-$1"; }
 await_held() { await on n1 test -e "$shared/held-$1"; }
@@ -49,14 +50,18 @@ test_drain_kills() {
   local step victim
   cluster 3 3
   services
-  for step in moving returning; do
+  for step in moving watching returning; do
     for victim in command pcsd:n2 node:n1 node:n2; do
       if [ $step = moving ]; then
         hold web-stop-n1
-        begin n2 rhapsody node drain n1
+        begin n2 rhapsody node drain n1 --watch 2s
         await_held web-stop-n1
+      elif [ $step = watching ]; then
+        begin n2 rhapsody node drain n1 --watch 10s
+        await runs_on web 'n[23]' n2
+        settle
       else
-        ok n2 rhapsody node drain n1
+        ok n2 rhapsody node drain n1 --watch 2s
         hold cache-start-n1
         begin n2 rhapsody node return n1
         await_held cache-start-n1
@@ -105,7 +110,7 @@ reboot_until() {
       ;;
     return) hold cache-start-n1 ;;
   esac
-  begin n2 rhapsody cluster reboot n1 --yes --run 'sh /root/gate command'
+  begin n2 rhapsody cluster reboot n1 --yes --watch 2s --run 'sh /root/gate command'
   await on n2 sh -c "ls $shared/held-*"
 }
 
@@ -161,7 +166,7 @@ test_rehearsal_kills() {
     for victim in command pcsd:n3 node:n3 node:n2 node:n1; do
       echo "== $gate" >>"$work/log"
       hold $gate
-      begin n3 rhapsody cluster rehearse web --yes
+      begin n3 rhapsody cluster rehearse web --yes --watch 2s
       await_held $gate
       expect 'Rehearsal of web on n2 .*with the constraint rehearsal-web' n1 rhapsody status
       kill_one $victim

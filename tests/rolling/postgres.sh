@@ -7,20 +7,26 @@ more_than() { [ "$(acknowledged)" -gt "$1" ]; }
 await_writes() { await more_than $(($(acknowledged) + 10)); }
 is_candidate() { [ "$(on n1 crm_attribute -N "$1" -n master-postgres -l forever -G -q)" -gt 1 ]; }
 
-# The blocks of its step "Set up", on those of their nodes that the cluster has.
-paf() {
-  local block node
-  "$here/../setup/packages" --only resource-agents-paf postgresql-15
-  awk -v prefix="$work/block." '
-    /^## / { recipe = $0 == "## PostgreSQL with PAF" }
-    /^##/ { inside = recipe && $0 == "### Set up" }
+# recipe TITLE STEP: installs the recipe's packages, and runs the step's blocks on those of their nodes that the cluster has.
+recipe() {
+  local block node packages page=$here/../../docs/recipes.md
+  read -ra packages < <(sed -n "/^## $1\$/,/^###/s/^Packages: //p" "$page" | tr -d '\140')
+  "$here/../setup/packages" --only "${packages[@]}"
+  awk -v prefix="$work/block." -v title="## $1" -v step="### $2" '
+    /^## / { recipe = $0 == title }
+    /^##/ { inside = recipe && $0 == step }
     /^```/ { file = inside && $0 == "```sh" ? sprintf("%s%02d", prefix, ++count) : ""; next }
-    file { print > file }' "$here/../../docs/recipes.md"
+    file { print > file }' "$page"
   for block in "$work"/block.*; do
     for node in "${nodes[@]}"; do
       if head -n 1 "$block" | grep -qw "$node"; then ok "$node" bash -ec "$(cat "$block")"; fi
     done
   done
+}
+
+paf() {
+  local node
+  recipe 'PostgreSQL with PAF' 'Set up'
   for node in "${nodes[@]:1}"; do await is_candidate "$node"; done
   : >"$work/acknowledged"
   lab exec client -- "$here/../recipes/client" postgres "$work/stop" >>"$work/acknowledged" &

@@ -1,0 +1,172 @@
+# shellcheck shell=bash disable=SC2154
+# Drains and rehearsals of the recipes for Redis, MariaDB and PAF, while a client writes and the replica is impaired.
+# The replication is asynchronous in all three, so that a wrong promotion would lose acknowledged writes.
+
+sql() { on "$1" mariadb -Ne "$2"; }
+local_psql() { on "$1" su postgres -c "cd / && psql -XAt -p 5440 -c \"$2\""; }
+primary() { on n1 crm_resource --locate -r address -Q; }
+replica() { if [ "$(primary)" = n1 ]; then echo n2; else echo n1; fi; }
+
+# follows NODE
+follows() {
+  case $database in
+    redis) says master_link_status:up "$1" redis-cli info replication ;;
+    mariadb) says 'Slave_IO_Running: Yes' "$1" mariadb -e 'SHOW SLAVE STATUS\G' ;;
+    postgres) [ "$(local_psql "$1" 'SELECT status FROM pg_stat_wal_receiver')" = streaming ] && is_candidate "$1" ;;
+  esac
+}
+
+stored() {
+  case $database in
+    redis) on n1 redis-cli -h 10.77.0.100 smembers orders ;;
+    mariadb) on n1 mariadb -h 10.77.0.100 -u shop -Ne 'SELECT id FROM shop.orders' ;;
+    postgres) psql n1 'SELECT id FROM orders' ;;
+  esac
+}
+
+start_database() {
+  cluster 2 2
+  case $database in
+    redis) recipe Redis 'Set up' && port=6379 ;;
+    mariadb) recipe MariaDB 'Set up' && port=3306 ;;
+    postgres) recipe 'PostgreSQL with PAF' 'Set up' && port=5440 ;;
+  esac
+  await runs_on address n1
+  [ $database = postgres ] || ok n1 rhapsody node unstandby n2
+  await follows n2
+  for node in "${nodes[@]}"; do
+    case $database in
+      mariadb)
+        shell "$node" "sed -i /rpl_semi_sync/d /etc/mysql/mariadb.conf.d/90-cluster.cnf"
+        sql "$node" 'SET GLOBAL rpl_semi_sync_master_enabled = OFF'
+        ;;
+      postgres) set_in_postgres "$node" "SET synchronous_standby_names = ''" ;;
+    esac
+  done
+  settle
+  : >"$work/acknowledged"
+  : >"$work/lost"
+  lab exec client -- "$here/../recipes/client" "${database/redis/redis-async}" "$work/stop" >>"$work/acknowledged" &
+  await_writes
+}
+
+set_in_postgres() { local_psql "$1" "ALTER SYSTEM $2" >/dev/null && local_psql "$1" 'SELECT pg_reload_conf()' >/dev/null; }
+
+# filter NODE MATCH: drops those packets of the replication that match.
+filter() {
+  shell "$1" "nft add table inet lag; nft 'add chain inet lag in { type filter hook input priority 0; }'
+    nft add rule inet lag in tcp sport $port $2 drop"
+}
+
+# impair stopped|slow|cut NODE
+impair() {
+  case $1:$database in
+    stopped:redis) ok "$2" sh -c 'redis-cli config set masterauth outdated; redis-cli client kill type master' ;;
+    stopped:mariadb) sql "$2" 'STOP SLAVE SQL_THREAD' ;;
+    stopped:postgres) set_in_postgres "$2" "SET primary_conninfo = 'host=10.77.0.100 port=1 application_name=$2'" ;;
+    slow:*)
+      filter "$2" 'limit rate over 2/second'
+      case $database in
+        redis) shell "$(primary)" 'head -c 12000000 /dev/zero | redis-cli -x set ballast' >/dev/null ;;
+        mariadb) sql "$(primary)" "CREATE OR REPLACE TABLE shop.ballast AS SELECT CONCAT(UUID(), REPEAT('x', 12000000)) AS x" ;;
+        postgres) psql n1 "SELECT pg_logical_emit_message(true, 'x', repeat('x', 12000000))" >/dev/null ;;
+      esac
+      ;;
+    cut:*) filter "$2" '' ;;
+  esac
+}
+
+repair() {
+  case $1:$database in
+    stopped:redis) ok "$2" redis-cli config set masterauth '' ;;
+    stopped:mariadb) sql "$2" 'START SLAVE' ;;
+    stopped:postgres) set_in_postgres "$2" 'RESET primary_conninfo' ;;
+    *) ok "$2" nft delete table inet lag ;;
+  esac
+  await follows "$2"
+}
+
+# count LABEL COMMAND...: prints how many writes the command has lost. None may be from before its beginning.
+count() {
+  local before after earlier during
+  before=$(acknowledged)
+  "${@:2}"
+  settle
+  await_writes
+  after=$(acknowledged)
+  stored >"$work/stored" || fail "the data cannot be read"
+  earlier=$(head -n "$before" "$work/acknowledged" | grep -vxFf "$work/stored" | grep -cvxFf "$work/lost")
+  head -n "$after" "$work/acknowledged" | grep -vxFf "$work/stored" >"$work/lost"
+  during=$(head -n "$after" "$work/acknowledged" | tail -n "+$((before + 1))" | grep -cvxFf "$work/stored")
+  [ "$earlier" = 0 ] || fail "$1 has lost $earlier writes that were acknowledged before it began"
+  echo "$test: $1: $during of $((after - before)) writes during it are lost, and none of $before before it"
+}
+
+drain_and_return() {
+  local node
+  node=$(primary)
+  ok n1 rhapsody node drain "$node" --watch 5s
+  ok n1 rhapsody node return "$node"
+  [ "$(primary)" != "$node" ] || fail "$node is still the primary"
+}
+
+plain_move() {
+  local node
+  node=$(primary)
+  ok n1 rhapsody resource move-with-constraint "$database-clone" "$(replica)" --promoted
+  await not runs_on address "$node"
+  settle
+  ok n1 rhapsody resource clear "$database-clone"
+  await follows "$node"
+}
+
+impaired_replica() {
+  local fault node
+  start_database
+  for fault in stopped slow cut; do
+    node=$(replica)
+    impair $fault "$node"
+    await_writes
+    count "a drain, $fault replica" refused 'would lose data|would stay down' n1 rhapsody node drain "$(primary)" --wait=120
+    count "a rehearsal, $fault replica" refused 'Result: incomplete' n1 rhapsody cluster rehearse --yes
+    [ "$(replica)" = "$node" ] || fail "the $fault replica was promoted"
+    repair $fault "$node"
+  done
+  for _ in 1 2; do count 'a drain, sound replica' drain_and_return; done
+  count 'a rehearsal, sound replica' ok n1 rhapsody cluster rehearse --yes --watch 5s
+  never_fenced
+}
+
+# The same client during plain moves, for comparison.
+plain_moves() {
+  start_database
+  for _ in 1 2 3 4; do count 'a plain move' plain_move; done
+}
+
+test_redis_replica() { database=redis && impaired_replica; }
+test_mariadb_replica() { database=mariadb && impaired_replica; }
+test_paf_replica() { database=postgres && impaired_replica; }
+test_redis_moves() { database=redis && plain_moves; }
+test_mariadb_moves() { database=mariadb && plain_moves; }
+test_paf_moves() { database=postgres && plain_moves; }
+
+# A constraint gives the promoted role back to the drained node, whose replica cannot catch up at first.
+test_failback() {
+  database=redis
+  start_database
+  ok n1 rhapsody constraint location redis-clone rule role=Promoted score=INFINITY '#uname eq n1'
+  ok n1 rhapsody node drain n1 --watch 2s
+  filter n1 ''
+  count 'a return, cut replica' refused 'has not returned' n1 rhapsody node return n1 --wait=10
+  [ "$(primary)" = n2 ] || fail "n1 was promoted before it had caught up"
+  expect 'n1 is returning .*with the constraint drain-redis-clone' n1 rhapsody status
+  repair cut n1
+  count 'the failback' await runs_on address n1
+  await is_clean n1
+
+  # The plain commands only warn.
+  await follows n2
+  impair stopped n2
+  await_writes
+  expect 'Warning: the replica of redis on n2 has no link' n1 rhapsody resource ban redis-clone n1 --promoted
+}
