@@ -64,7 +64,7 @@ impl App {
         create_directories(&paths)?;
         rhapsody_host::format::mark_directories(&paths);
         let known_hosts = KnownHosts::new(paths.pcsd("known-hosts"));
-        let host = rustix::system::uname().nodename().to_string_lossy().into_owned();
+        let host = paths.host_name();
         Ok(Arc::new(App {
             tls: Tls::load(&paths, &host)?,
             host,

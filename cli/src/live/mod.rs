@@ -27,8 +27,9 @@ pub use rhapsody_host::known_hosts::DEFAULT_PORT as PORT;
 
 const TASK_RUN_PATH: &str = "/api/v2/task/run";
 
+/// Whether this user is root, or has its rights in a tree below `RHAPSODY_ROOT`.
 pub fn is_root() -> bool {
-    rustix::process::geteuid().is_root()
+    Paths::from_env().is_administrator(rustix::process::geteuid().as_raw())
 }
 
 /// The pcsd that receives the requests.

@@ -27,8 +27,11 @@ pub fn validate_with(
     }
     let mut command = Command { args, ..Command::new(program) }.timeout_ms(TIMEOUT_MS);
     // Cloud agents connect to their API to validate, and may need a proxy for that.
-    let variables = environment::load(&Paths::from_env());
-    command.env.extend(variables.into_iter().filter(|(name, _)| name != "PATH"));
+    let paths = Paths::from_env();
+    command.env.extend(environment::load(&paths).into_iter().filter(|(name, _)| name != "PATH"));
+    if let Some(root) = paths.root() {
+        command = command.env("RHAPSODY_ROOT", root.to_string_lossy());
+    }
     if name.is_stonith() {
         command.stdin = Some(fence_agent_input(options));
     } else if name.standard == "ocf" {

@@ -9,6 +9,7 @@ mod distribution;
 pub mod fence_marks;
 pub mod files;
 pub mod format;
+mod identity;
 pub mod known_hosts;
 mod paths;
 mod process;

@@ -117,7 +117,7 @@ async fn accept_local(
         let (app, stop) = (app.clone(), stop.clone());
         tokio::spawn(async move {
             let user = match credentials.uid() {
-                0 => Some(User::root()),
+                uid if app.paths.is_administrator(uid) => Some(User::root()),
                 uid => accounts::name_of(uid).map(|name| User::named(&name)),
             };
             let Some(user) = user else { return };

@@ -3,6 +3,7 @@
 use super::Setup;
 use crate::links::{Addresses, interfaces};
 use anyhow::Context;
+use rhapsody_host::Paths;
 use rhapsody_node::Peer;
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -66,5 +67,5 @@ impl Setup {
 }
 
 pub fn host_name() -> String {
-    rustix::system::uname().nodename().to_string_lossy().into_owned()
+    Paths::from_env().host_name()
 }

@@ -41,14 +41,18 @@ impl Host {
             .iter()
             .filter_map(|candidate| Some((candidate.id.clone(), agent_file(app, candidate)?)))
             .collect();
-        let processes = Processes::read();
+        let (mut processes, mut sockets) = (Processes::read(), network::sockets());
+        if let Some(root) = app.paths.root() {
+            let foreign = processes.remove_other_hosts(root);
+            sockets.retain(|socket| !foreign.contains(&socket.inode));
+        }
         let services = candidates
             .iter()
             .filter(|candidate| layout.runs_on(&candidate.id, &name) && processes::has_processes(candidate))
             .map(|candidate| (candidate.id.clone(), processes.of_service(candidate)))
             .collect();
         let masks = Masks::new(cluster_files::node_names(app), &layout.moving_addresses);
-        let (sockets, firewall) = (network::sockets(), OnceCell::new());
+        let firewall = OnceCell::new();
         Host { name, layout, candidates, agents, masks, processes, services, sockets, firewall }
     }
 

@@ -6,6 +6,7 @@ use crate::commands::readiness::units::unit_name;
 use rhapsody_readiness::Candidate;
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::MetadataExt;
+use std::path::Path;
 
 pub const INIT_PID: u32 = 1;
 /// The most file descriptors that are read of one process.
@@ -76,6 +77,22 @@ impl Processes {
         let entries = std::fs::read_dir("/proc").into_iter().flatten().flatten();
         let pids = entries.filter_map(|entry| entry.file_name().to_str()?.parse::<u32>().ok());
         Processes(pids.filter_map(|pid| Some((pid, Process::read(pid)?))).collect())
+    }
+
+    /// Forgets the processes of the other hosts on this machine, which have another `RHAPSODY_ROOT` than `root`, and
+    /// returns the inodes of their sockets. Otherwise a spare would find its ports taken by the active node.
+    pub fn remove_other_hosts(&mut self, root: &Path) -> BTreeSet<u64> {
+        let mut inodes = BTreeSet::new();
+        self.0.retain(|pid, _| {
+            let environment = text(format!("/proc/{pid}/environ"));
+            let its_root = environment.split('\0').find_map(|entry| entry.strip_prefix("RHAPSODY_ROOT="));
+            let is_foreign = its_root.is_some_and(|its_root| Path::new(its_root) != root);
+            if is_foreign {
+                inodes.extend(sockets(*pid));
+            }
+            !is_foreign
+        });
+        inodes
     }
 
     /// Finds the processes of a service.
