@@ -18,6 +18,7 @@ mod http;
 mod ip;
 mod metadata;
 mod ocf;
+mod web_server;
 
 use std::ffi::OsString;
 use std::path::Path;
@@ -33,6 +34,7 @@ const AGENTS: &[(&str, Agent)] = &[
     ("ocf:rhapsody:ServiceCheck", Agent::Ocf(check::service_check)),
     ("ocf:rhapsody:NodeCheck", Agent::Ocf(check::node_check)),
     ("ocf:rhapsody:Hook", Agent::Ocf(hook::run)),
+    ("ocf:lab:WebServer", Agent::Ocf(web_server::run)),
     ("alert:webhook", Agent::Alert(alert::webhook::send)),
     ("alert:mail", Agent::Alert(alert::mail::send)),
     ("stonith:fence_rhapsody_lab", Agent::Fence(fence::main)),
@@ -49,6 +51,7 @@ usage: rhapsody-agent ocf:rhapsody:IPaddr2 start|stop|monitor|validate-all|meta-
        rhapsody-agent ocf:rhapsody:Dummy start|stop|monitor|reload|validate-all|meta-data
        rhapsody-agent ocf:rhapsody:ServiceCheck|NodeCheck start|stop|monitor|test|validate-all|meta-data
        rhapsody-agent ocf:rhapsody:Hook start|stop|monitor|validate-all|meta-data
+       rhapsody-agent ocf:lab:WebServer start|stop|monitor|validate-all|meta-data
        rhapsody-agent alert:webhook|mail   (with CRM_alert_* variables)
        rhapsody-agent fence_rhapsody_lab [-o ACTION] [-n NODE]   (or key=value lines on stdin)
        rhapsody-agent list
@@ -110,6 +113,7 @@ fn run_subcommand(subcommand: &str, args: &[String]) -> ExitCode {
         "-h" | "--help" | "help" => print!("{USAGE}"),
         "-V" | "--version" => println!("rhapsody-agent {}", env!("CARGO_PKG_VERSION")),
         ip::announce::SUBCOMMAND => return ip::announce::main(args),
+        web_server::SUBCOMMAND => return web_server::serve(args),
         name => return run_agent(name, args),
     }
     ExitCode::SUCCESS

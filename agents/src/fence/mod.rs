@@ -17,6 +17,7 @@ use std::time::Duration;
 
 use api::{OFF, OK, Outcome};
 use options::Options;
+use rhapsody_host::Paths;
 
 const DEFAULT_SOCKET: &str = "/run/rhapsody-lab/supervisor.sock";
 const IO_TIMEOUT: Duration = Duration::from_secs(20);
@@ -35,7 +36,8 @@ pub fn main(args: &[String]) -> u8 {
 }
 
 fn run(options: &Options) -> Outcome {
-    let supervisor = Supervisor { socket: options.get("socket").unwrap_or(DEFAULT_SOCKET) };
+    let default_socket = Paths::from_env().at(DEFAULT_SOCKET).to_string_lossy().into_owned();
+    let supervisor = Supervisor { socket: options.get("socket").unwrap_or(&default_socket) };
     match options.action() {
         "metadata" => print!("{}", metadata::TEXT),
         "version" => println!("fence_rhapsody_lab {}", env!("CARGO_PKG_VERSION")),
