@@ -60,7 +60,9 @@ class Lab:
 
     def _run(self, verb: str, *words: str, limit_s: float | None = None) -> subprocess.CompletedProcess[str]:
         limit_s = self.limit_s if limit_s is None else limit_s
-        return run(self.programs / "rhapsody", "lab", verb, "--name", self.name, *words, limit_s=limit_s)
+        # The suites change their nodes' files and network, which in a lab of plain processes are the machine's.
+        lab = ("env", "RHAPSODY_LAB_KIND=namespaces", self.programs / "rhapsody", "lab")
+        return run(*lab, verb, "--name", self.name, *words, limit_s=limit_s)
 
     def do(self, verb: str, *words: str) -> str:
         """Runs a command of `rhapsody lab` that must succeed, and returns its output."""

@@ -8,6 +8,8 @@ use_lab() {
   lab_program=$(realpath "$1")/rhapsody
   lab_name=$2
   lab_prefix=("${@:3}")
+  # The suites change their nodes' files and network, which in a lab of plain processes are the machine's.
+  export RHAPSODY_LAB_KIND=namespaces
 }
 
 # lab VERB ARGUMENT...: runs a command of `rhapsody lab` on the selected lab.

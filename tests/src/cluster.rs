@@ -23,6 +23,9 @@ pub struct Cluster {
     /// The name of the lab, not that of the cluster.
     name: String,
     nodes: Vec<String>,
+    /// The value of `RHAPSODY_LAB_KIND`. It is always set, because most tests would change the machine's own files in
+    /// a lab of plain processes.
+    kind: &'static str,
     /// Keeps a second test run from replacing a lab of this name.
     _lock: File,
 }
@@ -49,12 +52,26 @@ impl Cluster {
 
     /// Like `boot_with_defaults`, with another `rhapsody` and the daemons in its directory.
     pub fn boot_from(program: &Path, name: &str, count: usize, options: &[&str]) -> Cluster {
+        Cluster::boot_as("namespaces", program, name, count, options)
+    }
+
+    /// Like `boot_with`, in a lab of plain processes, which needs no privilege. Its nodes share the machine's network,
+    /// and only relative paths are their own. Their addresses are those of `lab list`, not those of `address`.
+    pub fn boot_plain(name: &str, count: usize, options: &[&str]) -> Cluster {
+        // Each user has a lock file of this name.
+        let name = format!("{name}-{}", rustix::process::geteuid().as_raw());
+        let options = [options, &["--token", "1000"]].concat();
+        Cluster::boot_as("processes", &bin_dir().join("rhapsody"), &name, count, &options)
+    }
+
+    fn boot_as(kind: &'static str, program: &Path, name: &str, count: usize, options: &[&str]) -> Cluster {
         let name = format!("t-{name}");
         let lock = lock_lab(&name);
         let cluster = Cluster {
             program: program.to_owned(),
             name,
             nodes: (1..=count).map(|n| format!("n{n}")).collect(),
+            kind,
             _lock: lock,
         };
         // Remove any lab that an interrupted run has left.
@@ -107,7 +124,9 @@ impl Cluster {
 
     /// Runs a subcommand of `rhapsody lab` on this lab.
     pub fn lab(&self, words: &[&str]) -> Output {
-        Output::capture(Command::new(&self.program).arg("lab").args(words).args(["--name", &self.name]))
+        let mut command = Command::new(&self.program);
+        command.env("RHAPSODY_LAB_KIND", self.kind);
+        Output::capture(command.arg("lab").args(words).args(["--name", &self.name]))
     }
 
     /// Like `lab`, and asserts that the command succeeds.
@@ -185,7 +204,8 @@ impl Drop for Cluster {
     fn drop(&mut self) {
         if std::thread::panicking() {
             for node in &self.nodes {
-                let log = self.on(node, "tail -n 40 /var/log/rhapsody/*.log /var/log/rhapsody/journal.jsonl");
+                let log =
+                    self.on(node, "cd $RHAPSODY_ROOT/var/log/rhapsody && tail -n 40 *.log journal.jsonl");
                 eprintln!("==== {node}\n{}", log.all());
             }
         }

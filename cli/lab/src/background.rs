@@ -13,12 +13,23 @@ use crate::state::State;
 
 /// Starts `rhapsody lab ARGS...` and waits until it reports that it is ready. Its stderr goes to the log `log_name`.
 pub fn start(dir: &Dir, state: &State, args: &[&str], log_name: &str) -> Result<Process> {
+    start_with_stdin(dir, state, args, log_name, Stdio::null())
+}
+
+/// Like [`start`], with a descriptor that the process inherits as its standard input.
+pub fn start_with_stdin(
+    dir: &Dir,
+    state: &State,
+    args: &[&str],
+    log_name: &str,
+    stdin: Stdio,
+) -> Result<Process> {
     let log_path = dir.log(log_name);
     let mut child = Command::new(&state.program)
         .arg("lab")
         .args(args)
         .current_dir("/")
-        .stdin(Stdio::null())
+        .stdin(stdin)
         .stdout(Stdio::piped())
         .stderr(open_log(&log_path)?)
         .spawn()

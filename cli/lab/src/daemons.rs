@@ -8,7 +8,6 @@ use std::process::Stdio;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
-use rhapsody_host::Process;
 
 use crate::files::open_log;
 use crate::paths::Dir;
@@ -71,12 +70,13 @@ pub fn start(dir: &Dir, node: &str) -> Result<()> {
         let (lab_program, pcsd) = (state.program.to_string_lossy(), pcsd.to_string_lossy());
         spawn(&state, node, &[&*lab_program, "lab", "__keep", &*pcsd], PCSD_LOG)?;
     }
-    wait_for_pcsd(node, init)?;
+    wait_for_pcsd(&state, node)?;
     link_tools(&state, node)
 }
 
-fn wait_for_pcsd(node: &str, init: Process) -> Result<()> {
-    let socket = path_on_host(init, "/run/rhapsody/pcsd.sock");
+fn wait_for_pcsd(state: &State, node: &str) -> Result<()> {
+    let (init, log) = (state.holder(node)?, log_path(state, node, PCSD_LOG)?);
+    let socket = state.path_on_host(node, "/run/rhapsody/pcsd.sock")?;
     let deadline = Instant::now() + PCSD_START_TIMEOUT;
     while UnixStream::connect(&socket).is_err() {
         if !init.is_alive() {
@@ -86,7 +86,7 @@ fn wait_for_pcsd(node: &str, init: Process) -> Result<()> {
             bail!(
                 "rhapsody-pcsd on {node} takes no connections after {} s; its output: {}",
                 PCSD_START_TIMEOUT.as_secs(),
-                tail(&log_path(init, PCSD_LOG))
+                tail(&log)
             );
         }
         std::thread::sleep(PCSD_POLL_INTERVAL);
@@ -101,29 +101,30 @@ fn link_tools(state: &State, node: &str) -> Result<()> {
         return Ok(());
     }
     let directory = if state.systemd { programs::SYSTEMD_TOOLS_DIR } else { programs::TOOLS_DIR };
+    let directory = if state.is_plain() { state.path_on_host(node, directory)? } else { directory.into() };
     let mut command = enter::command(state, node)?;
     // Remove the links for daemons: Rhapsody's versions only describe themselves, and would hide the host's real ones.
     let script = "rhapsody tools --install $0 && ln -sf crm $0/pcs && rm $0/corosync $0/pacemaker*";
-    command.args(["sh", "-c", script, directory]);
+    command.args(["sh", "-c", script]).arg(directory);
     bounded::run_tool(&mut command).with_context(|| format!("cannot link the names of the tools on {node}"))
 }
 
 /// Starts a program as a child of the node's init. Its output goes to `log_name` in the node's /var/log/rhapsody.
 pub fn spawn(state: &State, node: &str, words: &[&str], log_name: &str) -> Result<()> {
-    let path = log_path(state.holder(node)?, log_name);
+    let path = log_path(state, node, log_name)?;
     let log = open_log(&path)?;
     let mut command = enter::command(state, node)?;
     command.args(["setsid", "-f"]).args(words).stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log);
     // setsid returns as soon as it has forked.
-    let status = command.status().context("cannot run nsenter")?;
+    let status = command.status().with_context(|| format!("cannot enter {node}"))?;
     if !status.success() {
         bail!("cannot start {} on {node}: {}", words.join(" "), tail(&path));
     }
     Ok(())
 }
 
-fn log_path(init: Process, name: &str) -> PathBuf {
-    path_on_host(init, "/var/log/rhapsody").join(name)
+fn log_path(state: &State, node: &str, name: &str) -> Result<PathBuf> {
+    Ok(state.path_on_host(node, "/var/log/rhapsody")?.join(name))
 }
 
 /// Returns the last lines of a log as one line, for an error message. It is empty if the log cannot be read.

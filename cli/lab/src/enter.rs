@@ -1,19 +1,26 @@
-//! Commands that run inside the namespaces of a node, of the client or of the bridge.
+//! Commands that run in a node, in the client or in the bridge.
 
 use std::path::Path;
 use std::process::Command;
 
 use anyhow::Result;
 
-use crate::cgroup;
-use crate::programs;
 use crate::state::{BRIDGE, CLIENT, State};
+use crate::{cgroup, plain, programs};
 
 /// The caller's environment variables that describe its terminal and language.
 const TERMINAL_VARIABLES: [&str; 5] = ["TERM", "LANG", "LC_ALL", "COLUMNS", "LINES"];
 
 /// Builds the command prefix that enters `name`, with a clean environment. The caller adds the program and arguments.
 pub fn command(state: &State, name: &str) -> Result<Command> {
+    if state.is_plain() {
+        let mut command = plain::command(state, name)?;
+        reset_environment(&mut command, state);
+        if name != CLIENT {
+            plain::tree::apply(&mut command, state, name);
+        }
+        return Ok(command);
+    }
     let mut command = nsenter(state, name)?;
     if !state.rootless {
         command = without_host_capabilities(&command);
@@ -23,6 +30,11 @@ pub fn command(state: &State, name: &str) -> Result<Command> {
     }
     reset_environment(&mut command, state);
     Ok(command)
+}
+
+/// Builds the command prefix for one of the lab's own programs in the client. It keeps the caller's environment.
+pub fn client(state: &State) -> Result<Command> {
+    if state.is_plain() { plain::command(state, CLIENT) } else { nsenter(state, CLIENT) }
 }
 
 /// Wraps a command so that it cannot change the clock or the kernel's modules, which are shared with the host.
@@ -66,6 +78,7 @@ fn reset_environment(command: &mut Command, state: &State) {
 pub fn nsenter(state: &State, name: &str) -> Result<Command> {
     let pid = state.holder(name)?.pid.to_string();
     let mut command = Command::new("nsenter");
+    command.env("PATH", programs::tool_path());
     // `process::visitors` recognises the command by these first arguments.
     command.args(["-t", &pid]);
     if state.rootless {

@@ -21,6 +21,13 @@ pub fn set_host_names(etc: &Path, state: &State, node: &str) -> Result<()> {
 
 /// Writes the token timeout of `lab up --token` into pcsd.toml, as the default for `cluster setup`.
 pub fn write_pcsd_settings(etc: &Path, state: &State) -> Result<()> {
-    let Some(token_ms) = state.token_ms else { return Ok(()) };
-    replace(&etc.join("rhapsody/pcsd.toml"), &format!("[setup]\ntoken_ms = {token_ms}\n"))
+    if state.token_ms.is_none() {
+        return Ok(());
+    }
+    replace(&etc.join("rhapsody/pcsd.toml"), &setup_settings(state))
+}
+
+/// The table `[setup]` of pcsd.toml. It is empty without `lab up --token`.
+pub fn setup_settings(state: &State) -> String {
+    state.token_ms.map(|token_ms| format!("[setup]\ntoken_ms = {token_ms}\n")).unwrap_or_default()
 }

@@ -15,7 +15,6 @@ use rhapsody_host::known_hosts;
 use crate::enter;
 use crate::lab::Lab;
 use crate::startup::{self, READY};
-use crate::state::CLIENT;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -26,7 +25,7 @@ pub fn start(lab: &Lab, node: &str, port: Option<u16>) -> Result<SocketAddr> {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port))
         .with_context(|| format!("cannot listen on 127.0.0.1:{port}"))?;
     let address = listener.local_addr()?;
-    let mut child = enter::nsenter(&state, CLIENT)?
+    let mut child = enter::client(&state)?
         .arg(&state.program)
         .args(["lab", "__forward", &target])
         .current_dir("/")
@@ -34,7 +33,7 @@ pub fn start(lab: &Lab, node: &str, port: Option<u16>) -> Result<SocketAddr> {
         .stdout(Stdio::piped())
         .stderr(Stdio::null())
         .spawn()
-        .context("cannot run nsenter")?;
+        .context("cannot start the forwarder")?;
     let mut stdout = child.stdout.take().context("the forwarder has no output")?;
     let mut ready_line = [0; READY.len() + "\n".len()];
     stdout.read_exact(&mut ready_line).context("the forwarder ended at once")?;

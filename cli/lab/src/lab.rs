@@ -9,14 +9,13 @@ use anyhow::{Context, Result, bail};
 
 use crate::files::make_dir;
 use crate::firewall::{self, Cut};
+use crate::kind::LabKind;
 use crate::net::{self, NODES_MAX};
 use crate::paths::{self, Dir};
 use crate::probe::{Probe, ProbeOptions};
 use crate::state::{BRIDGE, CLIENT, State, lock};
 use crate::unshare::{self, Kind};
-use crate::{
-    background, bounded, daemons, disk, enter, power, process, programs, systemd, teardown, watchdog,
-};
+use crate::{background, bounded, daemons, disk, enter, plain, power, programs, systemd, teardown, watchdog};
 
 /// The default timeout of a command in a node.
 const EXEC_TIMEOUT: Duration = Duration::from_secs(120);
@@ -63,9 +62,11 @@ impl Options {
     }
 
     /// Checks that the options are valid and that this host and user can create the lab.
-    fn check(&self) -> Result<()> {
+    fn check(&self, kind: &LabKind) -> Result<()> {
         paths::check_name(&self.name)?;
-        programs::check_tools()?;
+        if *kind == LabKind::Namespaces {
+            programs::check_tools()?;
+        }
         if self.nodes == 0 || self.nodes > NODES_MAX {
             bail!("a lab has 1 to {NODES_MAX} nodes, not {}", self.nodes);
         }
@@ -93,9 +94,14 @@ pub struct Lab {
 }
 
 impl Lab {
-    /// Creates a lab and boots its nodes. On failure, everything created so far is removed.
+    /// Creates a lab in namespaces, and boots its nodes. On failure, everything created so far is removed.
     pub fn up(options: &Options) -> Result<Lab> {
-        options.check()?;
+        Lab::up_as(options, &LabKind::Namespaces)
+    }
+
+    /// Like [`Lab::up`], for either kind of lab.
+    pub(crate) fn up_as(options: &Options, kind: &LabKind) -> Result<Lab> {
+        options.check(kind)?;
         let program = match &options.program {
             Some(path) => path.clone(),
             None => programs::find_lab_program()?,
@@ -103,29 +109,37 @@ impl Lab {
         let lab = Lab { dir: Dir::for_lab(&options.name), name: options.name.clone(), owned: true };
         let mut state = State::new(options, program);
         lab.create_files(&state)?;
-        lab.start_infrastructure(&mut state)?;
+        match kind {
+            LabKind::Namespaces => lab.create_network(&mut state)?,
+            LabKind::Plain(_) => plain::create(&lab.dir, &mut state)?,
+        }
+        lab.start_supervisor(&mut state)?;
         lab.boot_all_nodes(&state)?;
         Ok(lab)
     }
 
     fn create_files(&self, state: &State) -> Result<()> {
-        disk::remove(&state.disks)?; // left over if the host rebooted while a lab was up
+        // A lab's disks outlast its directory, which a reboot or the user's last logout removes.
+        plain::kill_lab(&state.name)?;
+        disk::remove(&state.disks)?;
         make_dir(self.dir.path())?;
         make_dir(&self.dir.shared())?;
         make_dir(&state.disks)?;
         state.save(&self.dir)
     }
 
-    /// Starts the bridge, the client and the supervisor, and records each in the state file.
-    fn start_infrastructure(&self, state: &mut State) -> Result<()> {
+    /// Starts the bridge and the client, and records each in the state file.
+    fn create_network(&self, state: &mut State) -> Result<()> {
         state.bridge = Some(unshare::spawn(&self.dir, state, Kind::Bridge, BRIDGE)?);
         state.save(&self.dir)?;
         net::create_bridge(state)?;
 
         state.client = Some(unshare::spawn(&self.dir, state, Kind::Client, CLIENT)?);
         state.save(&self.dir)?;
-        net::connect(state, CLIENT)?;
+        net::connect(state, CLIENT)
+    }
 
+    fn start_supervisor(&self, state: &mut State) -> Result<()> {
         let args = ["__supervise", &self.dir.path().to_string_lossy()];
         let supervisor = background::start(&self.dir, state, &args, "supervisor");
         state.supervisor = Some(supervisor.context("cannot start the supervisor")?);
@@ -197,7 +211,7 @@ impl Lab {
 
     /// Returns the host's path to a file of a running node.
     pub fn path(&self, node: &str, path: &str) -> Result<PathBuf> {
-        Ok(process::path_on_host(self.state()?.holder(node)?, path))
+        self.state()?.path_on_host(node, path)
     }
 
     /// Builds a command that runs in a node, or in `client`. The caller adds the program and its arguments.
@@ -237,6 +251,7 @@ impl Lab {
     pub fn link(&self, node: &str, up: bool) -> Result<u64> {
         let _lock = lock(&self.dir)?;
         let mut state = self.state()?;
+        plain::refuse(&state, "a cable")?;
         state.node_mut(node)?.link = up;
         if state.node(node)?.is_on() {
             net::set_link(&state, node, up)?;
@@ -271,6 +286,7 @@ impl Lab {
     fn set_cuts(&self, new_cuts: impl FnOnce(&State) -> Result<Vec<Cut>>) -> Result<()> {
         let _lock = lock(&self.dir)?;
         let mut state = self.state()?;
+        plain::refuse(&state, "a partition")?;
         state.cuts = new_cuts(&state)?;
         firewall::apply(&state)?;
         state.save(&self.dir)

@@ -14,7 +14,12 @@ pub const NODES_MAX: u8 = 32;
 
 /// The IPv4 address of the node with this number.
 pub fn node_address(number: u8) -> String {
-    ipv4_address(NODE_HOST_BASE + number)
+    ipv4_address(node_host(number))
+}
+
+/// The last byte of that address.
+pub fn node_host(number: u8) -> u8 {
+    NODE_HOST_BASE + number
 }
 
 fn ipv4_address(host: u8) -> String {
@@ -42,7 +47,7 @@ pub fn connect(state: &State, name: &str) -> Result<()> {
         (CLIENT_HOST, true)
     } else {
         let node = state.node(name)?;
-        (NODE_HOST_BASE + node.number, node.link)
+        (node_host(node.number), node.link)
     };
     // The port of an earlier boot may still exist.
     disconnect(state, name);

@@ -1,5 +1,8 @@
 //! The paths of a lab's files on the host.
 
+use std::ffi::OsString;
+use std::fs;
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, bail};
@@ -16,7 +19,9 @@ pub fn base() -> PathBuf {
     if is_root() {
         return PathBuf::from("/run/rhapsody-lab");
     }
-    match std::env::var_os("XDG_RUNTIME_DIR").filter(|dir| !dir.is_empty()) {
+    // After `su`, the variable can still name the directory of the previous user.
+    let is_foreign = |dir: &OsString| fs::metadata(dir).is_ok_and(|metadata| metadata.uid() != uid());
+    match std::env::var_os("XDG_RUNTIME_DIR").filter(|dir| !dir.is_empty() && !is_foreign(dir)) {
         Some(dir) => PathBuf::from(dir).join("rhapsody-lab"),
         None => std::env::temp_dir().join(format!("rhapsody-lab-run-{}", uid())),
     }

@@ -8,10 +8,7 @@ use crate::paths::Dir;
 use crate::process::{self, KILL_TIMEOUT};
 use crate::state::{State, lock};
 use crate::unshare::{self, Kind};
-use crate::{background, firewall, monotonic_us, net, programs};
-
-/// How many times `pause` looks for processes that were forked while it stopped the others.
-const PAUSE_SCANS_MAX: usize = 100;
+use crate::{background, firewall, monotonic_us, net, plain, programs};
 
 /// Creates a node's namespaces, mounts and link. Call [`crate::daemons::start`] afterwards.
 pub fn boot(dir: &Dir, node: &str) -> Result<()> {
@@ -26,6 +23,11 @@ pub fn boot(dir: &Dir, node: &str) -> Result<()> {
         let args = ["__machine", &dir.path().to_string_lossy(), node];
         background::start(dir, &state, &args, node).with_context(|| format!("cannot start {node}"))?;
         return Ok(());
+    }
+    if state.is_plain() {
+        let init = plain::boot(dir, &state, node)?;
+        state.node_mut(node)?.record_boot(init);
+        return state.save(dir);
     }
     let init = unshare::spawn(dir, &state, Kind::Node, node)?;
     state.node_mut(node)?.record_boot(init);
@@ -53,6 +55,13 @@ pub fn expire_watchdog(dir: &Dir, node: &str, init: Process) -> Result<()> {
 
 /// Does the work of [`crash`], and returns the same time. The caller must hold the lab's lock.
 fn cut_power(dir: &Dir, mut state: State, node: &str) -> Result<u64> {
+    if state.is_plain() {
+        state.node(node)?; // fails for the client, which has a mark too
+        plain::mark(&state, node)?.kill_all().with_context(|| format!("cannot cut the power of {node}"))?;
+        let off_us = monotonic_us();
+        record_power_off(dir, &mut state, node)?;
+        return Ok(off_us);
+    }
     let Some(init) = state.node(node)?.init.filter(|init| init.is_alive()) else {
         // The node is already off. Clearing `init` also keeps a node that is in the middle of a reboot from starting
         // again.
@@ -71,61 +80,60 @@ fn cut_power(dir: &Dir, mut state: State, node: &str) -> Result<u64> {
     }
     link_result?;
     net::disconnect(&state, node);
-    let entry = state.node_mut(node)?;
-    entry.init = None;
-    entry.paused = false;
-    state.save(dir)?;
+    record_power_off(dir, &mut state, node)?;
     firewall::apply(&state)?;
     Ok(link_down_us)
 }
 
+fn record_power_off(dir: &Dir, state: &mut State, node: &str) -> Result<()> {
+    let entry = state.node_mut(node)?;
+    entry.init = None;
+    entry.paused = false;
+    state.save(dir)
+}
+
+/// Whether a node has power. A node of plain processes has it while any of them runs.
+pub fn is_on(state: &State, node: &str) -> Result<bool> {
+    Ok(state.node(node)?.is_on() || (state.is_plain() && !plain::mark(state, node)?.processes().is_empty()))
+}
+
 /// Pauses a node. As with a suspended virtual machine, its processes stop and its frames are dropped, but its link
-/// stays up.
+/// stays up. Without namespaces, the kernel queues its packets instead.
 pub fn pause(dir: &Dir, node: &str) -> Result<()> {
     let _lock = lock(dir)?;
-    let mut state = State::load(dir)?;
-    let init = state.holder(node)?;
-    state.node_mut(node)?.paused = true;
-    let namespace = pid_namespace(init, node)?;
-    programs::check_nft()?;
-    state.save(dir)?;
-    firewall::apply(&state)?;
-    stop_processes(&namespace, node)
+    let find_processes = set_paused(dir, node, true)?;
+    process::stop_all(find_processes).with_context(|| format!("cannot pause {node}"))?;
+    Ok(())
 }
 
 /// Undoes [`pause`].
 pub fn resume(dir: &Dir, node: &str) -> Result<()> {
     let _lock = lock(dir)?;
-    let mut state = State::load(dir)?;
-    let init = state.holder(node)?;
-    state.node_mut(node)?.paused = false;
-    let namespace = pid_namespace(init, node)?;
-    state.save(dir)?;
-    firewall::apply(&state)?;
+    let find_processes = set_paused(dir, node, false)?;
     // Include each `nsenter`, which stops along with the process that it waits for.
-    for process in process::in_namespace("pid", &namespace).into_iter().chain(process::visitors(init)) {
+    let visitors = process::visitors(State::load(dir)?.holder(node)?);
+    for process in find_processes().into_iter().chain(visitors) {
         process.signal(Signal::CONT);
     }
     Ok(())
 }
 
-fn pid_namespace(init: Process, node: &str) -> Result<String> {
-    process::namespace(init.pid, "pid").with_context(|| format!("cannot see the processes of {node}"))
-}
-
-/// Stops all processes in a node's PID namespace. One may fork during a scan, so scans repeat until none is new.
-fn stop_processes(namespace: &str, node: &str) -> Result<()> {
-    let mut stopped: Vec<Process> = Vec::new();
-    for _ in 0..PAUSE_SCANS_MAX {
-        let mut running = process::in_namespace("pid", namespace);
-        running.retain(|process| !stopped.contains(process));
-        if running.is_empty() {
-            return Ok(());
-        }
-        for process in running {
-            process.signal(Signal::STOP);
-            stopped.push(process);
-        }
+/// Records whether a node is paused, and drops or passes its frames. Returns a function that finds its processes.
+fn set_paused(dir: &Dir, node: &str, is_paused: bool) -> Result<Box<dyn Fn() -> Vec<Process>>> {
+    let mut state = State::load(dir)?;
+    let init = state.holder(node)?;
+    state.node_mut(node)?.paused = is_paused;
+    if state.is_plain() {
+        let mark = plain::mark(&state, node)?;
+        state.save(dir)?;
+        return Ok(Box::new(move || mark.processes()));
     }
-    bail!("node {node} starts processes faster than they can be stopped")
+    let namespace =
+        process::namespace(init.pid, "pid").with_context(|| format!("cannot see the processes of {node}"))?;
+    if is_paused {
+        programs::check_nft()?;
+    }
+    state.save(dir)?;
+    firewall::apply(&state)?;
+    Ok(Box::new(move || process::in_namespace("pid", &namespace)))
 }

@@ -1,13 +1,18 @@
-//! Inspects processes through /proc, and finds them by their namespace or their arguments.
+//! Inspects processes through /proc, finds them by their namespace or their arguments, and stops them.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use anyhow::{Result, bail};
 use rhapsody_host::Process;
+use rustix::process::Signal;
 
 /// The time allowed for killed processes to exit.
 pub(crate) const KILL_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// How many times [`stop_all`] looks for processes that were forked while it stopped the others.
+const STOP_SCANS_MAX: usize = 100;
 
 /// Whether a process has this program name, which the kernel truncates to 15 bytes.
 pub fn is_called(process: Process, name: &str) -> bool {
@@ -26,7 +31,7 @@ pub(crate) fn path_on_host(process: Process, path: &str) -> PathBuf {
 }
 
 /// All pids of the machine.
-fn pids() -> Vec<u32> {
+pub(crate) fn pids() -> Vec<u32> {
     let Ok(entries) = fs::read_dir("/proc") else {
         return Vec::new();
     };
@@ -67,4 +72,22 @@ fn find_by_args(is_match: impl Fn(&[&str]) -> bool) -> Vec<Process> {
         is_match(&args)
     };
     pids().into_iter().filter(has_matching_args).filter_map(Process::of).collect()
+}
+
+/// Stops the processes that `find` returns, and lists them. One may fork during a scan, so scans repeat until none is
+/// new.
+pub(crate) fn stop_all(find: impl Fn() -> Vec<Process>) -> Result<Vec<Process>> {
+    let mut stopped: Vec<Process> = Vec::new();
+    for _ in 0..STOP_SCANS_MAX {
+        let mut running = find();
+        running.retain(|process| !stopped.contains(process));
+        if running.is_empty() {
+            return Ok(stopped);
+        }
+        for process in running {
+            process.signal(Signal::STOP);
+            stopped.push(process);
+        }
+    }
+    bail!("processes start faster than they can be stopped")
 }

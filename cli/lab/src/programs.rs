@@ -73,18 +73,29 @@ pub fn check_nft() -> Result<()> {
 /// Returns the `PATH` for the lab: Rhapsody's programs, its low-level tools such as `crm_mon`, and then the system's
 /// directories. A bare lab omits the tools. A systemd node has the programs in the system's directories.
 pub fn search_path(state: &State) -> String {
+    search_path_with(state, &format!("{TOOLS_DIR}:{SYSTEMD_TOOLS_DIR}"))
+}
+
+/// Like [`search_path`], with the low-level tools in `tools`.
+pub fn search_path_with(state: &State, tools: &str) -> String {
     let mut path = String::new();
     if let Some(dir) = directory(&state.program).and_then(Path::to_str).filter(|_| !state.systemd) {
         path = format!("{dir}:");
     }
     if !state.bare {
-        path += &format!("{TOOLS_DIR}:{SYSTEMD_TOOLS_DIR}:");
+        path += &format!("{tools}:");
     }
     path + SYSTEM_PATH
 }
 
-/// Whether a program is in `PATH` or in an sbin directory, which the `PATH` of an ordinary user may lack.
+/// The `PATH` for the system's tools: the caller's, and then the system's, because an ordinary user's may lack sbin.
+pub fn tool_path() -> String {
+    match std::env::var("PATH") {
+        Ok(path) if !path.is_empty() => format!("{path}:{SYSTEM_PATH}"),
+        _ => SYSTEM_PATH.to_owned(),
+    }
+}
+
 fn is_installed(name: &str) -> bool {
-    let path = std::env::var("PATH").unwrap_or_default();
-    path.split(':').chain(["/usr/sbin", "/sbin"]).any(|dir| Path::new(dir).join(name).is_file())
+    tool_path().split(':').any(|dir| Path::new(dir).join(name).is_file())
 }

@@ -11,8 +11,8 @@ use rustix::fs::{FlockOperation, flock};
 use serde::{Deserialize, Serialize};
 
 use crate::lab::Options;
-use crate::net;
 use crate::paths::{self, Dir};
+use crate::{net, plain, process};
 
 /// The settings of a lab, and the processes that hold its namespaces.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -20,7 +20,7 @@ pub struct State {
     pub name: String,
     /// The program that created this lab. The nodes run the programs in the same directory.
     pub program: PathBuf,
-    /// Whether an ordinary user created the lab, in a user namespace.
+    /// Whether an ordinary user created the lab. Its namespaces are then in a user namespace.
     pub rootless: bool,
     /// Namespaces only: no daemon is started in the nodes.
     pub bare: bool,
@@ -139,6 +139,21 @@ impl State {
         let path = dir.state_file();
         let text = serde_json::to_vec_pretty(self)?;
         files::write_volatile(&path, &text, 0o644).with_context(|| format!("cannot write {}", path.display()))
+    }
+
+    /// Whether the nodes are plain processes instead of namespaces. Only those have loopback addresses.
+    pub(crate) fn is_plain(&self) -> bool {
+        self.nodes.values().any(|node| node.address.starts_with("127."))
+    }
+
+    /// Returns the host's path to a file of a running node.
+    pub(crate) fn path_on_host(&self, node: &str, path: &str) -> Result<PathBuf> {
+        let init = self.holder(node)?;
+        Ok(if self.is_plain() {
+            plain::tree::path(self, node, path)
+        } else {
+            process::path_on_host(init, path)
+        })
     }
 
     /// Looks up a node. The error lists the names that exist.

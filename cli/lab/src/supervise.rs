@@ -149,6 +149,6 @@ fn power_on(dir: &Dir, node: &str) -> Result<()> {
 }
 
 fn status(dir: &Dir, node: &str) -> Result<String> {
-    let is_on = State::load(dir)?.node(node)?.is_on();
+    let is_on = power::is_on(&State::load(dir)?, node)?;
     Ok(if is_on { "on" } else { "off" }.to_owned())
 }

@@ -9,10 +9,11 @@ use rustix::process::Signal;
 use crate::paths::{self, Dir};
 use crate::process::{self, KILL_TIMEOUT};
 use crate::state::{State, lock};
-use crate::{cgroup, disk};
+use crate::{cgroup, disk, plain};
 
 /// The internal subcommands by which the lab's processes are recognised without the state file.
-const INTERNAL_COMMANDS: &[&str] = &["__spawn", "__init", "__hold", "__supervise", "__machine", "__probe"];
+const INTERNAL_COMMANDS: &[&str] =
+    &["__spawn", "__init", "__hold", "__boot", "__supervise", "__machine", "__probe"];
 
 /// Kills all processes of a lab and deletes its files.
 pub fn remove_lab(name: &str) -> Result<()> {
@@ -22,11 +23,14 @@ pub fn remove_lab(name: &str) -> Result<()> {
         bail!("there is no lab {name}; see `rhapsody lab list`");
     }
     // This comes before anything slow, so that no node reacts to the loss of another.
+    plain::kill_lab(name)?;
     kill_nodes(&dir);
     // Kill these before taking the lock, because its holder may be waiting for one of them.
     kill_and_wait(&process::working_for(dir.path(), &["__supervise", "__machine"]))?;
     let _lock = lock(&dir)?;
     kill_and_wait(&remaining_processes(&dir))?;
+    // The supervisor may have booted a node meanwhile.
+    plain::kill_lab(name)?;
     if let Ok(group) = cgroup::lab_group(name) {
         cgroup::destroy(&group)?;
     }

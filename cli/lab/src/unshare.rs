@@ -92,12 +92,7 @@ pub fn run(kind: Kind, mut command: Command, log: &Path) -> Result<()> {
     if kind == Kind::Bridge && !is_root() {
         new_user_namespace()?;
     }
-    let mut flags = UnshareFlags::NEWNET | UnshareFlags::NEWUTS;
-    if kind == Kind::Node {
-        flags |= UnshareFlags::NEWNS | UnshareFlags::NEWIPC | UnshareFlags::NEWPID;
-    }
-    // SAFETY: no file descriptors are unshared; this process has one thread.
-    unsafe { rustix::thread::unshare_unsafe(flags) }.context("cannot make namespaces")?;
+    new_namespaces(kind)?;
 
     let mut child = command
         .stdin(Stdio::null())
@@ -118,14 +113,22 @@ pub fn run(kind: Kind, mut command: Command, log: &Path) -> Result<()> {
     Ok(())
 }
 
+/// Moves this process into the new namespaces of `kind`. The PID namespace applies only to its children.
+pub fn new_namespaces(kind: Kind) -> Result<()> {
+    let mut flags = UnshareFlags::NEWNET | UnshareFlags::NEWUTS;
+    if kind == Kind::Node {
+        flags |= UnshareFlags::NEWNS | UnshareFlags::NEWIPC | UnshareFlags::NEWPID;
+    }
+    // SAFETY: no file descriptors are unshared; this process has one thread.
+    unsafe { rustix::thread::unshare_unsafe(flags) }.context("cannot make namespaces")
+}
+
 /// Moves this process into a new user namespace in which its user and group are root.
-fn new_user_namespace() -> Result<()> {
+pub fn new_user_namespace() -> Result<()> {
     let (uid, gid) = (rustix::process::geteuid().as_raw(), rustix::process::getegid().as_raw());
     // SAFETY: no file descriptors are unshared; this process has one thread.
-    unsafe { rustix::thread::unshare_unsafe(UnshareFlags::NEWUSER) }.context(
-        "cannot make a user namespace; run as root, or allow user namespaces \
-         (sysctl kernel.unprivileged_userns_clone, kernel.apparmor_restrict_unprivileged_userns)",
-    )?;
+    unsafe { rustix::thread::unshare_unsafe(UnshareFlags::NEWUSER) }
+        .context("cannot make a user namespace")?;
     let write =
         |path: &str, text: &str| fs::write(path, text).with_context(|| format!("cannot write {path}"));
     // An unprivileged process may write `gid_map` only after it has denied `setgroups`.

@@ -368,7 +368,8 @@ fn private_directories_are_isolated_and_persistent() {
     assert!(Lab::up(&nowhere).unwrap_err().to_string().contains("/nowhere/at/all"));
 }
 
-/// Runs a lab as an ordinary user, if the kernel allows unprivileged user namespaces.
+/// Runs a lab as an ordinary user, if the kernel allows unprivileged user namespaces. Debian's default `PATH` lacks
+/// `nft`.
 #[test]
 fn without_root() {
     let program = rhapsody_needs::PublicCopy::of(&program());
@@ -388,7 +389,9 @@ fn without_root() {
     }
     let script = format!(
         "set -e; export XDG_RUNTIME_DIR={runtime}; L={program}; \
+         PATH=/usr/local/bin:/usr/bin:/bin; \
          $L up --bare --nodes 2 --name {name}; \
+         $L pause --name {name} n2; $L resume --name {name} n2; \
          $L exec --name {name} n1 -- ping -c1 -W2 10.77.0.12; \
          $L exec --name {name} n1 -- sh -c 'echo 1 > /etc/corosync/x; echo 1 > /etc/pam.d/x'; \
          $L crash --name {name} n1; $L boot --name {name} n1; \

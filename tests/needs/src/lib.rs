@@ -5,6 +5,8 @@ mod public_copy;
 
 pub use public_copy::PublicCopy;
 use std::io::Write;
+use std::process::Command;
+use std::sync::LazyLock;
 
 /// Reports a missing requirement that `make test` provides when run as root: root itself, a package, or one of our
 /// programs. The test counts as skipped.
@@ -17,6 +19,20 @@ pub fn missing(what: &str) {
         panic!("this machine was set up for all tests, but this one cannot run: {what}");
     }
     skipped(what);
+}
+
+/// Whether this process is root, and may make namespaces and mount in them. Root in a default container may not. If
+/// not, reports the missing requirement.
+pub fn has_namespaces() -> bool {
+    static IS_ALLOWED: LazyLock<bool> = LazyLock::new(|| {
+        let trial =
+            Command::new("unshare").args(["--net", "--pid", "--fork", "--mount-proc", "true"]).output();
+        trial.is_ok_and(|output| output.status.success())
+    });
+    if !*IS_ALLOWED {
+        missing("needs root with namespaces");
+    }
+    *IS_ALLOWED
 }
 
 /// Reports a skipped test. Call it directly for a requirement that cannot be installed, such as a kernel feature.

@@ -21,6 +21,7 @@ mod outcomes;
 mod package;
 mod peers_read_our_cib;
 mod permits;
+mod plain_lab;
 mod plans;
 mod power_check;
 mod readiness;

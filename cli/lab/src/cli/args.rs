@@ -28,7 +28,7 @@ pub struct LabSelector {
 
 #[derive(Subcommand)]
 pub enum LabCommand {
-    /// Create a lab and boot its nodes n1, n2, ... (10.77.0.11, .12, ...)
+    /// Create a lab and boot its nodes n1, n2, ... (10.77.0.11, .12, ...; without namespaces 127.77.N.11, ...)
     #[command(after_help = "Example: rhapsody lab up --nodes 3 --cluster")]
     Up(UpArgs),
     /// Show the labs and their nodes
@@ -143,7 +143,7 @@ pub struct UpArgs {
 
 #[derive(Args)]
 pub struct ProbeArgs {
-    /// The address (not with --from)
+    /// The address, or ADDRESS:PORT of a web server (not with --from)
     #[arg(required_unless_present = "from")]
     pub address: Option<String>,
     /// Once it answers steadily, cut this node's power; --duration counts from there

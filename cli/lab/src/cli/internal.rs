@@ -4,6 +4,7 @@
 //! Most take the lab's directory as their first argument, even if they do not use it, because `lab down` finds their
 //! processes by that argument.
 
+use std::ffi::OsString;
 use std::path::PathBuf;
 use std::process::{Command, ExitCode};
 
@@ -11,13 +12,18 @@ use anyhow::{Context, Result, bail};
 
 use crate::paths::Dir;
 use crate::unshare::{self, Kind};
-use crate::{forward, init, keep, machine, probe, startup, supervise};
+use crate::{forward, init, keep, kind, machine, plain, probe, startup, supervise};
 
 /// The beginning of the name of every internal subcommand.
 pub const PREFIX: &str = "__";
 
-pub fn run(subcommand: &str, args: &[String]) -> Result<ExitCode> {
-    match (subcommand, args) {
+pub fn run(subcommand: &str, raw_args: &[OsString]) -> Result<ExitCode> {
+    let args: Vec<String> = raw_args.iter().map(|arg| arg.to_string_lossy().into_owned()).collect();
+    match (subcommand, &args[..]) {
+        ("__trial", []) => return kind::run_trial(),
+        ("__trial-init", []) => kind::try_as_init()?,
+        ("__boot", [dir, name]) => plain::run_first_process(&open_dir(dir)?, name)?,
+        ("__enter", [dir, name, ..]) => plain::enter(&open_dir(dir)?, name, &raw_args[2..])?,
         ("__spawn", [dir, kind, name]) => return spawn(dir, kind, name),
         ("__init", [dir, node]) => init::run(&open_dir(dir)?, node)?,
         ("__hold", [_dir, _name]) => init::hold(),

@@ -2,6 +2,7 @@
 
 use crate::lab::Lab;
 use crate::paths::Dir;
+use crate::power;
 use crate::state::{NodeState, State};
 
 /// Prints all labs of this user, or the one named `only`.
@@ -26,7 +27,11 @@ fn print_lab(name: &str, state: &State) {
         println!("{name} (supervisor dead: nodes cannot be fenced)");
     }
     for (node_name, node) in &state.nodes {
-        println!("  {node_name}  {}  {}", node.address, describe_node(node));
+        println!(
+            "  {node_name}  {}  {}",
+            node.address,
+            describe_node(node, power::is_on(state, node_name).unwrap_or(false))
+        );
     }
     if !state.cuts.is_empty() {
         let cuts: Vec<String> = state.cuts.iter().map(|(from, to)| format!("{from}->{to}")).collect();
@@ -35,8 +40,8 @@ fn print_lab(name: &str, state: &State) {
 }
 
 /// The node's power state and faults, such as `on, link down`.
-fn describe_node(node: &NodeState) -> String {
-    let mut conditions = vec![if node.is_on() { "on" } else { "off" }];
+fn describe_node(node: &NodeState, is_on: bool) -> String {
+    let mut conditions = vec![if is_on { "on" } else { "off" }];
     conditions.extend(node.watchdog_expired.then_some("watchdog expired"));
     conditions.extend(node.paused.then_some("paused"));
     conditions.extend((!node.link).then_some("link down"));

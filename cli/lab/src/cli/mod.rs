@@ -28,11 +28,8 @@ pub fn main(args: impl IntoIterator<Item = OsString>) -> ExitCode {
     if args.get(1).is_some_and(|arg| arg == "lab") {
         args.remove(1);
     }
-    let words: Vec<String> = args.iter().skip(1).map(|arg| arg.to_string_lossy().into_owned()).collect();
-    let result = match words.split_first() {
-        Some((subcommand, rest)) if subcommand.starts_with(internal::PREFIX) => {
-            internal::run(subcommand, rest)
-        }
+    let result = match args.get(1).and_then(|word| word.to_str()) {
+        Some(subcommand) if subcommand.starts_with(internal::PREFIX) => internal::run(subcommand, &args[2..]),
         _ => match Cli::try_parse_from(args) {
             Ok(cli) => run(cli.command, &cli.selector),
             Err(e) => return print_clap_message(&e),
@@ -88,7 +85,8 @@ fn run(subcommand: LabCommand, selector: &LabSelector) -> Result<ExitCode> {
 
 /// Replaces this process with a command from [`Lab::command`]. Returns only on failure.
 fn exec(command: &mut Command) -> Result<()> {
-    Err(command.exec()).context("cannot run nsenter")
+    let error = command.exec();
+    Err(error).with_context(|| format!("cannot run {}", command.get_program().display()))
 }
 
 fn exec_shell(lab: &Lab, node: &str) -> Result<()> {

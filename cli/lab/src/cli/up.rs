@@ -7,6 +7,7 @@ use anyhow::{Result, bail};
 use super::DEFAULT_NAME;
 use super::args::UpArgs;
 use crate::daemons::{self, PASSWORD};
+use crate::kind::{self, LabKind};
 use crate::lab::{Lab, Options};
 use crate::state::State;
 
@@ -14,7 +15,8 @@ pub fn run(name: &str, args: UpArgs) -> Result<()> {
     let UpArgs { nodes, token, cluster, systemd, watchdog, bare, private } = args;
     let options = Options { bare, systemd, watchdog, token_ms: token, private, ..Options::new(name, nodes) };
     let began = Instant::now();
-    let mut lab = Lab::up(&options)?;
+    let kind = kind::choose(&options)?;
+    let mut lab = Lab::up_as(&options, &kind)?;
     let state = lab.state()?;
     if !bare && let Some(warning) = daemons::missing_pcsd_warning(&state) {
         if cluster {
@@ -22,7 +24,12 @@ pub fn run(name: &str, args: UpArgs) -> Result<()> {
         }
         eprintln!("Warning: {warning}");
     }
-    if state.rootless {
+    if let LabKind::Plain(reason) = kind {
+        eprintln!(
+            "Note: no namespaces ({reason}), so the nodes are plain processes that share this machine's \
+             network and files, and cannot show partitions, pulled cables or a moving IP address"
+        );
+    } else if state.rootless {
         eprintln!(
             "Warning: without root only our own agents (ocf:rhapsody:...) work in the nodes: \
              others need more than one user"

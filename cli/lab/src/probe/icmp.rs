@@ -9,6 +9,8 @@ use anyhow::{Context, Result};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::net::{AddressFamily, RecvFlags, SendFlags, SocketFlags, SocketType, ipproto};
 
+use super::ping::{Echo, Pinger};
+
 const ECHO_REQUEST_V4: u8 = 8;
 const ECHO_REPLY_V4: u8 = 0;
 const ECHO_REQUEST_V6: u8 = 128;
@@ -25,12 +27,6 @@ const PACKET_BYTES: usize = 24;
 
 /// Enough for a packet after the longest IPv4 header.
 const RECEIVE_BUFFER_BYTES: usize = 256;
-
-/// The payload of an echo request and of its reply.
-pub struct Echo {
-    pub sequence: u64,
-    pub sent_us: u64,
-}
 
 /// A raw ICMP socket for one address.
 pub struct EchoSocket {
@@ -51,9 +47,10 @@ impl EchoSocket {
             .context("cannot open a raw socket")?;
         Ok(EchoSocket { socket, peer: SocketAddr::new(address, 0), identifier: std::process::id() as u16 })
     }
+}
 
-    /// Sends one echo request. Errors are ignored, because an unreachable address is what the probe measures.
-    pub fn send(&self, echo: &Echo) {
+impl Pinger for EchoSocket {
+    fn send(&mut self, echo: Echo) {
         let mut packet = [0_u8; PACKET_BYTES];
         packet[TYPE] = if self.peer.is_ipv4() { ECHO_REQUEST_V4 } else { ECHO_REQUEST_V6 };
         packet[IDENTIFIER].copy_from_slice(&self.identifier.to_be_bytes());
@@ -68,14 +65,13 @@ impl EchoSocket {
         let _ = rustix::net::sendto(&self.socket, &packet, SendFlags::empty(), &self.peer);
     }
 
-    /// Returns when a packet arrives, or after `timeout`.
-    pub fn wait(&self, timeout: Duration) {
+    fn wait(&mut self, timeout: Duration) {
         let mut fds = [PollFd::new(&self.socket, PollFlags::IN)];
         let _ = poll(&mut fds, Some(&Timespec::try_from(timeout).unwrap_or_default()));
     }
 
-    /// Reads a pending reply without blocking. Other ICMP packets are skipped.
-    pub fn receive(&self) -> Option<Echo> {
+    /// Other ICMP packets are skipped.
+    fn receive(&mut self) -> Option<Echo> {
         let mut buffer = [0_u8; RECEIVE_BUFFER_BYTES];
         loop {
             let (_, length, sender) =

@@ -1,17 +1,20 @@
 //! Measures outages by pinging an address continuously from the client.
 //!
-//! An ICMP echo request is sent every few milliseconds. An outage is an interval longer than [`GAP`] between the
-//! arrivals of two replies. Each reply is a line of the raw log (`SEQUENCE SENT_US RECEIVED_US`, on the monotonic
-//! clock), from which all figures can be recomputed. If a busy host delays the probe itself, the probe logs
-//! `# late AT_US BY_US`. An outage of that length at that time was caused by the host, not by the cluster.
+//! A ping is an ICMP echo request, or an HTTP request if the address has a port. One is sent every few milliseconds.
+//!
+//! An outage is an interval longer than [`GAP`] between the arrivals of two replies. Each reply is a line of the raw
+//! log (`SEQUENCE SENT_US RECEIVED_US`, on the monotonic clock), from which all figures can be recomputed. If a busy
+//! host delays the probe itself, the probe logs `# late AT_US BY_US`. An outage of that length at that time was caused
+//! by the host, not by the cluster.
 
+mod http;
 mod icmp;
 pub mod ping;
 mod report;
 
 use std::fs::{self, File};
 use std::io::Write;
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
@@ -19,8 +22,8 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail};
 
 use crate::paths::Dir;
-use crate::state::{CLIENT, State};
-use crate::{enter, monotonic_us};
+use crate::state::State;
+use crate::{enter, monotonic_us, plain};
 use report::Reply;
 pub use report::{GAP, Outage, Report};
 
@@ -155,6 +158,20 @@ impl Mode {
     }
 }
 
+/// Checks that the lab can probe an `ADDRESS` or an `ADDRESS:PORT`, and returns it in its canonical form.
+fn check_address(state: &State, text: &str) -> Result<String> {
+    if let Ok(server) = text.parse::<SocketAddr>() {
+        if !server.ip().is_loopback() {
+            plain::refuse(state, "a probe of an address outside 127.0.0.0/8")?;
+        }
+        return Ok(server.to_string());
+    }
+    let ip: IpAddr = text.parse().with_context(|| format!("{text:?} is not an IPv4 or IPv6 address"))?;
+    // The kernel answers for every loopback address, whether its node is on or off.
+    plain::refuse(state, "a probe without the port of a web server (ADDRESS:PORT)")?;
+    Ok(ip.to_string())
+}
+
 /// Builds the command that runs a probe in the client's namespace, and returns it with the path of its log.
 pub fn command(
     dir: &Dir,
@@ -163,8 +180,7 @@ pub fn command(
     options: &ProbeOptions,
     mode: Mode,
 ) -> Result<(Command, PathBuf)> {
-    let ip: IpAddr =
-        address.parse().with_context(|| format!("{address:?} is not an IPv4 or IPv6 address"))?;
+    let address = check_address(state, address)?;
     if options.interval < Duration::from_millis(1) {
         bail!("the interval of a probe is at least 1 ms");
     }
@@ -173,13 +189,13 @@ pub fn command(
         None => dir.path().join(format!("probe-{}.log", monotonic_us())),
     };
     File::create(&log).with_context(|| format!("cannot write {}", log.display()))?;
-    let mut command = enter::nsenter(state, CLIENT)?;
+    let mut command = enter::client(state)?;
     command
         .arg(&state.program)
         .args(["lab", "__probe"])
         .arg(dir.path())
         .arg(&log)
-        .arg(ip.to_string())
+        .arg(address)
         .arg(options.interval.as_micros().to_string())
         .arg(options.count.map_or(NO_LIMIT.to_owned(), |count| count.to_string()))
         .arg(options.duration.map_or(NO_LIMIT.to_owned(), |duration| duration.as_micros().to_string()))

@@ -2,12 +2,12 @@
 
 use std::fs::File;
 use std::io::{BufWriter, Write};
-use std::net::IpAddr;
 use std::time::Duration;
 
 use anyhow::{Result, bail};
 
-use super::icmp::{Echo, EchoSocket};
+use super::http::HttpClient;
+use super::icmp::EchoSocket;
 use super::report::{GAP, Tracker};
 use super::{Mode, NO_LIMIT};
 use crate::monotonic_us;
@@ -15,15 +15,33 @@ use crate::monotonic_us;
 /// How long to wait for outstanding replies after the last ping.
 const LAST_REPLY_TIMEOUT_US: u64 = 1_000_000;
 
+/// What identifies a ping, and its reply.
+pub struct Echo {
+    pub sequence: u64,
+    pub sent_us: u64,
+}
+
+/// A way to ask whether a target is up.
+pub trait Pinger {
+    /// Sends one ping. Errors are ignored, because an unreachable target is what the probe measures.
+    fn send(&mut self, echo: Echo);
+    /// Returns when a reply may have arrived, or after `timeout`.
+    fn wait(&mut self, timeout: Duration);
+    /// Reads a pending reply without blocking.
+    fn receive(&mut self) -> Option<Echo>;
+}
+
 /// Runs a probe. The arguments are those that [`super::command`] passes after the lab's directory.
 pub fn run(args: &[String]) -> Result<()> {
     let [log, address, interval_us, count, duration_us, mode] = args else {
         bail!("this subcommand is internal; use: rhapsody lab probe ADDRESS");
     };
     let interval_us: u64 = interval_us.parse()?;
-    let address: IpAddr = address.parse()?;
     let (count, duration_us) = (parse_limit(count)?, parse_limit(duration_us)?);
-    let socket = EchoSocket::open(address)?;
+    let mut pinger: Box<dyn Pinger> = match address.parse() {
+        Ok(server) => Box::new(HttpClient::new(server)),
+        Err(_) => Box::new(EchoSocket::open(address.parse()?)?),
+    };
     let mut log = BufWriter::new(File::options().append(true).open(log)?);
 
     let began_us = monotonic_us();
@@ -38,7 +56,7 @@ pub fn run(args: &[String]) -> Result<()> {
         replies: 0,
     };
     let tracker = (mode == Mode::PrintOutages.as_str()).then(|| Tracker::new(GAP));
-    send_pings(&socket, schedule, tracker, &mut log)?;
+    send_pings(pinger.as_mut(), schedule, tracker, &mut log)?;
     writeln!(log, "# end {}", monotonic_us())?;
     log.flush()?;
     Ok(())
@@ -50,7 +68,7 @@ fn parse_limit(text: &str) -> Result<u64> {
 
 /// Pings and logs the replies until the schedule ends. With a `tracker`, also prints each outage when it ends.
 fn send_pings(
-    socket: &EchoSocket,
+    pinger: &mut dyn Pinger,
     mut schedule: Schedule,
     mut tracker: Option<Tracker>,
     log: &mut impl Write,
@@ -66,12 +84,12 @@ fn send_pings(
                 writeln!(log, "# late {now_us} {late_us}")?;
                 schedule.due_us = now_us; // skip the missed pings rather than send a burst
             }
-            socket.send(&Echo { sequence: schedule.sent, sent_us: now_us });
+            pinger.send(Echo { sequence: schedule.sent, sent_us: now_us });
             schedule.sent += 1;
             schedule.due_us += schedule.interval_us;
         }
-        socket.wait(Duration::from_micros(schedule.deadline_us().saturating_sub(monotonic_us())));
-        while let Some(Echo { sequence, sent_us }) = socket.receive() {
+        pinger.wait(Duration::from_micros(schedule.deadline_us().saturating_sub(monotonic_us())));
+        while let Some(Echo { sequence, sent_us }) = pinger.receive() {
             let received_us = monotonic_us();
             schedule.replies += 1;
             writeln!(log, "{sequence} {sent_us} {received_us}")?;

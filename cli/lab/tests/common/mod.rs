@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use rhapsody_lab::{Lab, Options};
 
-/// Creates a bare lab with a unique name. Without root, reports the missing requirement and returns `None`.
+/// Creates a bare lab with a unique name. Without namespaces, reports the missing requirement and returns `None`.
 pub fn lab(test: &str, nodes: u8) -> Option<Lab> {
     lab_with(test, Options { program: Some(program()), ..Options::bare(&new_name(), nodes) })
 }
@@ -18,11 +18,7 @@ pub fn new_name() -> String {
 }
 
 pub fn lab_with(test: &str, options: Options) -> Option<Lab> {
-    if !rustix::process::geteuid().is_root() {
-        rhapsody_needs::missing(&format!("{test} needs root"));
-        return None;
-    }
-    Some(Lab::up(&options).unwrap())
+    rhapsody_needs::has_namespaces().then(|| Lab::up(&options).expect(test))
 }
 
 /// Returns the path of the `lab` example, which cargo builds next to this test's directory.
