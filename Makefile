@@ -27,23 +27,29 @@ programs:
 	$(CARGO) build -q --workspace --bins
 
 demo: ## boots three nodes on this machine, finds and fixes a broken spare, and cuts the power
+	@CARGO='$(CARGO)' tests/setup/toolchain
 	@echo "Building takes three to five minutes the first time, the demo itself half a minute."
-	@tests/setup/packages --demo
+	@# Only root with namespaces installs the lab's tools. Without them, the nodes are plain processes.
+	@if unshare --net true 2> /dev/null; then tests/setup/packages --demo; fi
 	CARGO_INCREMENTAL=0 $(CARGO) build --config tests/unoptimised.toml --workspace $(PROGRAM_NAMES:%=--bin %)
 	@tests/demo $(BIN)
 
-.PHONY: test-demo
+.PHONY: test-demo test-setup
 test-demo: programs
 	@tests/demo-output $(BIN)
 
 setup:
+	@CARGO='$(CARGO)' tests/setup/toolchain
 	@tests/setup/packages
+
+test-setup:
+	@tests/setup/test
 
 quick: ## format, lints and unit tests of the changed crates and their dependents (BASE=REV)
 	@tests/quick
 
 test: setup ## format, lints, unit tests, simulation and live clusters, in about 25 minutes (root)
-	@tests/run $(MAKE) --no-print-directory --jobs=2 test-build format lint-scripts test-twin test-simulated test-browser
+	@tests/run $(MAKE) --no-print-directory --jobs=2 test-build format lint-scripts test-setup test-twin test-simulated test-browser
 
 .PHONY: test-long test-packages public-items dist
 test-long: ## every other suite, and one table of results; it takes hours (root; SUITES='twin machines')
