@@ -8,7 +8,7 @@
   # A node that fails stays drained, and no other node is touched.
   any_errors_fatal: true
   vars:
-    patch_command: DEBIAN_FRONTEND=noninteractive apt-get -y upgrade
+    patch_command: DEBIAN_FRONTEND=noninteractive apt-get -y -o Dpkg::Options::=--force-confold upgrade
   tasks:
     - name: Move the services away
       ansible.builtin.command: rhapsody node drain --reason "patching with Ansible"
