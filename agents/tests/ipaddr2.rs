@@ -17,11 +17,11 @@ struct Wire {
 impl Wire {
     /// If namespaces cannot be created, reports the missing requirement and returns `None`.
     fn new(name: &str) -> Option<Wire> {
+        if !rhapsody_needs::has_namespaces() {
+            return None;
+        }
         let holder = || {
             let mut command = Command::new("unshare");
-            if !rustix::process::geteuid().is_root() {
-                return None; // moving a veth between user namespaces needs root
-            }
             command.args(["--net", "sleep", "120"]);
             command.stdin(Stdio::null()).stdout(Stdio::null()).spawn().ok()
         };

@@ -234,8 +234,7 @@ fn tear_newest(cluster: &Cluster, node: usize) {
 /// old configuration is there after a restart.
 #[test]
 fn a_full_disk_refuses_a_change_and_loses_nothing() {
-    if !rustix::process::geteuid().is_root() {
-        rhapsody_needs::missing("mounting a small file system needs root");
+    if !rhapsody_needs::has_namespaces() {
         return;
     }
     let mut cluster = Cluster::new(6, 1, 1000);

@@ -37,11 +37,17 @@ pub fn has_namespaces() -> bool {
 
 /// Reports a skipped test. Call it directly for a requirement that cannot be installed, such as a kernel feature.
 pub fn skipped(why: &str) {
-    println!("skipped: {why}");
-    // The test harness hides the output of passing tests, so `make test` collects the reasons in this file.
-    let Some(path) = std::env::var_os("RHAPSODY_SKIPPED") else { return };
+    let test = std::thread::current().name().unwrap_or("a test").to_owned();
+    let Some(path) = std::env::var_os("RHAPSODY_SKIPPED") else {
+        // Unlike `eprintln!`, this gets past the test harness, which hides the output of a test that does not fail.
+        let _ = writeln!(std::io::stderr(), "SKIPPED, although cargo counts it as passed: {test}: {why}");
+        return;
+    };
+    // `make test` collects the reasons in this file. Each line is one write, because tests run in parallel.
+    let program = std::env::args().next().unwrap_or_default();
+    let line = format!("{}\t{program} {test}\n", why.replace(['\n', '\t'], " "));
     let file = std::fs::File::options().append(true).create(true).open(path);
-    if let Err(error) = file.and_then(|mut file| writeln!(file, "{why}")) {
+    if let Err(error) = file.and_then(|mut file| file.write_all(line.as_bytes())) {
         panic!("cannot record why the test is skipped: {error}");
     }
 }
