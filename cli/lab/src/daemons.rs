@@ -9,14 +9,16 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
 
-use crate::files::open_log;
+use crate::files::{open_log, replace};
 use crate::paths::Dir;
 use crate::process::path_on_host;
 use crate::state::State;
-use crate::{bounded, enter, install, machine, programs};
+use crate::{bounded, enter, install, machine, plain, programs};
 
-/// The password of `hacluster` in every node.
+/// The password of `hacluster` in every node that has namespaces.
 pub const PASSWORD: &str = "rhapsody";
+/// The file in n1 with the password of a lab of plain processes.
+pub const PASSWORD_FILE: &str = "lab-password";
 
 const PCSD_START_TIMEOUT: Duration = Duration::from_secs(10);
 const PCSD_POLL_INTERVAL: Duration = Duration::from_millis(5);
@@ -40,12 +42,30 @@ pub fn missing_pcsd_warning(state: &State) -> Option<String> {
     })
 }
 
+/// The password of `hacluster`. Every local user can reach a lab of plain processes, and could run commands as its owner
+/// with a known password. So such a lab gets a random one, when it is first needed.
+pub fn password(state: &State) -> Result<String> {
+    if !state.is_plain() {
+        return Ok(PASSWORD.to_owned());
+    }
+    let path = plain::tree::path(state, "n1", PASSWORD_FILE);
+    if !path.exists() {
+        let mut random = [0; 16];
+        File::open("/dev/urandom")
+            .and_then(|mut file| file.read_exact(&mut random))
+            .context("cannot make a password")?;
+        replace(&path, &format!("{:032x}\n", u128::from_ne_bytes(random)))?;
+    }
+    let text = fs::read_to_string(&path).with_context(|| format!("cannot read {}", path.display()))?;
+    Ok(text.trim().to_owned())
+}
+
 /// Sets the password of `hacluster` in a new node without systemd. Does nothing without pcsd.
 pub fn set_password(state: &State, node: &str) -> Result<()> {
     let Some(pcsd) = find_pcsd(state) else { return Ok(()) };
     let mut command = enter::command(state, node)?;
     command.arg(pcsd).args(["passwd", "hacluster"]);
-    bounded::run_tool_with_input(&mut command, format!("{PASSWORD}\n").as_bytes())
+    bounded::run_tool_with_input(&mut command, format!("{}\n", password(state)?).as_bytes())
         .with_context(|| format!("cannot set the password of hacluster on {node}"))
 }
 

@@ -18,7 +18,7 @@ use crate::unshare::{self, Kind};
 use crate::{background, bounded, daemons, disk, enter, plain, power, programs, systemd, teardown, watchdog};
 
 /// The default timeout of a command in a node.
-const EXEC_TIMEOUT: Duration = Duration::from_secs(120);
+pub(crate) const EXEC_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The settings of a new lab.
 #[derive(Debug, Clone)]

@@ -142,3 +142,14 @@ fn what_needs_namespaces_says_so_and_names_the_remedy() {
     }
     assert!(!lab.must(&["list"]).stdout.contains("link down"));
 }
+
+#[test]
+fn the_usual_password_of_a_lab_opens_no_node() {
+    if !has_programs() {
+        return;
+    }
+    let lab = Cluster::boot_plain("plain-password", 1, &[]);
+    let login = format!("rhapsody host auth n1 addr={}.11 -u hacluster", network(&lab));
+    assert_ne!(lab.on("n1", &format!("{login} -p rhapsody")).code, 0);
+    lab.ok("n1", &format!("{login} < lab-password"));
+}

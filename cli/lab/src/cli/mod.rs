@@ -13,7 +13,7 @@ use std::process::{Command, ExitCode};
 use anyhow::{Context, Result, bail};
 use clap::Parser;
 
-use crate::daemons::PASSWORD;
+use crate::daemons;
 use crate::forward;
 use crate::lab::Lab;
 use args::{Cli, LabCommand, LabSelector};
@@ -98,7 +98,8 @@ fn exec_shell(lab: &Lab, node: &str) -> Result<()> {
 fn forward_console(lab: &Lab, node: &str, port: Option<u16>) -> Result<()> {
     let address = forward::start(lab, node, port)?;
     println!("console of {node}: https://{address}/");
-    println!("log in as hacluster with the password {PASSWORD}; the certificate is self-signed");
+    let password = daemons::password(&lab.state()?)?;
+    println!("log in as hacluster with the password {password}; the certificate is self-signed");
     Ok(())
 }
 

@@ -6,9 +6,9 @@ use anyhow::{Result, bail};
 
 use super::DEFAULT_NAME;
 use super::args::UpArgs;
-use crate::daemons::{self, PASSWORD};
+use crate::daemons::{self, PASSWORD_FILE};
 use crate::kind::{self, LabKind};
-use crate::lab::{Lab, Options};
+use crate::lab::{EXEC_TIMEOUT, Lab, Options};
 use crate::state::State;
 
 pub fn run(name: &str, args: UpArgs) -> Result<()> {
@@ -52,15 +52,17 @@ fn form_cluster(lab: &Lab) -> Result<()> {
     }
     let node_args: Vec<&str> = node_args.iter().map(String::as_str).collect();
 
-    let auth_args = [&node_args[..], &["-u", "hacluster", "-p", PASSWORD]].concat();
-    run_on_first_node(lab, &["rhapsody", "host", "auth"], &auth_args)?;
+    let auth_args = [&node_args[..], &["-u", "hacluster"]].concat();
+    // Other users could read an argument.
+    let password = daemons::password(&lab.state()?)? + "\n";
+    run_on_first_node(lab, &["rhapsody", "host", "auth"], &auth_args, &password)?;
     let setup_args = [&[lab.name()][..], &node_args, &["--start", "--enable", "--wait"]].concat();
-    run_on_first_node(lab, &["rhapsody", "cluster", "setup"], &setup_args)
+    run_on_first_node(lab, &["rhapsody", "cluster", "setup"], &setup_args, "")
 }
 
 /// Runs a command that must succeed. The error for a non-zero exit status names `command`, but not `args`.
-fn run_on_first_node(lab: &Lab, command: &[&str], args: &[&str]) -> Result<()> {
-    let output = lab.exec("n1", &[command, args].concat())?;
+fn run_on_first_node(lab: &Lab, command: &[&str], args: &[&str], input: &str) -> Result<()> {
+    let output = lab.exec_within("n1", &[command, args].concat(), input.as_bytes(), EXEC_TIMEOUT)?;
     if !output.status.success() {
         bail!("`{}` failed on n1: {}", command.join(" "), String::from_utf8_lossy(&output.stderr).trim());
     }
@@ -74,5 +76,8 @@ fn print_summary(state: &State, elapsed: Duration) {
     let name_option = if name == DEFAULT_NAME { String::new() } else { format!(" --name {name}") };
     println!("lab {name} is up after {:.1} s: {}", elapsed.as_secs_f64(), nodes.join(", "));
     println!("look inside:  rhapsody lab shell n1{name_option}");
+    if state.is_plain() {
+        println!("password:     rhapsody lab exec n1{name_option} -- cat {PASSWORD_FILE}");
+    }
     println!("end it:       rhapsody lab down{name_option}");
 }
