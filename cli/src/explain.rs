@@ -82,6 +82,7 @@ mod tests {
         "PCSD_PORT",
         "PCSD_SSL_CIPHERS",
         "PCSD_SSL_OPTIONS",
+        "REDISCLI_",
         "RHAPSODY_",
         "RSC_EXPRESSION",
         "INVOCATION_ID",

@@ -5,7 +5,7 @@ mod monitors;
 
 pub use clock::Clock;
 
-use super::records::{self, MAINTENANCE_REASON, Mode, Reason};
+use super::records::{self, DRAIN, MAINTENANCE_REASON, Mode, Reason};
 use super::view::View;
 use super::{comma_list, now};
 use crate::commands::resource::simulate;
@@ -78,7 +78,10 @@ impl Timer {
     }
 
     pub fn end(&self, cib: &mut Cib) {
-        records::set(cib, &self.node, self.mode.attribute, "");
+        // The standby of a drained node belongs to its drain.
+        if self.mode != Mode::STANDBY || records::get(cib, &self.node, DRAIN).is_none() {
+            records::set(cib, &self.node, self.mode.attribute, "");
+        }
         records::set(cib, &self.node, self.mode.reason_attribute, "");
     }
 

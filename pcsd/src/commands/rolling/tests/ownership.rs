@@ -41,6 +41,17 @@ fn a_timer_does_not_outlive_its_own_standby() {
 }
 
 #[test]
+fn a_timer_ends_its_standby_but_not_a_drain() {
+    let view = cluster(WEB, "");
+    for (view, stays_out) in [(drained(&view, "n1", UNFORCED), true), (view, false)] {
+        let timed = with_timer(&view, Mode::STANDBY);
+        let cib = edited(&timed, |cib| timer(&timed).end(cib)).cib;
+        assert!(timers::all(&cib).is_empty());
+        assert_eq!(records::is_on(&cib, "n1", "standby"), stays_out);
+    }
+}
+
+#[test]
 fn a_maintenance_ends_only_if_the_cluster_would_do_nothing() {
     let timed = with_timer(&cluster(WEB, ""), Mode::MAINTENANCE);
     let obstacle = |view: &View| timer(view).predict_end(view).err();
