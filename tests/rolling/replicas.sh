@@ -32,7 +32,7 @@ start_database() {
     postgres) recipe 'PostgreSQL with PAF' 'Set up' && port=5440 ;;
   esac
   await runs_on address n1
-  [ $database = postgres ] || ok n1 rhapsody node unstandby n2
+  [ "$database" = postgres ] || ok n1 rhapsody node unstandby n2
   await follows n2
   for node in "${nodes[@]}"; do
     case $database in
