@@ -1,15 +1,15 @@
 # shellcheck shell=bash disable=SC2154
 # Planned work acts only on what it has observed, and only on its own records.
 
-# app: a unit that prefers n1 and is sticky. It exits 4 s after its start on a node that has the file /etc/bad-update.
+# app: a unit that prefers n1 and is sticky. It exits 4 s after its start on a node whose /etc/app says "bad".
 app() {
   local node
   for node in "${nodes[@]}"; do
     lab exec "$node" -- tee /etc/systemd/system/app.service >/dev/null <<'END'
 [Service]
-ExecStart=/bin/sh -c '[ -e /etc/bad-update ] || exec sleep infinity; sleep 4; exit 1'
+ExecStart=/bin/sh -c 'grep -q bad /etc/app || exec sleep infinity; sleep 4; exit 1'
 END
-    ok "$node" systemctl daemon-reload
+    shell "$node" 'echo good >/etc/app; systemctl daemon-reload'
   done
   ok n1 rhapsody resource create app systemd:app op monitor interval=5s --disabled
   ok n1 rhapsody constraint location app prefers n1=5
@@ -20,7 +20,7 @@ test_bad_update() {
   local boot failed='app has crashed on n2|of app failed on n2'
   cluster 2 2
   app
-  ok n2 touch /etc/bad-update
+  shell n2 'echo bad >/etc/app'
   refused "($failed).*undone" n1 rhapsody node drain
   { runs_on app n1 && is_clean n1; } || fail "the drain was not undone"
   ok n1 rhapsody resource cleanup
@@ -35,11 +35,11 @@ test_bad_update() {
   ok n1 rhapsody cluster reboot cancel
 
   # The service moves back to an updated node by its own preference, and fails there.
-  ok n2 rm /etc/bad-update
+  shell n2 'echo good >/etc/app'
   ok n1 rhapsody resource cleanup
   ok n1 rhapsody constraint location add strong app n1 INFINITY --force
-  ok n1 touch /etc/bad-update
-  refused "stopped at n1 .*${failed//n2/n1}" n2 rhapsody cluster reboot n1 --yes --watch 12s
+  shell n1 'echo bad >/etc/app'
+  refused "stopped at n1 .*(${failed//n2/n1})" n2 rhapsody cluster reboot n1 --yes --watch 12s
   await runs_on app n2
   await says 'n1 is drained' n2 rhapsody status
   never_fenced

@@ -152,14 +152,14 @@ test_paf_moves() { database=postgres && plain_moves; }
 
 # A constraint gives the promoted role back to the drained node, whose replica cannot catch up at first.
 test_failback() {
-  database=redis
+  database=mariadb
   start_database
-  ok n1 rhapsody constraint location redis-clone rule role=Promoted score=INFINITY '#uname eq n1'
+  ok n1 rhapsody constraint location mariadb-clone rule role=Promoted score=INFINITY '#uname eq n1'
   ok n1 rhapsody node drain n1 --watch 2s
   filter n1 ''
-  count 'a return, cut replica' refused 'has not returned' n1 rhapsody node return n1 --wait=10
+  count 'a return, cut replica' refused 'its promotion would lose data' n1 rhapsody node return n1 --wait=60
   [ "$(primary)" = n2 ] || fail "n1 was promoted before it had caught up"
-  expect 'n1 is returning .*with the constraint drain-redis-clone' n1 rhapsody status
+  expect 'n1 is returning .*with the constraint drain-mariadb-clone' n1 rhapsody status
   repair cut n1
   count 'the failback' await runs_on address n1
   await is_clean n1
@@ -167,6 +167,5 @@ test_failback() {
   # The plain commands only warn.
   await follows n2
   impair stopped n2
-  await_writes
-  expect 'Warning: the replica of redis on n2 has no link' n1 rhapsody resource ban redis-clone n1 --promoted
+  expect 'Warning: the replica of mariadb on n2 does not follow' n1 rhapsody resource ban mariadb-clone n1 --promoted
 }
