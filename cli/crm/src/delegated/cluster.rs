@@ -111,8 +111,7 @@ fn health(shell: &mut Shell, words: &[String]) -> CommandResult {
 fn check_configuration_and_status(shell: &mut Shell) -> CommandResult {
     let verify_result = run(shell, &["cluster", "verify", "--full"], &[]);
     let now = rhapsody_host::unix_seconds() as i64;
-    let mut status = Status::new(&shell.host.read()?, now);
-    status.hide_names_in_warnings();
+    let status = Status::new(&shell.host.read()?, now);
     status.warnings.iter().for_each(|warning| say::warning(&warning.text));
     let offline = status.nodes.iter().filter(|node| !node.online);
     let mut problems: Vec<String> = offline.map(|node| format!("node {} is not online", node.name)).collect();
