@@ -101,6 +101,12 @@ test_timers() {
   ok n1 touch /run/gated-web
   ok n1 rhapsody node unmaintenance n1
 
+  ok n1 rhapsody node maintenance n3 --until 5s
+  ok n3 touch /run/gated-web
+  await says 'maintenance of n3 is overdue .*web was started there' n2 rhapsody status
+  ok n3 rm /run/gated-web
+  ok n1 rhapsody node unmaintenance n3
+
   ok n1 rhapsody node maintenance n1 --until 20s
   ok n1 rhapsody cluster stop
   await says 'maintenance of n1 is overdue .*does not run on n1' n2 rhapsody status

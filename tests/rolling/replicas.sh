@@ -18,9 +18,9 @@ follows() {
 
 stored() {
   case $database in
-    redis) on n1 redis-cli -h 10.77.0.100 smembers orders ;;
-    mariadb) on n1 mariadb -h 10.77.0.100 -u shop -Ne 'SELECT id FROM shop.orders' ;;
-    postgres) psql n1 'SELECT id FROM orders' ;;
+    redis) on client redis-cli -h 10.77.0.100 smembers orders ;;
+    mariadb) on client mariadb -h 10.77.0.100 -u shop -Ne 'SELECT id FROM shop.orders' ;;
+    postgres) psql client 'SELECT id FROM orders' ;;
   esac
 }
 

@@ -24,6 +24,15 @@ pub struct Candidate {
 
 /// The primitives to probe on a node: those that are enabled, and that no permanent constraint keeps away.
 pub fn candidates(cib: &Cib, node: &str, now: i64) -> Vec<Candidate> {
+    select(cib, node, now, true)
+}
+
+/// All services that the cluster looks for on a node, including those that must not run there.
+pub fn discoverable(cib: &Cib, node: &str, now: i64) -> Vec<Candidate> {
+    select(cib, node, now, false)
+}
+
+fn select(cib: &Cib, node: &str, now: i64, must_be_wanted: bool) -> Vec<Candidate> {
     let cib = cib.upgraded();
     let input = Input::new(&cib, now);
     let cluster = Cluster::read(&input);
@@ -31,21 +40,23 @@ pub fn candidates(cib: &Cib, node: &str, now: i64) -> Vec<Candidate> {
     let config = &cluster.config;
     let facts = lower::placement_facts(&input, &cluster);
     let allowed = allowed_resources(config, &facts, node);
+    let is_wanted = |primitive: ResourceIdx| {
+        config[primitive].target_role != Some(Role::Stopped) && allowed.contains(&config.outermost(primitive))
+    };
     let is_probed = |&primitive: &ResourceIdx| {
-        is_enabled_service(config, primitive)
+        is_service(config, primitive)
             && facts.may_probe(primitive, node)
-            && allowed.contains(&config.outermost(primitive))
+            && (!must_be_wanted || is_wanted(primitive))
     };
     let primitives = config.units().filter(is_probed);
     primitives.filter_map(|primitive| candidate(&input, &cluster, primitive, node)).collect()
 }
 
-/// Whether the primitive is an enabled service outside a bundle. Of a clone, only the first instance counts.
-fn is_enabled_service(config: &Config, primitive: ResourceIdx) -> bool {
+/// Whether the primitive is a service outside a bundle. Of a clone, only the first instance counts.
+fn is_service(config: &Config, primitive: ResourceIdx) -> bool {
     services::name(config, primitive).is_some()
         && config.bundle_of(primitive).is_none()
         && config[primitive].instance.unwrap_or(0) == 0
-        && config[primitive].target_role != Some(Role::Stopped)
 }
 
 /// The top-level resources that may run on the node, at least once their temporary bans and rules no longer apply.

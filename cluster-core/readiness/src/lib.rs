@@ -41,7 +41,7 @@ mod validation;
 mod verdict;
 mod watchdogs;
 
-pub use candidates::{Candidate, candidates};
+pub use candidates::{Candidate, candidates, discoverable};
 pub use definitions::definitions;
 pub use fencing::same_machine;
 pub use findings::{FILE_DIFFERS_FIX, is_stopped_replica, stopped_replica, warning};

@@ -78,10 +78,10 @@ pub async fn answer(ctx: &Ctx, request: Document) -> Done<Document> {
 
 async fn own_position(ctx: &Ctx, id: &str, role: Role) -> Done<Reading> {
     let (cib, here) = (cib::whole(ctx).await?, own_name(&ctx.app).await);
-    let candidates = simulate(ctx, move || Ok(rhapsody_readiness::candidates(&cib, &here, now()))).await?;
+    let candidates = simulate(ctx, move || Ok(rhapsody_readiness::discoverable(&cib, &here, now()))).await?;
     Ok(match candidates.iter().find(|candidate| candidate.id == id) {
         Some(instance) => replicas::read(&ctx.app, instance, role).await,
-        None => Reading::Failed(format!("{id} may not run")),
+        None => Reading::Failed(format!("{id} is not configured for this node")),
     })
 }
 

@@ -114,10 +114,8 @@ impl Timer {
             Ok(after) => after,
             Err(obstacle) => return Ok(Some(Err(obstacle))),
         };
-        // No monitor has run during the maintenance, so the CIB does not know what the administrator has stopped.
-        if !monitors::has_services(&after, &self.node) {
-            Ok(Some(Ok(())))
-        } else if self.node == here {
+        // No monitor has run during the maintenance, so the CIB does not know what was stopped or started manually.
+        if self.node == here {
             let (app, here) = (ctx.app.clone(), here.to_owned());
             let result = simulate(ctx, move || Ok(monitors::confirm(&app, &after, &here))).await?;
             // The prediction no longer holds if a node has left meanwhile.
