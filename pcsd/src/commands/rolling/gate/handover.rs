@@ -32,10 +32,20 @@ pub struct Handover {
     pub id: String,
     pub from: String,
     pub to: String,
-    /// False if the replica only has to be ready for a later promotion.
-    pub is_promoted: bool,
+    pub need: Need,
     /// The reason, if the two instances cannot be asked.
     pub unsupported: Option<String>,
+}
+
+/// Why a replica must have the data.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub enum Need {
+    /// The step promotes it.
+    Successor,
+    /// The cluster promotes it if the successor, or a service that depends on that, fails during the step.
+    Fallback,
+    /// It has returned, and must be ready for a later promotion.
+    Spare,
 }
 
 impl Change {
@@ -51,18 +61,33 @@ impl Change {
             }
         }
         let mut handovers = between(view, &View::new(outlook(&cib, site).cib));
-        if let Change::Return(node, _) = self {
-            // A replica without a score may be meant to lag.
-            let is_candidate =
-                |replica: &Instance| replica.node == node && !replica.promoted && replica.score > 0;
-            for replica in view.instances().filter(is_candidate) {
-                if !handovers.iter().any(|other| other.id == replica.id && other.to == *node) {
-                    handovers.extend(Handover::to(view, &replica, false));
-                }
+        let switched: BTreeSet<String> = handovers.iter().map(|handover| handover.id.clone()).collect();
+        let after = View::new(cib);
+        // A replica without a score is never promoted, and may be meant to lag.
+        for replica in view.instances().filter(|replica| !replica.promoted && replica.score > 0) {
+            if handovers.iter().any(|other| other.id == replica.id && other.to == replica.node) {
+                continue;
+            }
+            if switched.contains(replica.id) && is_promoted_if_alone(&after, site, &replica) {
+                handovers.extend(Handover::to(view, &replica, Need::Fallback));
+            } else if matches!(self, Change::Return(node, _) if node == replica.node) {
+                handovers.extend(Handover::to(view, &replica, Need::Spare));
             }
         }
         handovers
     }
+}
+
+/// Whether the configuration lets the replica be promoted once no other node can.
+fn is_promoted_if_alone(view: &View, site: &Site, replica: &Instance) -> bool {
+    let mut cib = view.cib.clone();
+    for other in view.instances().filter(|other| other.id == replica.id && other.node != replica.node) {
+        records::set(&mut cib, other.node, "standby", "on");
+    }
+    let alone = View::new(outlook(&cib, site).cib);
+    alone
+        .instances()
+        .any(|instance| instance.promoted && instance.id == replica.id && instance.node == replica.node)
 }
 
 fn replace_constraints(cib: &mut Cib, preferred: &[Preference]) {
@@ -77,19 +102,19 @@ pub fn between(before: &View, after: &View) -> Vec<Handover> {
         before.instances().any(|old| old.promoted && old.id == new.id && old.node == new.node)
     };
     let promotions = after.instances().filter(|instance| instance.promoted && !was_promoted(instance));
-    promotions.filter_map(|replica| Handover::to(before, &replica, true)).collect()
+    promotions.filter_map(|replica| Handover::to(before, &replica, Need::Successor)).collect()
 }
 
 impl Handover {
     /// Returns `None` if the service has no primary, since that promotion is a recovery.
-    fn to(view: &View, replica: &Instance, is_promoted: bool) -> Option<Handover> {
+    fn to(view: &View, replica: &Instance, need: Need) -> Option<Handover> {
         let primary = view.instances().find(|other| other.promoted && other.id == replica.id)?;
         let remote =
             [primary.node, replica.node].into_iter().find(|node| view.members().all(|name| name != *node));
         let unsupported = replicas::unsupported(view.cluster.config[primary.primitive].agent()?)
             .or_else(|| Some(format!("{} is not a cluster node", remote?)));
         let (id, from, to) = (replica.id.to_owned(), primary.node.to_owned(), replica.node.to_owned());
-        Some(Handover { id, from, to, is_promoted, unsupported })
+        Some(Handover { id, from, to, need, unsupported })
     }
 
     /// Asks both instances. If that is not possible, a finding of `cluster check` may still show that the replica lags.
@@ -127,10 +152,14 @@ impl Handover {
         let Handover { id, from, to, .. } = self;
         match comparison {
             Comparison::CaughtUp => None,
-            Comparison::Behind(state) if self.is_promoted => {
-                Some(format!("the replica of {id} on {to} {state}, so its promotion would lose data"))
+            Comparison::Behind(state) => {
+                let consequence = match self.need {
+                    Need::Successor => ", so its promotion would lose data",
+                    Need::Fallback => ", and its promotion would lose data if the switchover fails",
+                    Need::Spare => "",
+                };
+                Some(format!("the replica of {id} on {to} {state}{consequence}"))
             }
-            Comparison::Behind(state) => Some(format!("the replica of {id} on {to} {state}")),
             Comparison::Failed(reason) | Comparison::Unsupported(reason) => {
                 Some(format!("it is not known whether {id} on {to} has all the data of {from} ({reason})"))
             }

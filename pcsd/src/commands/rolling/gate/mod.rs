@@ -17,7 +17,7 @@ use super::records;
 use super::survey::Inhibitors;
 use super::view::View;
 use crate::commands::replicas::Comparison;
-use handover::Handover;
+use handover::{Handover, Need};
 use rhapsody_api::{Message, messages};
 use rhapsody_readiness::Site;
 use std::time::Duration;
@@ -25,7 +25,7 @@ use std::time::Duration;
 /// What the next step needs. A part that is `None` is not required.
 #[derive(Clone, Default)]
 pub struct Step {
-    /// The change that the step makes. Each replica that it promotes must have its primary's data.
+    /// The change that the step makes. Each replica that it may promote must have its primary's data.
     pub change: Option<Change>,
     /// The problems that the cluster had when the work began. It must have no others.
     pub known: Option<Known>,
@@ -162,9 +162,11 @@ fn examine_handovers(handovers: &[(Handover, Comparison)]) -> (Vec<Objection>, V
         match comparison {
             Comparison::Behind(_) => objections.push(Objection { reason, may_pass: true }),
             // Without a promotion, nothing depends on the answer.
-            _ if !handover.is_promoted => {}
+            _ if handover.need == Need::Spare => {}
             // The query is not repeated, because failed logins can lock an account.
             Comparison::Failed(_) => objections.push(Objection { reason, may_pass: false }),
+            // The warning about the successor says enough.
+            _ if handover.need == Need::Fallback => {}
             _ => warnings.push(messages::replica_not_compared(&reason)),
         }
     }

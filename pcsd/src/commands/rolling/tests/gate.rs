@@ -2,6 +2,7 @@
 
 use super::clusters::*;
 use crate::commands::replicas::Comparison;
+use crate::commands::rolling::gate::handover::Need;
 use crate::commands::rolling::gate::{self, Answers, Change, Decision, Kind, Observed, Step, Watch};
 use crate::commands::rolling::preferences;
 use crate::commands::rolling::records::{self, DRAIN, Drain, STANDBY_REASON};
@@ -54,12 +55,26 @@ fn a_lagging_successor_is_awaited_and_then_refused_until_forced() {
     }
     let [unforced, forced] =
         [UNFORCED, FORCED].map(|force| decide(&switchover("n1", force), &view, behind(), AFTER_WAITING));
-    assert_eq!(warnings(forced), [format!("Forced, although {loss}")]);
+    assert_eq!(warnings(forced)[0], format!("Forced, although {loss}"));
     assert_eq!(refusal(unforced), (Kind::Forceable, loss));
     assert!(
         warnings(decide(&switchover("n3", UNFORCED), &view, behind(), AT_ONCE)).is_empty(),
         "nothing is promoted"
     );
+}
+
+#[test]
+fn a_replica_that_would_stand_in_for_the_successor_is_compared_too() {
+    let compared = |view: &View| -> Vec<(String, Need)> {
+        let handovers = Change::Standby("n1".to_owned()).handovers(view, &site());
+        handovers.into_iter().map(|handover| (handover.to, handover.need)).collect()
+    };
+    let successor = ("n2".to_owned(), Need::Successor);
+    assert_eq!(compared(&cluster(DB, "")), [successor.clone(), ("n3".to_owned(), Need::Fallback)]);
+    let never = "<rsc_location id='never' rsc='db-clone' role='Promoted' node='n3' score='-INFINITY'/>";
+    for view in [cluster(DB, never), with_attribute(&cluster(DB, ""), "n3", "master-db", "-1")] {
+        assert_eq!(compared(&view), std::slice::from_ref(&successor));
+    }
 }
 
 #[test]
