@@ -151,12 +151,14 @@ pub(super) async fn run(
                 // Probing takes time, so read the CIB again.
                 continue;
             }
-            let record = prepare_record(ctx, &view, request).await?;
+            let (record, asked_at) = (prepare_record(ctx, &view, request).await?, Instant::now());
             gate::pass(ctx, &request.step(), None, &obstacle)
                 .await?
                 .map_err(|refusal| refuse(ctx, node, refusal))?;
             // If two drains begin together, only one can change this version of the configuration.
             if view.update_if_unchanged(ctx, |cib| begin(cib, node, &record)).await? {
+                // The wait at the gate must not use up the time in which the services move.
+                let pace = Pace { deadline: pace.deadline + asked_at.elapsed(), ..pace };
                 return complete(ctx, node, record, pace).await;
             }
         }
