@@ -3,7 +3,7 @@
 //! Each write of a record stores the new epoch in it. So a record that is new to this node has a higher epoch than the
 //! last configuration that the node has seen, unless it comes from a backup or a checkpoint.
 
-use super::{ATTRIBUTES, DRAIN, Drain, REBOOT, REHEARSAL, Reason, is_on, read, read_all, set, write};
+use super::{ATTRIBUTES, DRAIN, Drain, REBOOT, REHEARSAL, Reason, get, is_on, read, read_all, set, write};
 use crate::commands::rolling::preferences;
 use rhapsody_cib::Cib;
 use rhapsody_host::{Paths, files};
@@ -81,6 +81,18 @@ impl Stored {
                 let reason: Reason = read(cib, node, attribute).unwrap_or_default();
                 write(cib, node, attribute, &Reason { until: None, ..reason });
             }
+        }
+    }
+}
+
+/// Makes the records inert that a change brings back. That also covers a record which was gone too briefly for
+/// [`Seen`] to notice. Only planned work itself writes a record with the epoch of this change.
+pub fn disarm(old: &Cib, new: &mut Cib) {
+    let epoch = Some(old.version().epoch + 1);
+    for record in Stored::all(new) {
+        let is_changed = get(old, &record.node, record.attribute) != get(new, &record.node, record.attribute);
+        if is_changed && record.stamp.epoch != epoch {
+            record.make_inert(new);
         }
     }
 }

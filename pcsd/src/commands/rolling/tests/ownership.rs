@@ -2,7 +2,7 @@
 
 use super::clusters::*;
 use crate::commands::rolling::follow::Progress;
-use crate::commands::rolling::records::restored::Seen;
+use crate::commands::rolling::records::restored::{self, Seen};
 use crate::commands::rolling::records::{self, DRAIN, Drain, Mode, Reason, STANDBY_REASON};
 use crate::commands::rolling::timers::{self, Timer};
 use crate::commands::rolling::view::View;
@@ -83,6 +83,24 @@ fn a_record_is_restored_if_it_is_neither_known_nor_newer() {
     let mut inert = cib.clone();
     restored[0].make_inert(&mut inert);
     assert!(timers::all(&inert).is_empty() && records::is_on(&inert, "n1", "standby"));
+}
+
+#[test]
+fn a_change_that_brings_a_timer_back_is_disarmed_at_once() {
+    let before = cluster(WEB, "");
+    let timed = with_timer(&before, Mode::STANDBY).cib;
+    let has_timer = |old: &Cib| {
+        let mut new = timed.clone();
+        restored::disarm(old, &mut new);
+        !timers::all(&new).is_empty()
+    };
+    let in_next_epoch = |mut cib: Cib| {
+        cib.set_version(rhapsody_cib::Version { epoch: timed.version().epoch + 1, ..cib.version() });
+        cib
+    };
+    assert!(has_timer(&before.cib), "this change sets it");
+    assert!(has_timer(&in_next_epoch(timed.clone())), "it is unchanged");
+    assert!(!has_timer(&in_next_epoch(before.cib)));
 }
 
 #[test]
