@@ -139,7 +139,7 @@ fn links_votes_and_token_change_on_a_running_cluster() {
     c.ok("n2", "sed -i 's/token: 700/token: 800/' /etc/corosync/corosync.conf");
     c.ok("n2", "rhapsody cluster reload corosync");
     for node in c.nodes() {
-        c.shows(node, "corosync-cmapctl totem.", &["totem.token (u32) = 800", "config_version (u32) = 5"]);
+        c.shows(node, "corosync-cmapctl totem.", &["config_version (u32) = 5", "totem.token (u32) = 800"]);
         c.shows(node, "cat /etc/corosync/corosync.conf", &["config_version: 4"]);
     }
     c.shows("n2", "rhapsody status", &["corosync.conf on n1, n3 differs"]);
