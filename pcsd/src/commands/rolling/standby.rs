@@ -58,6 +58,8 @@ async fn take_out_of_service(ctx: &Ctx, request: NodesOut, mode: Mode, operation
             ctx.report_all(outcome.reports);
             return Err(Stop);
         }
+        // The operation has raised the epoch, and a record counts its own from the old one.
+        new.set_version(old.version());
         let configured: Vec<String> = records::nodes(&new).map(|(node, _)| node.to_owned()).collect();
         for node in configured.iter().filter(|node| request.all || nodes.contains(node)) {
             records::write(&mut new, node, reason_attribute, &reason);
