@@ -56,6 +56,10 @@ reboot_under_load() {
   ok n2 rhapsody cluster reboot --dry-run
   begin n2 rhapsody cluster reboot --yes
   finish
+  # Each node takes a minute or more, with its watches.
+  for node in "${!nodes[@]}"; do
+    await says "\([$((node + 1))-9] of|finished|stopped" n1 rhapsody cluster reboot status
+  done
   await has_ended n1
   on n1 rhapsody cluster reboot resume >>"$work/log" 2>&1 && fail "a reboot that has ended was resumed"
   is_finished n1 || fail "$(cat "$work/out")"

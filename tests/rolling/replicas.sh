@@ -169,3 +169,23 @@ test_failback() {
   impair stopped n2
   expect 'Warning: the replica of mariadb on n2 does not follow' n1 rhapsody resource ban mariadb-clone n1 --promoted
 }
+
+# The cluster would turn to the cut replica if the switchover to the sound one failed.
+test_third_replica() {
+  cluster 3 3
+  paf
+  port=5440
+  ok n1 rhapsody constraint location postgres-clone rule role=Promoted score=50 '#uname eq n2'
+  ok n1 rhapsody constraint location postgres-clone rule role=Promoted score=100 '#uname eq n1'
+  set_in_postgres n3 'SET wal_receiver_timeout = 0'
+  set_in_postgres n1 'SET wal_sender_timeout = 0'
+  filter n3 ''
+  await_writes
+  refused 'postgres on n3 is .* behind, and its promotion would lose data if' n1 rhapsody node drain n1
+  # The primary would wait for that replica at its shutdown.
+  set_in_postgres n1 "SET wal_sender_timeout = '5s'"
+  ok n1 rhapsody resource ban postgres-clone n3 --promoted
+  ok n1 rhapsody node drain n1 --watch 2s
+  runs_on address n2 || fail "n2 is not the primary"
+  no_write_is_lost
+}
