@@ -79,7 +79,7 @@ async fn end_transient_standby(ctx: &Ctx, view: &View, node: &str) -> Done {
 /// Keeps the promoted roles where they are while a drained node returns. A location constraint could otherwise promote
 /// its replica as soon as that has started, before it has the data.
 #[derive(Default)]
-pub(super) struct Hold {
+pub struct Hold {
     preferences: Vec<Preference>,
     began: i64,
 }
