@@ -187,5 +187,7 @@ test_third_replica() {
   ok n1 rhapsody resource ban postgres-clone n3 --promoted
   ok n1 rhapsody node drain n1 --watch 2s
   runs_on address n2 || fail "n2 is not the primary"
+  # A commit waits for one standby.
+  ok n1 rhapsody node return n1
   no_write_is_lost
 }
