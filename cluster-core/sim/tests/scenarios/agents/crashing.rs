@@ -91,7 +91,7 @@ fn crashes_in_different_intervals_reach_the_migration_threshold() {
 fn a_restart_that_hangs_ends_when_the_monitor_is_due() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = crashing(seed, &[11_000]);
-        // The monitors begin anew, so the next one is due at 14 s, and the timeout of the start ends at 16 s.
+        // The monitors begin again, so the next one is due at 14 s, and the timeout of the start ends at 16 s.
         plan.inject(4000, "refresh", refresh);
         plan.inject(10_900, "starts hang", hang_starts);
         let report = run(seed, plan, true);
