@@ -13,12 +13,15 @@ RELEASE := target/release
 # The directory of recorded answers of pcs, crmsh and Pacemaker, which is not part of the tree.
 SHARED  ?= $(RHAPSODY_RECORDED)
 PROGRAM_NAMES := rhapsody rhapsody-pcsd rhapsody-core rhapsody-agent
+# For the compiler's allocator, which otherwise spends much of its time on page faults.
+HUGE_PAGES := MALLOC_CONF=thp:always,metadata_thp:always
 
 .DEFAULT_GOAL := help
 .PHONY: help build programs demo quick test format lint lint-scripts test-unit test-live setup bench conformance differential recipes daemons witness clients engines soak fuzz completions rest reference man docs install install-files deb clean
 
-help: ## this list
+help:
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@echo "docs/internals/testing.md and building.md have the other targets."
 
 build: ## release programs in target/release
 	$(CARGO) build --release --workspace $(PROGRAM_NAMES:%=--bin %)
@@ -28,10 +31,10 @@ programs:
 
 demo: ## boots three nodes on this machine, finds and fixes a broken spare, and cuts the power
 	@CARGO='$(CARGO)' tests/setup/toolchain
-	@echo "Building takes three to five minutes the first time, the demo itself half a minute."
+	@echo "Building takes two to four minutes the first time, the demo itself half a minute."
 	@# Only root with namespaces installs the lab's tools. Without them, the nodes are plain processes.
 	@if unshare --net true 2> /dev/null; then tests/setup/packages --demo; fi
-	CARGO_INCREMENTAL=0 $(CARGO) build --config tests/unoptimised.toml --workspace $(PROGRAM_NAMES:%=--bin %)
+	$(HUGE_PAGES) CARGO_INCREMENTAL=0 $(CARGO) build --config tests/unoptimised.toml --workspace $(PROGRAM_NAMES:%=--bin %)
 	@tests/demo $(BIN)
 
 .PHONY: test-demo test-setup
@@ -48,11 +51,18 @@ test-setup:
 quick: ## format, lints and unit tests of the changed crates and their dependents (BASE=REV)
 	@tests/quick
 
-test: setup ## format, lints, unit tests, simulation and live clusters, in about 25 minutes (root)
-	@tests/run $(MAKE) --no-print-directory --jobs=2 test-build format lint-scripts test-setup test-twin test-simulated test-browser
+test: ## format, lints, unit tests, simulation and a few live clusters, for any user
+	@CARGO='$(CARGO)' tests/setup/toolchain
+	@tests/setup/packages --basic
+	@tests/run --basic $(MAKE) --no-print-directory --keep-going --jobs=4 test-build format lint-scripts test-setup test-twin \
+	  test-libraries test-programs test-few-seeds test-namespaces
+
+.PHONY: test-system
+test-system: setup ## the tests that need root, Pacemaker, nginx or Chromium, which it installs, and all seeds
+	@tests/run --system $(MAKE) --no-print-directory --keep-going --jobs=2 test-simulated test-browser
 
 .PHONY: test-long test-packages public-items dist
-test-long: ## every other suite, and one table of results; it takes hours (root; SUITES='twin machines')
+test-long: ## every other suite, as root; it takes hours (SUITES='twin machines')
 	@MAKE='$(MAKE)' tests/long $(SUITES)
 
 test-packages: $(if $(PACKAGES),,dist)
@@ -64,7 +74,7 @@ public-items:
 # Optimising the tool would take far longer than all its runs.
 .PHONY: deny
 deny: export PATH := $(PATH):$(CURDIR)/target/tools/bin
-deny: ## checks the licences and sources of the dependencies with cargo-deny
+deny:
 	@command -v cargo-deny > /dev/null || $(CARGO) install --debug --locked --root target/tools --config profile.dev.debug=false cargo-deny@0.19.0
 	$(CARGO) deny --locked check licenses sources
 
@@ -83,25 +93,43 @@ ALL_TESTS = MAKEFLAGS= CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false CARGO_P
   RUSTC_WORKSPACE_WRAPPER=$(CURDIR)/tests/rustc $(CARGO) test -q --workspace --no-fail-fast
 SIMULATED := random:: scenarios::
 
-.PHONY: test-build test-simulated test-in-real-time
+.PHONY: test-build test-libraries test-programs test-few-seeds test-namespaces test-simulated test-in-real-time
 test-build:
-	$(ALL_TESTS) --no-run
+	$(HUGE_PAGES) $(ALL_TESTS) --no-run
+
+# Most of these tests wait for something, so the two halves run at the same time.
+test-libraries: test-build
+	$(ALL_TESTS) --lib --bins --examples -- $(SIMULATED:%=--skip %)
+	$(ALL_TESTS) --doc
+
+test-programs: test-build
+	$(ALL_TESTS) --test '*' -- $(SIMULATED:%=--skip %)
+
+# The demo is a fenced failover. The tests in test-programs have one in a lab of plain processes.
+test-namespaces: test-build
+	@if tests/setup/packages --check --demo; then tests/demo-output $(BIN) without-agents; \
+	  else echo "the lab in namespaces, which needs root outside a container" >> "$${RHAPSODY_SKIPPED:-/dev/null}"; fi
 
 # The simulation has its own clock, so it can take the processor time that the other tests leave.
 # It allocates so much that larger caches in malloc save a tenth of its time.
+SIMULATE = nice -n 19 env GLIBC_TUNABLES=glibc.malloc.tcache_count=4096:glibc.malloc.trim_threshold=1000000000 \
+  $(ALL_TESTS) --tests -- $(SIMULATED)
+
+test-few-seeds: test-build
+	RHAPSODY_SEEDS=50 RHAPSODY_SCENARIO_SEEDS=2 $(SIMULATE)
+
 test-simulated: test-build
-	nice -n 19 env GLIBC_TUNABLES=glibc.malloc.tcache_count=4096:glibc.malloc.trim_threshold=1000000000 \
-	  $(ALL_TESTS) --tests -- $(SIMULATED)
+	$(SIMULATE)
 
 # Labs run one for each core. With two, they stall each other long enough to fail the tests of `lab probe`.
 test-in-real-time: test-build
-	$(ALL_TESTS) -- $(SIMULATED:%=--skip %)
+	@$(ALL_TESTS) --tests -- --ignored $$(tests/system-tests names)
 
 test-unit:
 	$(CARGO) test -q --workspace --exclude rhapsody-tests
 
 test-live: programs
-	$(CARGO) test -q -p rhapsody-tests
+	$(CARGO) test -q -p rhapsody-tests --test live -- --include-ignored plain_lab:: $$(tests/system-tests names)
 
 .PHONY: test-browser test-console screenshots
 # With the programs of test-build, which `programs` would build again.
@@ -114,7 +142,7 @@ test-console: programs
 screenshots: programs
 	@tests/console/run screenshots $(BIN) target/screenshots
 
-bench: build ## ours beside the peers, as ratios (RUNS=5 ONLY=...; see docs/internals/benchmarks.md)
+bench: build
 	$(CARGO) build --release --workspace --bin bench
 	@tests/bench $(RELEASE) '$(SHARED)'
 
@@ -138,7 +166,8 @@ twin: programs
 	@python3 -m tests.twin $(SEEDS) --programs $(BIN) $(FAMILY:%=--family %) $(LABS:%=--labs %)
 
 test-twin:
-	@python3 -m unittest -q tests.twin.test_twin
+	@if command -v python3 > /dev/null; then python3 -m unittest -q tests.twin.test_twin; \
+	  else echo "python3 is not installed" >> "$${RHAPSODY_SKIPPED:-/dev/stderr}"; fi
 
 recipes: programs
 	@tests/recipes/run $(BIN) $(ONLY)
@@ -221,7 +250,7 @@ man:
 	$(CARGO) build -q -p rhapsody-cli
 	target/debug/rhapsody man --install target/man
 
-docs: ## renders the manual to target/book with mdBook, and checks its links
+docs:
 	@tests/book
 
 install: install-files ## DESTDIR= PREFIX=/usr; as root also accounts and units (builds only what is missing)
@@ -233,11 +262,11 @@ $(RELEASE)/rhapsody:
 install-files: $(RELEASE)/rhapsody
 	packaging/install $(RELEASE) "$(DESTDIR)" $(PREFIX)
 
-deb: build ## Debian packages in target/deb (apt install ./target/deb/*.deb)
+deb: build
 	packaging/deb $(RELEASE) target/deb
 
 dist: ## Debian packages, RPMs and a tarball for glibc 2.28, with checksums, in target/dist
 	packaging/dist target/dist
 
-clean: ## removes target/
+clean:
 	$(CARGO) clean

@@ -18,7 +18,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [test, docs, deny]
+        target: [test, test-system, docs, deny]
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     container:

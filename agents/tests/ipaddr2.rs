@@ -121,6 +121,7 @@ fn until(what: &str, mut f: impl FnMut() -> bool) {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn start_monitor_stop_are_exact_and_idempotent() {
     let Some(wire) = Wire::new("cycle") else { return };
     let params = [("ip", VIP)];
@@ -148,6 +149,7 @@ fn start_monitor_stop_are_exact_and_idempotent() {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn stop_finds_the_address_whatever_its_prefix() {
     let Some(wire) = Wire::new("prefix") else { return };
     wire.ip_a(&format!("addr add {VIP}/32 dev eth0"));
@@ -159,6 +161,7 @@ fn stop_finds_the_address_whatever_its_prefix() {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn neighbours_learn_at_start_and_when_the_link_returns() {
     let Some(wire) = Wire::new("neighbours") else { return };
     let v6 = "fd09::200";
@@ -187,6 +190,7 @@ fn neighbours_learn_at_start_and_when_the_link_returns() {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn refusals_have_the_right_code_and_say_why() {
     let Some(wire) = Wire::new("refusals") else { return };
     for (action, params, code, word) in [
@@ -209,6 +213,7 @@ fn refusals_have_the_right_code_and_say_why() {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn a_stop_succeeds_without_its_namespace_but_not_if_it_cannot_enter_it() {
     let Some(wire) = Wire::new("namespace") else { return };
     let script = "mount -t tmpfs none /run && mkdir /run/netns && touch /run/netns/stale && \
@@ -227,6 +232,7 @@ fn a_stop_succeeds_without_its_namespace_but_not_if_it_cannot_enter_it() {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn a_taken_address_is_noticed() {
     let Some(wire) = Wire::new("taken") else { return };
     wire.ip(&wire.b, "addr add 10.9.0.200/24 dev eth0");
@@ -237,6 +243,7 @@ fn a_taken_address_is_noticed() {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn the_sender_holds_no_pipe_and_no_group() {
     let Some(wire) = Wire::new("pipes") else { return };
     // `output` returns only when every process has closed the pipes.

@@ -129,6 +129,7 @@ fn missing_permissions_are_reported() {
 }
 
 #[test]
+#[ignore = "needs root: make test-system"]
 fn the_owner_of_the_file_is_preserved() {
     if !is_root() {
         rhapsody_needs::missing("a file of somebody else needs root");

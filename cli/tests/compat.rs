@@ -168,6 +168,7 @@ fn normalize_version(text: &str) -> String {
 }
 
 #[test]
+#[ignore = "needs Pacemaker: make test-system"]
 fn the_real_tools_answer_as_recorded() {
     let is_installed =
         Command::new("crm_attribute").arg("--version").output().is_ok_and(|out| out.status.success());

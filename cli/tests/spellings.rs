@@ -133,6 +133,7 @@ const BOOLEAN: Kind = Kind {
 };
 
 #[test]
+#[ignore = "needs Pacemaker: make test-system"]
 fn durations_are_read_as_by_pacemaker() {
     for kind in [INTERVAL, TIMEOUT] {
         compare(&kind);
@@ -141,6 +142,7 @@ fn durations_are_read_as_by_pacemaker() {
 }
 
 #[test]
+#[ignore = "needs Pacemaker: make test-system"]
 fn scores_are_read_as_by_pacemaker() {
     compare(&Kind {
         pieces: &[
@@ -157,6 +159,7 @@ fn scores_are_read_as_by_pacemaker() {
 }
 
 #[test]
+#[ignore = "needs Pacemaker: make test-system"]
 fn booleans_and_roles_are_read_as_by_pacemaker() {
     compare(&BOOLEAN);
     compare(&Kind {

@@ -18,6 +18,7 @@ fn up(prefix: &[&str], kind: &str) -> (String, Option<String>) {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn root_gets_namespaces_unless_it_lacks_a_capability() {
     if !rhapsody_needs::has_namespaces() {
         return;

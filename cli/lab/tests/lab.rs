@@ -20,6 +20,7 @@ fn reaches(lab: &Lab, from: &str, to: &str) -> bool {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn each_node_has_its_own_name_address_processes_and_files() {
     let Some(lab) = lab("each_node_has_its_own_name_address_processes_and_files", 2) else {
         return;
@@ -51,6 +52,7 @@ fn each_node_has_its_own_name_address_processes_and_files() {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn writes_to_etc_are_private_and_persistent() {
     let Some(lab) = lab("writes_to_etc_are_private_and_persistent", 2) else {
         return;
@@ -67,6 +69,7 @@ fn writes_to_etc_are_private_and_persistent() {
 
 /// With the package installed, the host has a PAM service for pcsd, which would override the nodes' own accounts.
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn the_hosts_pam_service_is_hidden_from_nodes() {
     let Some(other) = lab("the_hosts_pam_service_is_hidden_from_nodes", 1) else {
         return;
@@ -88,6 +91,7 @@ fn the_hosts_pam_service_is_hidden_from_nodes() {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn up_succeeds_with_a_closed_stdout() {
     if lab("up_succeeds_with_a_closed_stdout", 1).is_none() {
         return;
@@ -108,6 +112,7 @@ fn up_succeeds_with_a_closed_stdout() {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn a_power_cut_keeps_the_disk_and_nothing_else() {
     let Some(lab) = lab("a_power_cut_keeps_the_disk_and_nothing_else", 2) else {
         return;
@@ -147,6 +152,7 @@ fn a_power_cut_keeps_the_disk_and_nothing_else() {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn cables_partitions_and_pauses() {
     let Some(lab) = lab("cables_partitions_and_pauses", 3) else {
         return;
@@ -182,6 +188,7 @@ fn cables_partitions_and_pauses() {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn a_command_in_a_paused_node_ends_with_the_pause_or_the_lab() {
     let Some(lab) = lab("a_command_in_a_paused_node_ends_with_the_pause_or_the_lab", 2) else {
         return;
@@ -204,6 +211,7 @@ fn a_command_in_a_paused_node_ends_with_the_pause_or_the_lab() {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn the_fence_device_switches_nodes() {
     let Some(lab) = lab("the_fence_device_switches_nodes", 2) else {
         return;
@@ -227,6 +235,7 @@ fn the_fence_device_switches_nodes() {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn nothing_is_left_behind_even_after_a_kill() {
     for kill in [false, true] {
         let Some(mut lab) = lab("nothing_is_left_behind_even_after_a_kill", 2) else {
@@ -262,6 +271,7 @@ fn nothing_is_left_behind_even_after_a_kill() {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn two_labs_are_isolated() {
     let (Some(a), Some(b)) = (lab("two_labs_are_isolated", 1), lab("two_labs_are_isolated", 2)) else {
         return;
@@ -274,6 +284,7 @@ fn two_labs_are_isolated() {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn the_command_line_probes_lists_and_reports_errors() {
     let Some(mut lab) = lab("the_command_line_probes_lists_and_reports_errors", 2) else {
         return;
@@ -340,6 +351,7 @@ fn the_command_line_probes_lists_and_reports_errors() {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn private_directories_are_isolated_and_persistent() {
     if lab("private_directories_are_isolated_and_persistent", 1).is_none() {
         return;
@@ -371,6 +383,7 @@ fn private_directories_are_isolated_and_persistent() {
 /// Runs a lab as an ordinary user, if the kernel allows unprivileged user namespaces. Debian's default `PATH` lacks
 /// `nft`.
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn without_root() {
     let program = rhapsody_needs::PublicCopy::of(&program());
     let name = format!("u-{}", std::process::id());

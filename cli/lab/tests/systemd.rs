@@ -24,6 +24,7 @@ fn reboot(lab: &Lab, node: &str) {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn a_node_is_a_whole_machine() {
     let Some(lab) = systemd_lab("a_node_is_a_whole_machine", 2, true) else {
         return;
@@ -74,6 +75,7 @@ fn a_node_is_a_whole_machine() {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn our_units_are_installed() {
     let Some(lab) = systemd_lab("our_units_are_installed", 1, false) else {
         return;

@@ -37,11 +37,13 @@ fn check(systemd: bool) {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn watchdog_cuts_the_power_of_a_plain_node() {
     check(false);
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn watchdog_cuts_the_power_of_a_systemd_node() {
     check(true);
 }

@@ -122,6 +122,7 @@ fn there_is_one_manual_page_for_each_noun_and_daemon() {
 }
 
 #[test]
+#[ignore = "needs groff: make test-system"]
 fn groff_accepts_every_manual_page() {
     for page in man::pages() {
         // `-ww` enables all warnings, and `-z` discards the formatted page.

@@ -98,6 +98,7 @@ fn parse_only(call: &[String]) -> Output {
 }
 
 #[test]
+#[ignore = "needs Debian's agents: make test-system"]
 fn every_call_in_debians_agents_is_understood() {
     let listed = Command::new("dpkg-query").arg("-L").args(PACKAGES).output();
     let Some(listed) = listed.ok().filter(|listed| listed.status.success()) else {

@@ -64,6 +64,7 @@ fn help_names_the_options_that_pcs_looks_for() {
 }
 
 #[test]
+#[ignore = "needs Pacemaker: make test-system"]
 fn status_is_valid_by_the_installed_schema() {
     let schemas = Path::new("/usr/share/pacemaker");
     if !schemas.join("api").exists() || !Path::new("/usr/bin/xmllint").exists() {

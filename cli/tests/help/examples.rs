@@ -60,6 +60,7 @@ fn shell(directory: &Path, target: &str, line: &str) -> Output {
 }
 
 #[test]
+#[ignore = "needs Debian's agents: make test-system"]
 fn examples_that_work_on_a_file_succeed() {
     for agent in [
         "/usr/lib/ocf/resource.d/heartbeat/apache",

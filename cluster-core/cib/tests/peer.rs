@@ -116,6 +116,7 @@ fn compare(dir: &Dir, old: &Cib, new: &Cib, what: &str) -> bool {
 }
 
 #[test]
+#[ignore = "needs Pacemaker: make test-system"]
 fn patches_are_understood_in_both_directions() {
     let dir = Dir::new();
     let mut random = Random(fastrand::Rng::with_seed(20261120));
@@ -132,6 +133,7 @@ fn patches_are_understood_in_both_directions() {
 }
 
 #[test]
+#[ignore = "needs Pacemaker: make test-system"]
 fn digests_are_the_same() {
     let dir = Dir::new();
     let mut random = Random(fastrand::Rng::with_seed(7));
@@ -155,6 +157,7 @@ fn same_digests(dir: &Dir, cib: &Cib, what: &str) -> bool {
 }
 
 #[test]
+#[ignore = "needs Pacemaker: make test-system"]
 fn all_of_a_corpus() {
     let Some(corpus) = std::env::var_os("RHAPSODY_CORPUS") else { return };
     let dir = Dir::new();

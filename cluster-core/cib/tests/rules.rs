@@ -177,6 +177,7 @@ fn pacemaker() -> Option<u32> {
 }
 
 #[test]
+#[ignore = "needs Pacemaker: make test-system"]
 fn pacemaker_agrees_with_the_table() {
     let Some(version) = pacemaker() else { return };
     let dir = tempfile::tempdir().unwrap();

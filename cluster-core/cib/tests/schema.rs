@@ -29,6 +29,7 @@ fn cib(configuration: &str) -> Cib {
 }
 
 #[test]
+#[ignore = "needs Pacemaker: make test-system"]
 fn verdicts_agree() {
     let temp = tempfile::tempdir().unwrap();
     let file = temp.path().join("cib.xml");

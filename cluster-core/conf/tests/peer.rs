@@ -35,6 +35,7 @@ fn setup(nodes: usize) -> Setup {
 }
 
 #[test]
+#[ignore = "needs Corosync: make test-system"]
 fn corosync_accepts_what_setup_builds() {
     for nodes in [1, 2, 3] {
         let text = setup(nodes).build().to_text();
@@ -45,6 +46,7 @@ fn corosync_accepts_what_setup_builds() {
 }
 
 #[test]
+#[ignore = "needs Corosync: make test-system"]
 fn corosync_accepts_a_discovered_nodelist() {
     let old = "totem {\n version: 2\n secauth: on\n rrp_mode: none\n interface {\n  ringnumber: 0\n  \
         bindnetaddr: 127.0.0.0\n  mcastaddr: 239.255.1.1\n  mcastport: 5407\n }\n}\namf {\n mode: disabled\n}\n";
@@ -61,6 +63,7 @@ fn corosync_accepts_a_discovered_nodelist() {
 }
 
 #[test]
+#[ignore = "needs Corosync: make test-system"]
 fn corosync_refuses_what_check_refuses() {
     let good = setup(2).build().to_text();
     for (from, to) in [

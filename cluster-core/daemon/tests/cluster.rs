@@ -233,6 +233,7 @@ fn tear_newest(cluster: &Cluster, node: usize) {
 /// A full disk below /var/lib/rhapsody: the change is refused, membership does not notice, and the
 /// old configuration is there after a restart.
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn a_full_disk_refuses_a_change_and_loses_nothing() {
     if !rhapsody_needs::has_namespaces() {
         return;

@@ -293,6 +293,7 @@ fn without_a_configuration_the_error_names_the_setup_command() {
 
 /// A full /run must not make the node's resources fail.
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn operations_run_also_where_run_is_full() {
     let mut fixture = Fixture::new();
     let directory = fixture.root.path().join("run/rhapsody/executor");

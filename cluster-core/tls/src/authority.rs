@@ -152,6 +152,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs openssl: make test-system"]
     fn ecdsa_signatures_are_verified_with_each_curve_and_hash() {
         for curve in ["P-256", "P-384", "P-521"] {
             for hash in ["-sha256", "-sha384", "-sha512"] {
@@ -166,6 +167,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs openssl: make test-system"]
     fn an_unsupported_certificate_is_refused_with_a_reason() {
         for (ca_key, extensions, expected) in [
             ("ed448", "", "signature algorithm"),

@@ -20,6 +20,7 @@ fn parse(text: &str) -> Cib {
 }
 
 #[test]
+#[ignore = "needs Pacemaker: make test-system"]
 fn fixed_cases_are_decided_as_by_the_installed_pacemaker() {
     let directory = std::env::temp_dir().join(format!("rhapsody-differential-{}", std::process::id()));
     let judges = match Judge::open(Path::new("crm_simulate"), &directory) {

@@ -1,5 +1,8 @@
-//! The one way for a test to report that it cannot run on this machine. `make test` lists the reasons in its last line,
-//! and fails if the machine could have run the test. Start reading at [`missing`] and [`skipped`].
+//! The one way for a test to report that it cannot run on this machine. Start reading at [`missing`] and [`skipped`].
+//!
+//! Cargo counts a test that returns early as passed. So a test that needs root or a package is marked
+//! `#[ignore = "needs WHAT: make test-system"]`. If it is run all the same and lacks something, it fails, unless
+//! `make test-system` collects the reasons and corrects the counts.
 
 mod public_copy;
 
@@ -8,12 +11,12 @@ use std::io::Write;
 use std::process::Command;
 use std::sync::LazyLock;
 
-/// Reports a missing requirement that `make test` provides when run as root: root itself, a package, or one of our
+/// Reports a missing requirement that `make test-system` provides: root itself, a package, or one of our
 /// programs. The test counts as skipped.
 ///
 /// # Panics
 ///
-/// If `RHAPSODY_REQUIRE_ALL` is set, which `make test` does when it has provided all such requirements.
+/// If `RHAPSODY_REQUIRE_ALL` is set, which `make test-system` does when it has provided all such requirements.
 pub fn missing(what: &str) {
     if std::env::var_os("RHAPSODY_REQUIRE_ALL").is_some() {
         panic!("this machine was set up for all tests, but this one cannot run: {what}");
@@ -24,6 +27,11 @@ pub fn missing(what: &str) {
 /// Whether this process is root, and may make namespaces and mount in them. Root in a default container may not. If
 /// not, reports the missing requirement.
 pub fn has_namespaces() -> bool {
+    // Otherwise a test without its mark would go unnoticed until an ordinary user runs it.
+    assert!(
+        std::env::var_os("RHAPSODY_BASIC").is_none(),
+        "mark this test with #[ignore = \"needs root with namespaces: make test-system\"]"
+    );
     static IS_ALLOWED: LazyLock<bool> = LazyLock::new(|| {
         let trial =
             Command::new("unshare").args(["--net", "--pid", "--fork", "--mount-proc", "true"]).output();
@@ -36,14 +44,16 @@ pub fn has_namespaces() -> bool {
 }
 
 /// Reports a skipped test. Call it directly for a requirement that cannot be installed, such as a kernel feature.
+///
+/// # Panics
+///
+/// Outside `tests/run`, where the test would count as passed.
 pub fn skipped(why: &str) {
     let test = std::thread::current().name().unwrap_or("a test").to_owned();
     let Some(path) = std::env::var_os("RHAPSODY_SKIPPED") else {
-        // Unlike `eprintln!`, this gets past the test harness, which hides the output of a test that does not fail.
-        let _ = writeln!(std::io::stderr(), "SKIPPED, although cargo counts it as passed: {test}: {why}");
-        return;
+        panic!("this test cannot run here: {why}");
     };
-    // `make test` collects the reasons in this file. Each line is one write, because tests run in parallel.
+    // `tests/run` collects the reasons in this file. Each line is one write, because tests run in parallel.
     let program = std::env::args().next().unwrap_or_default();
     let line = format!("{}\t{program} {test}\n", why.replace(['\n', '\t'], " "));
     let file = std::fs::File::options().append(true).create(true).open(path);

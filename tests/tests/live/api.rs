@@ -39,6 +39,7 @@ impl Api<'_> {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn the_tutorial_works_as_printed_and_monitoring_follows_the_cluster() {
     if !can_run_live() || !has("curl") {
         return;

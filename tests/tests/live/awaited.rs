@@ -11,6 +11,7 @@ fn reports(c: &Cluster, command: &str, what: &str) {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn waiting_tells_what_became_of_a_resource() {
     if !can_run_live() {
         return;

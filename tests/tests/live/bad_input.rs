@@ -3,6 +3,7 @@
 use rhapsody_tests::{Cluster, can_run_live};
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn refusals_help_and_change_nothing() {
     if !can_run_live() {
         return;
@@ -66,6 +67,7 @@ fn refusals_help_and_change_nothing() {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn a_full_disk_refuses_changes_and_nothing_else() {
     if !can_run_live() {
         return;

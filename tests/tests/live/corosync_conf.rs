@@ -15,6 +15,7 @@ fn conf(c: &Cluster) -> String {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn a_stopped_cluster_gets_what_a_running_one_cannot_take() {
     if !can_run_live() {
         return;
@@ -87,6 +88,7 @@ fn quorum_field(c: &Cluster, node: &str, name: &str) -> String {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn links_votes_and_token_change_on_a_running_cluster() {
     if !can_run_live() {
         return;
@@ -174,6 +176,7 @@ fn links_votes_and_token_change_on_a_running_cluster() {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn votes_are_set_and_waiting_is_ended_by_hand() {
     if !can_run_live() {
         return;
@@ -202,6 +205,7 @@ fn votes_are_set_and_waiting_is_ended_by_hand() {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn a_stopped_node_believes_a_command_that_the_other_is_gone_and_hands_when_told_to() {
     if !can_run_live() {
         return;
@@ -225,6 +229,7 @@ fn a_stopped_node_believes_a_command_that_the_other_is_gone_and_hands_when_told_
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn nodes_are_added_and_removed_while_the_cluster_runs() {
     if !can_run_live() {
         return;
@@ -282,6 +287,7 @@ fn nodes_are_added_and_removed_while_the_cluster_runs() {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn a_node_gets_another_number_when_no_quorum_goes_on_by_the_old_one() {
     if !can_run_live() {
         return;
@@ -320,6 +326,7 @@ fn a_node_gets_another_number_when_no_quorum_goes_on_by_the_old_one() {
 
 /// The nodes' cluster names differ from their host names, as on a dedicated cluster network.
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn restarted_node_process_survives_dns_failure_and_a_damaged_conf() {
     if !can_run_live() {
         return;

@@ -3,6 +3,7 @@
 use rhapsody_tests::{Cluster, can_run_live};
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn a_cluster_is_run_in_crms_language() {
     if !can_run_live() {
         return;
@@ -47,6 +48,7 @@ fn a_cluster_is_run_in_crms_language() {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn a_cluster_begins_with_one_host_and_others_join_it() {
     if !can_run_live() {
         return;

@@ -8,6 +8,7 @@ const VIP: &str = "10.77.0.100";
 const ACTIONS: &str = "/run/rhapsody-lab/actions";
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn a_pacemaker_cluster_fails_over_and_switches_there_and_back() {
     let Some(c) = pacemaker_cluster("engine", &[]) else { return };
     commands_work_without_pcsd(&c);

@@ -34,6 +34,7 @@ fn check(c: &Cluster, engine: &str) {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn a_wrong_port_is_found_and_only_really_fences() {
     if can_run_live() {
         check(&Cluster::boot("fence-test", 2), "embedded");
@@ -72,6 +73,7 @@ fn really_fails_unless_the_node_reboots_and_returns() {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn a_witness_and_watchdogs_pass_the_test_and_survive_a_split() {
     if !can_run_live() {
         return;

@@ -31,6 +31,7 @@ esac
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn a_lost_node_is_fenced_before_its_resource_starts_elsewhere() {
     if !can_run_live() {
         return;
@@ -78,6 +79,7 @@ fn a_lost_node_is_fenced_before_its_resource_starts_elsewhere() {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn who_joins_or_leaves_in_order_is_not_fenced() {
     if !can_run_live() {
         return;
@@ -106,6 +108,7 @@ fn who_joins_or_leaves_in_order_is_not_fenced() {
 
 /// Every node reports a failed fencing, until the history is cleaned up on any one of them.
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn a_failed_fencing_is_seen_everywhere() {
     if !can_run_live() {
         return;
@@ -131,6 +134,7 @@ fn a_failed_fencing_is_seen_everywhere() {
 /// Three devices for a node, as in clusters that used cluster-glue: a check whether the node is already dead, its BMC,
 /// and manual confirmation.
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn old_devices_fall_through_to_a_person() {
     if !can_run_live() {
         return;

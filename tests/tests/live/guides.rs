@@ -5,6 +5,7 @@ use crate::yesterdays_files::{PLUGIN, TWO_NODES};
 use rhapsody_tests::{Cluster, can_run_live, has};
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn centos_7_a_virtual_ip_in_crms_shell() {
     if !can_run_live() {
         return;
@@ -36,6 +37,7 @@ fn centos_7_a_virtual_ip_in_crms_shell() {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn ubuntu_14_04_apache_by_its_init_script() {
     if !can_run_live() || !has("apache2") || !has("curl") || !has("ifconfig") {
         return;
@@ -88,6 +90,7 @@ fn ubuntu_14_04_apache_by_its_init_script() {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn centos_7_three_nodes_with_pcs_0_9() {
     if !can_run_live() {
         return;

@@ -105,6 +105,7 @@ fn kill(c: &Cluster, node: &str, daemon: &str) {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn no_daemon_takes_a_resource_with_it() {
     if !can_run_live() {
         return;

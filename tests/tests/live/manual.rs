@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 const PASSWORD: &str = "Ein2Drei";
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn first_cluster_and_operations_work_as_printed() {
     if !can_run_live() || !has("dpkg-shlibdeps") || !has("nginx") || !has("curl") || !has("fence_ipmilan") {
         return;

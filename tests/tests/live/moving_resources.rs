@@ -12,6 +12,7 @@ fn constraints(c: &Cluster) -> String {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn resources_are_moved_restarted_and_asked_about() {
     if !can_run_live() {
         return;

@@ -33,6 +33,7 @@ location not-itself@ grpStonith@ rule -inf: #uname eq n@
 const LONG_TOKEN: &str = "totem token=3000";
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn a_killed_apache_and_a_lost_gateway_are_shown_and_told() {
     if !can_run_live() || !has("apache2") || !has("ping") || !has("curl") {
         return;
@@ -91,6 +92,7 @@ fn a_killed_apache_and_a_lost_gateway_are_shown_and_told() {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn a_dead_link_is_seen_and_a_dead_node_is_left_to_a_person() {
     if !can_run_live() || !has("ping") {
         return;

@@ -34,6 +34,7 @@ fn restart(c: &Cluster, node: &str, online: usize) {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn a_template_applies_after_a_reload_and_after_restarts_in_turn() {
     if !can_run_live() {
         return;
@@ -69,6 +70,7 @@ fn a_template_applies_after_a_reload_and_after_restarts_in_turn() {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn a_command_follows_reloads_and_reaches_a_node_that_was_away() {
     if !can_run_live() {
         return;
@@ -93,6 +95,7 @@ fn a_command_follows_reloads_and_reaches_a_node_that_was_away() {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn the_status_of_pcs_names_a_resource_only_on_its_own_line() {
     if !can_run_live() {
         return;

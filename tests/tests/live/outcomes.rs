@@ -3,6 +3,7 @@
 use rhapsody_tests::{Cluster, can_run_live};
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn empty_changes_are_refused_without_quorum() {
     if !can_run_live() {
         return;
@@ -26,6 +27,7 @@ fn empty_changes_are_refused_without_quorum() {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn a_stop_that_is_cut_short_is_no_success() {
     if !can_run_live() {
         return;
@@ -45,6 +47,7 @@ fn a_stop_that_is_cut_short_is_no_success() {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn a_stop_that_is_repeated_does_not_undo_a_later_start() {
     if !can_run_live() {
         return;
@@ -64,6 +67,7 @@ fn a_stop_that_is_repeated_does_not_undo_a_later_start() {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn changed_and_deleted_resources_are_cleaned_up_and_cause_alerts() {
     if !can_run_live() {
         return;

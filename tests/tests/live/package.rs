@@ -205,6 +205,7 @@ fn three_machines_are_upgraded_and_back_rebooted_in_turn_and_lose_power() {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn make_install_needs_no_cargo_and_takes_any_prefix() {
     if !can_run_live() {
         return;

@@ -5,6 +5,7 @@ use rhapsody_tests::{Cluster, View, can_run_live, has};
 use std::process::Command;
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn the_real_tools_agree_with_our_status() {
     if !can_run_live() || !has("crm_mon") || !has("crm_simulate") || !has("crm_verify") {
         return;

@@ -13,6 +13,7 @@ fn epoch(c: &Cluster) -> String {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn what_is_tried_changes_nothing_and_what_is_done_is_done_at_once() {
     if !can_run_live() {
         return;
@@ -62,6 +63,7 @@ fn what_is_tried_changes_nothing_and_what_is_done_is_done_at_once() {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn a_removal_that_is_refused_for_an_unmanaged_resource_stops_nothing() {
     if !can_run_live() {
         return;

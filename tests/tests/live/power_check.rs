@@ -13,6 +13,7 @@ echo "$input" | rhapsody-agent fence_rhapsody_lab "$@"
 "#;
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn a_power_cut_ends_the_wait_and_a_hung_query_yields_to_fencing() {
     if !can_run_live() {
         return;

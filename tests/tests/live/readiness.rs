@@ -4,6 +4,7 @@ use rhapsody_tests::{Cluster, can_run_live, until};
 use std::time::Duration;
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn a_spare_that_cannot_start_the_service_is_found() {
     if !can_run_live() {
         return;

@@ -12,6 +12,7 @@ fn cli(c: &Cluster, node: &str, lines: &str) -> String {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn a_redis_pair_keeps_its_data_when_the_promoted_node_dies() {
     if !can_run_live() || !has("redis-server") {
         return;

@@ -11,6 +11,7 @@ fn lines_of_the_manual() -> String {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn the_curl_lines_of_the_manual_work_as_printed() {
     if !can_run_live() || !has("curl") {
         return;

@@ -3,6 +3,7 @@
 use rhapsody_tests::{Cluster, can_run_live};
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn a_node_is_drained_and_returned_and_a_failover_is_rehearsed() {
     if !can_run_live() {
         return;
@@ -27,6 +28,7 @@ fn a_node_is_drained_and_returned_and_a_failover_is_rehearsed() {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn a_drain_is_undone_if_its_service_fails_and_a_timer_starts_nothing() {
     if !can_run_live() {
         return;

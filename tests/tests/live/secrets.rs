@@ -3,6 +3,7 @@
 use rhapsody_tests::{Cluster, can_run_live};
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn a_node_that_was_off_gets_the_first_configuration_and_its_secrets() {
     if !can_run_live() {
         return;

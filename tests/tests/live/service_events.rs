@@ -31,6 +31,7 @@ fn recovers_from_a_kill(c: &Cluster, resource: &str, program: &str) {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn a_process_an_address_and_a_unit_are_watched() {
     if !(can_run_live() && has("redis-server") && has("nginx")) {
         return;

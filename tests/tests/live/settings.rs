@@ -6,6 +6,7 @@ use std::os::unix::fs::symlink;
 use std::process::Command;
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn unsafe_settings_are_refused_and_others_are_reported() {
     if !can_run_live() {
         return;
@@ -57,6 +58,7 @@ fn unsafe_settings_are_refused_and_others_are_reported() {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn nodes_with_only_an_address_take_their_host_names() {
     if !can_run_live() {
         return;

@@ -3,6 +3,7 @@
 use rhapsody_tests::{Cluster, can_run_live};
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn the_scheduler_answers_for_the_live_cluster_and_for_what_it_decided_before() {
     if !can_run_live() {
         return;

@@ -17,6 +17,7 @@ fn service(c: &Cluster, node: &str, name: &str, lines: &str) {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn a_planned_reboot_moves_services_first_without_fencing() {
     if !can_run_live() {
         return;
@@ -61,6 +62,7 @@ fn a_planned_reboot_moves_services_first_without_fencing() {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn a_socket_is_stopped_at_a_shutdown_that_does_not_ask_logind() {
     if !can_run_live() {
         return;
@@ -94,6 +96,7 @@ fn a_socket_is_stopped_at_a_shutdown_that_does_not_ask_logind() {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn the_cluster_controls_the_units_that_it_manages() {
     if !can_run_live() {
         return;
@@ -246,6 +249,7 @@ fn the_cluster_controls_the_units_that_it_manages() {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn a_core_that_is_killed_does_not_wait_for_the_units_that_it_started() {
     if !can_run_live() {
         return;
@@ -271,6 +275,7 @@ fn a_core_that_is_killed_does_not_wait_for_the_units_that_it_started() {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn an_upgrade_leaves_services_running_and_starts_none_elsewhere() {
     if !can_run_live() {
         return;
@@ -308,6 +313,7 @@ fn an_upgrade_leaves_services_running_and_starts_none_elsewhere() {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn start_and_stop_return_promptly_while_corosync_runs() {
     if !can_run_live() || !has("corosync") {
         return;

@@ -10,6 +10,7 @@ fn holders(cluster: &Cluster, nodes: &[&str]) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn a_virtual_ip_survives_the_loss_of_its_node() {
     if !can_run_live() {
         return;

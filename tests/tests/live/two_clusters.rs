@@ -4,6 +4,7 @@
 use rhapsody_tests::{Cluster, can_run_live};
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn strangers_on_the_segment_are_dropped_and_counted() {
     if !can_run_live() {
         return;

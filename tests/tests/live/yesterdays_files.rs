@@ -44,6 +44,7 @@ fn install_config(c: &Cluster, node: &str, conf: &str, key: u8) {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn nodes_that_no_file_lists_find_each_other() {
     if !can_run_live() {
         return;
@@ -103,6 +104,7 @@ fn nodes_that_no_file_lists_find_each_other() {
 }
 
 #[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn a_node_whose_own_vote_is_enough_looks_for_others_first() {
     if !can_run_live() {
         return;

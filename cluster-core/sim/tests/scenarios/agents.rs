@@ -225,7 +225,7 @@ fn failure_counts_once_despite_dc_loss() {
 
 #[test]
 fn migration_target_leaving_in_maintenance_keeps_the_resource() {
-    for seed in 1..=SEEDS {
+    for seed in seeds() {
         let mut plan = quiet(seed, 3, Rack::default());
         migration::add_guest(&mut plan);
         plan.inject(8000, "migrate", |world| drop(world.change(1, |cib| migration::prefer(cib, 1))));

@@ -107,7 +107,7 @@ fn node_that_boots_late_is_not_fenced() {
 
 #[test]
 fn lost_member_is_fenced_at_once_by_restarted_processes() {
-    for seed in 1..=SEEDS {
+    for seed in seeds() {
         let mut plan = quiet(seed, 3, Rack::default());
         let crash =
             |machine, fault| PlannedFault { at: 8000 + seed, duration_ms: 12_000, fault, machine, other: 0 };
@@ -130,7 +130,7 @@ fn lost_member_is_fenced_at_once_by_restarted_processes() {
 /// The DC that ordered the fencing is gone, but the others must still learn that it succeeded.
 #[test]
 fn fencing_of_the_dc_is_reported() {
-    for seed in 1..=SEEDS {
+    for seed in seeds() {
         let mut plan = quiet(seed, 3, Rack::default());
         let asked = seed as usize % 3;
         plan.inject(8000 + seed, "fence the coordinator", move |world| {
@@ -333,7 +333,7 @@ fn dc_rebooted_by_two_switches_is_powered_on() {
 
 #[test]
 fn node_rejoining_mid_level_keeps_both_supplies() {
-    for seed in 1..=SEEDS {
+    for seed in seeds() {
         let mut rack = Rack::two_switches();
         rack.devices[0].late_ms = 2000;
         let mut plan = quiet(seed, 3, rack);
@@ -361,7 +361,7 @@ fn suicide_policy_fences_the_minority_or_stops_it() {
 
 #[test]
 fn node_rejoining_during_fencing_gets_no_resources() {
-    for seed in 1..=SEEDS {
+    for seed in seeds() {
         let mut plan = Plan { policy: "stop", ..quiet(seed, 3, Rack::default()) };
         plan.faults =
             vec![PlannedFault { at: 7000, duration_ms: 8000, fault: Fault::FenceSlow, machine: 0, other: 0 }];
@@ -375,7 +375,7 @@ fn node_rejoining_during_fencing_gets_no_resources() {
 
 #[test]
 fn the_end_of_a_reboot_does_not_undo_a_later_off() {
-    for seed in 1..=SEEDS {
+    for seed in seeds() {
         let mut rack = Rack::two_switches();
         rack.devices.iter_mut().for_each(|device| device.options.push(("pcmk_action_limit", "-1")));
         let mut plan = quiet(seed, 3, rack);

@@ -26,14 +26,22 @@ use rhapsody_sim::{Report, run};
 
 const SEEDS: u64 = 40;
 
+/// The seeds of each scenario. `RHAPSODY_SCENARIO_SEEDS=n` leaves out all but the first n.
+fn seeds() -> std::ops::RangeInclusive<u64> {
+    let count = std::env::var("RHAPSODY_SCENARIO_SEEDS").ok().and_then(|text| text.parse().ok());
+    1..=count.unwrap_or(SEEDS).min(SEEDS)
+}
+
+/// The seeds after those of [`seeds`], up to `last`. There are none if those are cut short.
+fn further_seeds(last: u64) -> std::ops::RangeInclusive<u64> {
+    SEEDS + 1..=if *seeds().end() == SEEDS { last } else { SEEDS }
+}
+
 /// The scenario must pass with every seed and, in a debug build, hit its coverage mark with at least one.
 fn check(scenario: fn(u64) -> Result<(), String>, mark: impl Into<&'static str>) {
     let mark = mark.into();
-    let is_hit = is_hit_by(mark, || {
-        for seed in 1..=SEEDS {
-            scenario(seed).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
-        }
-    });
+    let hits = |seed| is_hit_by(mark, || scenario(seed).unwrap_or_else(|why| panic!("seed {seed}: {why}")));
+    let is_hit = seeds().filter(|seed| hits(*seed)).count() > 0 || (seeds().end() + 1..=SEEDS).any(hits);
     assert!(is_hit || !cfg!(debug_assertions), "the scenario no longer reaches {mark:?}");
 }
 

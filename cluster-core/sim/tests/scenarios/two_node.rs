@@ -20,7 +20,7 @@ fn fence_race_has_one_survivor() {
         }
     }
     check(scenario, Cover::RaceDelaysFencing);
-    (SEEDS + 1..=100).for_each(|seed| scenario(seed).unwrap());
+    further_seeds(100).for_each(|seed| scenario(seed).unwrap());
 }
 
 #[test]
@@ -40,7 +40,7 @@ fn fence_race_survives_one_way_failure_and_busy_device() {
         must(&report, fenced(&report).len() == 1, "one is fenced")
     }
     check(scenario, Cover::RaceAwaitsTimeSlot);
-    (SEEDS + 1..=200).for_each(|seed| scenario(seed).unwrap());
+    further_seeds(200).for_each(|seed| scenario(seed).unwrap());
 }
 
 /// Some of the first heartbeats after a gap arrive, but their echo does not.
@@ -64,7 +64,7 @@ fn fence_race_survives_earlier_stall_or_packet_loss() {
         must(&report, fenced(&report).len() == 1, "one is fenced")
     }
     check(scenario, Cover::HeartbeatGapSmoothed);
-    (SEEDS + 1..=200).for_each(|seed| scenario(seed).unwrap());
+    further_seeds(200).for_each(|seed| scenario(seed).unwrap());
 }
 
 /// Each node trusts the link again after its own delay, which grows with the number of losses that it has seen.
@@ -85,7 +85,7 @@ fn short_split_does_not_fence_both_nodes() {
         must(&report, last.count() <= 1, "one survives")
     }
     check(scenario, Cover::UntrustedLinkNotCounted);
-    (SEEDS + 1..=100).for_each(|seed| scenario(seed).unwrap());
+    further_seeds(100).for_each(|seed| scenario(seed).unwrap());
 }
 
 #[test]
@@ -128,7 +128,7 @@ fn node_shutting_down_yields_the_fence_race() {
         must(&report, !fenced(&report).contains(&stays), "the one that stays is not fenced")
     }
     check(scenario, Cover::LeavingNodeYieldsRace);
-    (SEEDS + 1..=200).for_each(|seed| scenario(seed).unwrap());
+    further_seeds(200).for_each(|seed| scenario(seed).unwrap());
 }
 
 /// Administrators make changes on both halves. Only the surviving half may acknowledge them.
@@ -333,7 +333,7 @@ fn equal_delays_leave_one_survivor() {
         must(&report, fenced(&report).len() == 1, "one is fenced")
     }
     check(scenario, Cover::EqualDelaysUseTimeSlots);
-    (SEEDS + 1..=100).for_each(|seed| scenario(seed).unwrap());
+    further_seeds(100).for_each(|seed| scenario(seed).unwrap());
 }
 
 #[test]
