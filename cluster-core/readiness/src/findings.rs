@@ -7,6 +7,7 @@ mod evidence;
 mod fencing;
 mod monitors;
 mod nodes;
+mod replication;
 mod services;
 
 pub use monitors::{is_stopped_replica, stopped_replica};
@@ -42,6 +43,7 @@ pub fn all(base: &Baseline) -> Vec<Finding> {
         evidence::findings(base),
         services::findings(base),
         monitors::findings(base),
+        replication::findings(base),
         addresses::findings(base),
         alerts::findings(&base.cib),
         base.durations.findings.clone(),

@@ -129,6 +129,14 @@ pub fn clone_without_notify(clone: &str) -> Message {
     Message::new(code::CLONE_WITHOUT_NOTIFY, text).with("clone_id", clone)
 }
 
+pub fn redis_without_notify(clone: &str) -> Message {
+    let text = format!(
+        "Without notify=true, Redis replicates nothing, and a failover loses all its data; run 'rhapsody \
+         resource meta {clone} notify=true'"
+    );
+    Message::new(code::CLONE_WITHOUT_NOTIFY, text).with("clone_id", clone)
+}
+
 pub fn not_a_clone(id: &str) -> Message {
     Message::new(code::NOT_A_CLONE, format!("'{id}' is not a clone resource")).with("resource_id", id)
 }

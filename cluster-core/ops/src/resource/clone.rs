@@ -168,10 +168,12 @@ pub fn wrap(work: &mut Work<'_>, resource: Element, options: &CloneOptions) -> S
 
 /// Suggests `notify=true` for a promotable clone whose agent has a `notify` action.
 pub fn warn_notify(work: &mut Work<'_>, metadata: Option<&Metadata>, clone: &str, meta: &Attributes) {
-    if is_on(meta, "promotable")
-        && !is_on(meta, "notify")
-        && metadata.is_some_and(|metadata| metadata.has_action("notify"))
-    {
-        work.reports.info(messages::clone_without_notify(clone));
+    let notified = metadata.filter(|metadata| metadata.has_action("notify"));
+    match notified.filter(|_| is_on(meta, "promotable") && !is_on(meta, "notify")) {
+        Some(metadata) if metadata.name.rsplit(':').next() == Some("redis") => {
+            work.warning(messages::redis_without_notify(clone));
+        }
+        Some(_) => work.reports.info(messages::clone_without_notify(clone)),
+        None => {}
     }
 }

@@ -1,0 +1,24 @@
+//! Finds replicated services whose configuration replicates nothing.
+
+use super::error;
+use crate::baseline::Baseline;
+use rhapsody_api::readiness::Finding;
+
+/// The Redis agent learns of the primary only from notifications.
+pub fn findings(base: &Baseline) -> Vec<Finding> {
+    let config = &base.state.cluster.config;
+    let finding = |primitive| {
+        let (clone, settings) = config.clone_of(primitive)?;
+        let id = config[primitive].name.as_str();
+        let is_affected =
+            config[primitive].agent()?.name == "redis" && settings.promotable && !config[clone].notify;
+        (is_affected && base.services.contains_key(id)).then(|| {
+            error(
+                format!("no-replication@{id}"),
+                format!("{id} replicates nothing without notify=true, so a failover loses all its data"),
+                format!("rhapsody resource meta {} notify=true", config[clone].name),
+            )
+        })
+    };
+    config.units().filter_map(finding).collect()
+}
