@@ -42,6 +42,7 @@ pub async fn remove_all(app: &App) -> anyhow::Result<()> {
     app.secrets.store().remove_distributed()?;
     crate::mirror::cib::remove(&app.paths)?;
     files::remove(&Seen::path(&app.paths)).context("cannot remove the state of planned work")?;
+    app.readiness.runs.erase(&app.paths).context("cannot remove the record of the services' runs")?;
     for path in [app.paths.corosync_conf(), app.paths.corosync_authkey(), app.paths.pacemaker_authkey()] {
         files::remove(&path).with_context(|| format!("cannot remove {}", path.display()))?;
     }

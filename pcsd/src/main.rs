@@ -158,6 +158,7 @@ fn start_background_tasks(app: &Arc<App>) {
     tokio::spawn(renewal::run(app.clone()));
     tokio::spawn(auth::token_sync::keep_synchronized(app.clone()));
     tokio::spawn(commands::readiness::monitor::run(app.clone()));
+    tokio::spawn(commands::readiness::spares::runs::recorder::run(app.clone()));
     tokio::spawn(commands::alerts::watch::run(app.clone()));
     tokio::spawn(commands::rolling::watch::run(app.clone()));
     tokio::spawn(secrets::keep_synchronized(app.clone()));

@@ -22,6 +22,15 @@ const PROVIDE_NOTHING: [&str; 15] = [
     "ethmonitor",
 ];
 
+/// OCF agents whose resources have no process.
+const WITHOUT_PROCESS: [&str; 9] =
+    ["IPaddr", "IPaddr2", "IPv6addr", "Filesystem", "symlink", "Dummy", "Stateful", "ping", "MailTo"];
+
+/// Whether a resource of this agent may have a process. Only a real run proves such a resource on a node.
+pub fn has_process(agent: &Agent) -> bool {
+    agent.class != "ocf" || !WITHOUT_PROCESS.contains(&agent.name.as_str())
+}
+
 /// Whether the agent creates an IP address.
 pub fn is_address(agent: &Agent) -> bool {
     ["IPaddr", "IPaddr2", "IPv6addr"].contains(&agent.name.as_str())

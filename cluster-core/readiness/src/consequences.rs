@@ -1,9 +1,11 @@
 //! Simulates a failure, and compares the services before and after it.
 
+use crate::agents::has_process;
 use crate::baseline::Baseline;
 use crate::fencing::Attempt;
 use crate::services::{Names, ResourceOnNode, Service};
 use crate::state::{Broken, Events, State};
+use crate::verdict::{self, NOT_RUN};
 use crate::{causes, injection, proofs, settle, text};
 use rhapsody_api::readiness::{LossCause, PredictedFailure, Recovery};
 use rhapsody_cib::Cib;
@@ -82,7 +84,7 @@ fn add_recoveries(failure: &mut PredictedFailure, base: &Baseline, events: &Even
         if action == "start" && original.nodes.contains(node) {
             recovery.action = "restart".to_owned();
         }
-        failure.unknown.extend(assumption(base, events, resource, node));
+        failure.unknown.extend(assumption(base, events, &recovery));
         failure.recoveries.push(recovery);
     }
 }
@@ -91,7 +93,7 @@ fn add_recoveries(failure: &mut PredictedFailure, base: &Baseline, events: &Even
 fn add_failed_start_notes(failure: &mut PredictedFailure, base: &Baseline, events: &Events) {
     for ResourceOnNode { resource, node } in &events.failed_starts {
         let Some(obstacle) = base.obstacle(resource, node) else { continue };
-        let note = format!("{resource} first fails on {node}: {}", obstacle.text);
+        let note = format!("{resource}{}{node}: {}", text::FIRST_FAILS_ON, obstacle.text);
         if !failure.lost.contains(resource) && !failure.notes.contains(&note) {
             failure.notes.push(note);
         }
@@ -114,36 +116,45 @@ fn all_causes(
     state.events.causes.iter().cloned().chain(undetected).chain(explanations).collect()
 }
 
-/// The unverified assumption, if any, on which the recovery of `id` on `node` rests.
-fn assumption(base: &Baseline, events: &Events, id: &str, node: &str) -> Option<String> {
+/// The unverified assumption, if any, on which a recovery rests.
+fn assumption(base: &Baseline, events: &Events, recovery: &Recovery) -> Option<String> {
+    let (id, node) = (recovery.resource.as_str(), recovery.node.as_str());
     if base.acknowledged.contains_key(id) || proofs::proved_at(base, id, node).is_some() {
         return None;
     }
-    let is_promotion = |recovery: &Recovery| {
-        recovery.resource == id && recovery.node == node && recovery.action == "promote"
-    };
     let has_assumed_score = events.assumed_scores.iter().any(|instance| instance.matches(id, node));
-    if has_assumed_score && events.recoveries.iter().any(is_promotion) {
+    if has_assumed_score && recovery.action == "promote" {
         return Some(format!("whether the agent of {id} allows its promotion on {node}"));
     }
-    let is_active = base.services.get(id).is_some_and(|service| service.nodes.contains(node));
     // If no probes ran at all, one `unchecked` line covers every service.
-    if is_active || base.site.evidence.is_none() {
-        return None;
-    }
-    Some(format!("whether {id} can start on {node}: {}", probe_gap(base, id, node)?))
+    base.site.evidence.as_ref()?;
+    // A service that restarts where it is changes no node.
+    let is_restart = recovery.action == "restart" && base.site.standing(id, node).is_none();
+    Some(verdict::assumption(id, node, doubt(base, id, node).filter(|_| !is_restart)?))
 }
 
-/// Why the probes do not show whether the service can start on the node; `None` if they do.
-fn probe_gap<'a>(base: &'a Baseline, id: &str, node: &str) -> Option<&'a str> {
+/// Why it is not known that the service can run on the node; `None` if its probes are enough.
+fn doubt<'a>(base: &'a Baseline, id: &str, node: &str) -> Option<&'a str> {
+    let config = &base.state.cluster.config;
     if base.site.is_silent(node) {
         let is_member = base.state.members().contains(node);
-        Some(if is_member { "its pcsd did not answer" } else { "remote nodes are not probed" })
+        Some(if is_member {
+            "its pcsd did not answer; run the check again"
+        } else {
+            "remote nodes are not probed"
+        })
     } else if base.probes.changed.contains(id) {
         Some("it has changed since the probes; run the check again")
     } else if !base.probes.current.contains(id) {
         // Every primitive is either changed or current, so this is the id of a bundle.
         Some("bundles are not probed")
+    } else if let Some(Err(reason)) = base.site.standing(id, node) {
+        Some(reason)
+    } else if config.resource_or_instance(id).and_then(|found| config[found].agent()).is_none_or(has_process)
+    {
+        Some(NOT_RUN)
+    } else if base.services.get(id).is_some_and(|service| service.nodes.contains(node)) {
+        None
     } else {
         base.probes.unknown.get(&ResourceOnNode::new(id, node)).map(String::as_str)
     }

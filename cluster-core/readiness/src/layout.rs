@@ -1,7 +1,7 @@
 //! Describes where the services run, and which paths and addresses move with them. The comparison of spare nodes with
 //! active ones needs both.
 
-use crate::agents::{is_address, is_mount, may_provide_files, moving_path};
+use crate::agents::{has_process, is_address, is_mount, may_provide_files, moving_path};
 use crate::services;
 use crate::start_order::StartOrder;
 use rhapsody_cib::{Cib, Values};
@@ -21,6 +21,10 @@ pub struct Layout {
     pub moving_paths: Vec<String>,
     /// The IP addresses that resources create.
     pub moving_addresses: Vec<String>,
+    /// The same, by the id of the resource.
+    pub addresses: BTreeMap<String, String>,
+    /// The resources that have no process.
+    pub without_process: BTreeSet<String>,
     /// The services that start after a mount.
     pub after_mount: BTreeSet<String>,
     /// The services that start after a resource which may provide any file, device or interface.
@@ -40,7 +44,9 @@ impl Layout {
         // The first instance stands for all instances of a clone.
         for primitive in config.units().filter(|&primitive| config[primitive].instance.unwrap_or(0) == 0) {
             let Some(agent) = config[primitive].agent() else { continue };
-            layout.add_moving_items(agent, &config.parameters(&input, primitive, None));
+            let id = config[primitive].name.as_str();
+            layout.without_process.extend((!has_process(agent)).then(|| id.to_owned()));
+            layout.add_moving_items(id, agent, &config.parameters(&input, primitive, None));
             layout.classify_by_predecessors(config, &order, primitive);
         }
         layout
@@ -57,11 +63,12 @@ impl Layout {
     }
 
     /// Adds the path or address that a resource creates.
-    fn add_moving_items(&mut self, agent: &Agent, parameters: &Values) {
+    fn add_moving_items(&mut self, id: &str, agent: &Agent, parameters: &Values) {
         self.moving_paths.extend(moving_path(agent, parameters));
         if is_address(agent) {
             let address = parameters.get("ip").or(parameters.get("ipv6addr"));
             self.moving_addresses.extend(address.map(|address| address.to_string()));
+            self.addresses.extend(address.map(|address| (id.to_owned(), address.to_string())));
         }
     }
 

@@ -41,6 +41,7 @@ mod validation;
 mod verdict;
 mod watchdogs;
 
+pub use agents::has_process;
 pub use candidates::{Candidate, candidates, discoverable};
 pub use definitions::definitions;
 pub use fencing::same_machine;
@@ -49,7 +50,7 @@ pub use layout::Layout;
 pub use outlook::{Outlook, findings, outlook};
 pub use regressions::regressions;
 pub use rhapsody_api::readiness::*;
-pub use site::Site;
+pub use site::{Site, Standing, Standings};
 pub use validation::paths_in;
 pub use verdict::{Verdict, assumptions, unknowns};
 

@@ -1,7 +1,7 @@
-//! Proofs: node attributes in which `cluster rehearse` records that a service has started on the node.
+//! Proofs that a service has run on a node. They come from the [`Standings`](crate::Standings) of the site.
 //!
-//! A proof holds as long as its fingerprint does. That is a digest which pcsd computes for a service on a node, and
-//! which changes with, for example, the installed packages.
+//! Version 0.3.0 stored the result of a rehearsal in a node attribute, which the public items here describe. Such a run
+//! had no watch, so it is no proof.
 
 use crate::baseline::Baseline;
 use crate::text::list;
@@ -24,13 +24,8 @@ pub fn key(resource: &str, node: &str) -> String {
 
 /// The time of the proof, if there is one and it still holds.
 pub(crate) fn proved_at(base: &Baseline, resource: &str, node: &str) -> Option<i64> {
-    let cluster = &base.state.cluster;
-    let current_fingerprint = base.site.evidence.as_ref()?.definitions.get(&key(resource, node))?;
-    let node_state = &cluster.observed[cluster.config.node(node)?];
-    let proof = node_state.attr(&format!("{ATTRIBUTE_PREFIX}{resource}"))?;
-    let (at, fingerprint) = proof.split_once(' ')?;
-    let holds = fingerprint == current_fingerprint && base.probes.current.contains(resource);
-    if holds { at.parse().ok() } else { None }
+    let is_current = base.site.probed(node).is_some() && base.probes.current.contains(resource);
+    base.site.standing(resource, node)?.as_ref().ok().copied().filter(|_| is_current)
 }
 
 /// One note for each node and day, which lists the resources that were proved.

@@ -4,7 +4,12 @@ use rhapsody_api::readiness::{Evidence, NodeEvidence};
 use rhapsody_conf::{Conf, Severity};
 use rhapsody_node::config::{CorosyncConf, TieBreaker};
 use rhapsody_node::{Peer, QuorumConfig};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// When a service was proved on a node, in seconds since 1970, or the reason why it is not proven there.
+pub type Standing = Result<i64, String>;
+/// The standings by node and service. One without an entry has not run there, and nothing speaks against it.
+pub type Standings = BTreeMap<String, BTreeMap<String, Standing>>;
 
 /// The inputs of a check that are not in the CIB.
 #[derive(Debug, Clone, Default)]
@@ -23,8 +28,10 @@ pub struct Site {
     pub expected_votes: Option<u32>,
     /// The results of the probes; `None` if the nodes were not probed.
     pub evidence: Option<Evidence>,
-    /// Pairs of a service and a spare node that has everything the running service uses.
+    /// Pairs of a service and a spare node that has everything the running service uses. That replaces a validation,
+    /// but only for a resource without a process.
     pub alike: BTreeSet<(String, String)>,
+    pub standings: Standings,
     /// The errors in corosync.conf that would keep any node from starting.
     pub conf_errors: Vec<String>,
 }
@@ -53,6 +60,10 @@ impl Site {
     /// The results of the probes on one node.
     pub(crate) fn probed(&self, node: &str) -> Option<&NodeEvidence> {
         self.evidence.as_ref()?.nodes.get(node)
+    }
+
+    pub(crate) fn standing(&self, service: &str, node: &str) -> Option<&Standing> {
+        self.standings.get(node)?.get(service)
     }
 
     /// Whether the probes ran, but have no result from this node.

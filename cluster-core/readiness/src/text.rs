@@ -1,12 +1,18 @@
 //! Formats predictions as text, for all front ends.
 
-use crate::verdict::{assumptions, unknowns};
+use crate::verdict::{self, NOT_RUN, assumptions, unknowns};
 use rhapsody_api::readiness::{FailureKind, Finding, LossCause, PredictedFailure, Readiness, Recovery};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// A list names about this many items, and counts the rest.
 const NAMED_MAX: usize = 5;
 /// A sentence about a new loss gives at most this many causes.
 const CAUSES_MAX: usize = 3;
+/// The middle of the note about a start that fails before another node takes the service.
+pub(crate) const FIRST_FAILS_ON: &str = " first fails on ";
+/// Precedes the cause of a resource that another one follows.
+pub(crate) const CANNOT_RUN_THERE: &str = " cannot run there: ";
+const REHEARSE: &str = "run 'rhapsody cluster rehearse' at a quiet time";
 /// A longer title gets a line of its own.
 const TITLE_WIDTH_MAX: usize = 28;
 
@@ -187,14 +193,33 @@ pub fn full_report(readiness: &Readiness) -> Vec<String> {
     report_showing(readiness, &readiness.failures.iter().collect::<Vec<_>>())
 }
 
-/// The lines that list the predictions' assumptions, and how to verify them.
+/// The lines that list the predictions' assumptions, and how to verify them. Services share the line for a reason.
 pub fn assumed(readiness: &Readiness) -> Vec<String> {
-    let mut lines: Vec<String> =
-        assumptions(readiness).iter().map(|what| format!("Unknown: {what}")).collect();
-    if !lines.is_empty() {
-        lines.push("  to find out: run 'rhapsody cluster rehearse' at a quiet time".to_owned());
+    let mut ids: BTreeMap<(&str, &str), Vec<&str>> = BTreeMap::new();
+    let mut sentences = Vec::new();
+    for assumption in assumptions(readiness) {
+        match verdict::parse_assumption(assumption) {
+            Some((id, node, reason)) => ids.entry((node, reason)).or_default().push(id),
+            None => sentences.push(assumption.clone()),
+        }
     }
-    lines
+    sentences.extend(ids.iter().map(|((node, reason), ids)| verdict::assumption(&list(ids), node, reason)));
+    let needs_advice = sentences.iter().any(|sentence| !sentence.contains("; run "));
+    let advice = needs_advice.then(|| format!("  to find out: {REHEARSE}"));
+    sentences.iter().map(|sentence| format!("Unknown: {sentence}")).chain(advice).collect()
+}
+
+/// A sentence about the services that have not run on their spares, if nothing else is unknown.
+fn only_not_run(readiness: &Readiness) -> Option<String> {
+    let (mut ids, mut nodes) = (BTreeSet::new(), BTreeSet::new());
+    for unknown in unknowns(readiness) {
+        let (id, node, _) = verdict::parse_assumption(unknown).filter(|(.., reason)| *reason == NOT_RUN)?;
+        ids.insert(id);
+        nodes.insert(node);
+    }
+    let verb = if ids.len() == 1 { "has" } else { "have" };
+    let place = if nodes.len() == 1 { nodes.first()? } else { "their spares" };
+    (!ids.is_empty()).then(|| format!("{} {verb} not run on {place} yet; {REHEARSE}", list(ids)))
 }
 
 /// A report that lists the failures in `shown` and counts the others. Empty lines separate its sections.
@@ -206,7 +231,10 @@ fn report_showing(readiness: &Readiness, shown: &[&PredictedFailure]) -> Vec<Str
         count => lines.push(format!("{count} more failures lose nothing else; --full shows them.")),
     }
     let mut remarks: Vec<String> = readiness.findings.iter().flat_map(finding_lines).collect();
-    remarks.extend(assumed(readiness));
+    // The verdict says all about a cluster that is merely new.
+    if !readiness.ready || only_not_run(readiness).is_none() {
+        remarks.extend(assumed(readiness));
+    }
     remarks.extend(readiness.unchecked.iter().map(|what| format!("Not checked: {what}")));
     for section in [remarks, vec![verdict(readiness)]] {
         if !lines.is_empty() && !section.is_empty() {
@@ -217,11 +245,47 @@ fn report_showing(readiness: &Readiness, shown: &[&PredictedFailure]) -> Vec<Str
     lines
 }
 
+/// The causes that a report has printed, each with its node and fix, so that it prints each only once.
+#[derive(Default)]
+struct Printed(BTreeSet<String>);
+
+impl Printed {
+    fn outcome(&mut self, failure: &PredictedFailure) -> Vec<String> {
+        let lost = unacknowledged(failure);
+        let is_shown =
+            |it: &&LossCause| it.resource.as_ref().map_or(!lost.is_empty(), |id| lost.contains(&id));
+        let (causes, repeated): (Vec<_>, Vec<_>) =
+            failure.causes.iter().filter(is_shown).cloned().partition(|it| self.is_new_cause(it));
+        let mut rest = PredictedFailure { causes, ..failure.clone() };
+        rest.notes
+            .retain(|note| note.split_once(FIRST_FAILS_ON).is_none_or(|(_, cause)| self.is_new_note(cause)));
+        let mut lines = outcome(&rest);
+        let count = loss_lines(&rest).len();
+        match lines[..count].last_mut() {
+            _ if repeated.is_empty() => {}
+            Some(last) if last.ends_with(" down") => *last += ", as above",
+            _ => lines.insert(count, "and as above".to_owned()),
+        }
+        lines
+    }
+
+    /// The cause of a service that only follows another one ends with the cause of that one.
+    fn is_new_cause(&mut self, it: &LossCause) -> bool {
+        let text = it.text.rsplit(CANNOT_RUN_THERE).next().unwrap_or_default().to_owned();
+        self.0.insert(format!("{}\n{:?}", cause(&LossCause { text, ..it.clone() }), it.fix))
+    }
+
+    fn is_new_note(&mut self, cause: &str) -> bool {
+        let key = format!("{cause}\n");
+        !self.0.iter().any(|printed| printed.starts_with(&key)) && self.0.insert(key)
+    }
+}
+
 /// Two columns: the title of each failure, and the lines of its outcome.
 fn failure_table(readiness: &Readiness, failures: &[&PredictedFailure]) -> Vec<String> {
     let widths = failures.iter().map(|failure| failure.title.chars().count());
     let width = widths.filter(|width| *width <= TITLE_WIDTH_MAX).max().unwrap_or(0);
-    let mut lines = Vec::new();
+    let (mut lines, mut printed) = (Vec::new(), Printed::default());
     for failure in failures {
         // The title appears once, and is empty from then on.
         let mut title = failure.title.as_str();
@@ -231,7 +295,7 @@ fn failure_table(readiness: &Readiness, failures: &[&PredictedFailure]) -> Vec<S
         }
         let outcome_lines = match same_as(readiness, failure) {
             Some(node_failure) => vec![format!("as if {} fails", node_failure.name)],
-            None => outcome(failure),
+            None => printed.outcome(failure),
         };
         for line in outcome_lines {
             lines.push(format!("{title:width$}   {line}"));
@@ -255,6 +319,9 @@ pub fn verdict(readiness: &Readiness) -> String {
         readiness.findings.iter().filter(|finding| finding.error && finding.acknowledged.is_none());
     if let Some(reason) = summary(readiness).or_else(|| errors.next().map(|finding| finding.text.clone())) {
         return format!("Not ready. {reason}.");
+    }
+    if let Some(sentence) = only_not_run(readiness) {
+        return format!("Not proven. No loss is predicted, but {sentence}.");
     }
     let has_losses = readiness.failures.iter().any(|failure| !failure.lost.is_empty());
     match unknowns(readiness).len() {

@@ -10,11 +10,26 @@ pub(crate) const POWER_CHECK_PREFIX: &str = "the power of ";
 /// The prefix of the `unchecked` line about a fence device for which Pacemaker's own monitor replaces a query.
 pub(crate) const MONITORED_DEVICE_PREFIX: &str = "the plugs of ";
 
+/// The reason for a spare about which nothing else is known. That is the normal state of a new cluster.
+pub(crate) const NOT_RUN: &str = "it has not run there yet";
+
+/// Words the assumption that a service can start on a node. The API has it only as text.
+pub(crate) fn assumption(id: &str, node: &str, reason: &str) -> String {
+    format!("whether {id} can start on {node}: {reason}")
+}
+
+/// The service, the node and the reason of an [`assumption`].
+pub(crate) fn parse_assumption(text: &str) -> Option<(&str, &str, &str)> {
+    let (id, rest) = text.strip_prefix("whether ")?.split_once(" can start on ")?;
+    let (node, reason) = rest.split_once(": ")?;
+    Some((id, node, reason))
+}
+
 /// The overall result of a check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Verdict {
-    /// No unacknowledged loss or error is found, and nothing is unknown.
+    /// No unacknowledged loss or error is found, and each service has run where it would be recovered.
     Ready,
     /// No loss is predicted, but the prediction assumes something.
     NotProven,

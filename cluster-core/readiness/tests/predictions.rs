@@ -591,7 +591,7 @@ fn risks_of_primaries_boards_and_the_configuration_file_are_found() {
         ids(&primary("mysql", "{instance_attributes OCF_CHECK_LEVEL=10}", "").check()),
         ["replica-behind@svc@n2"]
     );
-    let mut loose = primary("redis", "", &primitive("vip", "IPaddr2", ""));
+    let mut loose = primary("pgsql", "", &primitive("vip", "IPaddr2", ""));
     loose.constraints = location("by-chance", "vip", "n1", "50");
     assert_eq!(ids(&loose.check()), ["address-not-tied@vip"]);
     loose.constraints +=
@@ -672,6 +672,7 @@ fn a_complaint_is_discounted_only_if_it_concerns_a_resource_that_moves_too() {
             .insert("svc".into(), problem);
         let mut site = cluster.site();
         site.alike.insert(("svc".to_owned(), "n2".to_owned()));
+        site.standings.insert("n2".to_owned(), [("first".to_owned(), Ok(NOW))].into());
         Verdict::of(&check(&cluster.cib(), &site, Scope::All))
     };
     for (agent, parameter, complaint, expected) in [
@@ -715,4 +716,77 @@ fn on_pacemaker_the_monitor_of_a_device_replaces_a_query() {
     assert_eq!(verdict("2.1.5", monitor), Verdict::Ready);
     assert_eq!(verdict("2.1.5", ""), Verdict::NotProven);
     assert_eq!(verdict("1-rhapsody", monitor), Verdict::NotProven);
+}
+
+fn with_process() -> Cluster {
+    Cluster::with(|c| {
+        c.resources = primitive("svc", "nginx", "");
+        c.probed(&[]);
+    })
+}
+
+fn with_standing(cluster: &Cluster, standing: Standing) -> Site {
+    let mut site = cluster.site();
+    site.standings.entry("n2".to_owned()).or_default().insert("svc".to_owned(), standing);
+    site
+}
+
+#[test]
+fn a_service_with_a_process_is_ready_only_where_it_has_run() {
+    let cluster = with_process();
+    let mut alike = cluster.site();
+    alike.alike.insert(("svc".to_owned(), "n2".to_owned()));
+    let new = check(&cluster.cib(), &alike, Scope::All);
+    assert_eq!((new.ready, Verdict::of(&new)), (true, Verdict::NotProven));
+    let report = text::report(&new);
+    assert!(!report.concat().contains("Unknown"), "{report:#?}");
+    assert_eq!(
+        report.last().unwrap(),
+        "Not proven. No loss is predicted, but svc has not run on n2 yet; \
+         run 'rhapsody cluster rehearse' at a quiet time."
+    );
+    assert_eq!(
+        Verdict::of(&check(&cluster.cib(), &with_standing(&cluster, Ok(NOW)), Scope::All)),
+        Verdict::Ready
+    );
+}
+
+#[test]
+fn a_node_that_was_not_probed_is_not_ready_whatever_its_proof() {
+    let cluster = with_process();
+    let mut site = with_standing(&cluster, Ok(NOW));
+    site.evidence.as_mut().unwrap().nodes.remove("n2");
+    assert!(unknowns(&check(&cluster.cib(), &site, Scope::All))[0].contains("did not answer"));
+}
+
+#[test]
+fn a_failed_start_leaves_even_a_resource_without_a_process_not_proven() {
+    let cluster = Cluster::with(|c| c.probed(&[]));
+    let readiness =
+        check(&cluster.cib(), &with_standing(&cluster, Err("it has failed".to_owned())), Scope::All);
+    assert_eq!(unknowns(&readiness), ["whether svc can start on n2: it has failed"]);
+}
+
+#[test]
+fn a_cause_is_printed_once() {
+    let cluster = Cluster::with(|c| {
+        c.resources = format!("<group id='g'>{}{}</group>", dummy("first", ""), dummy("svc", ""));
+        c.probed(&[("n2", "first")]);
+    });
+    let report = text::report(&cluster.check()).join("\n");
+    assert_eq!(report.matches("is no directory").count(), 1, "{report}");
+    assert!(report.contains("as above"), "{report}");
+}
+
+#[test]
+fn a_promotable_redis_needs_notifications() {
+    let findings = |meta: &str| {
+        let cluster = Cluster::with(|c| {
+            let redis = primitive("svc", "redis", "");
+            c.resources = format!("<clone id='c'>{{meta_attributes promotable=true {meta}}}{redis}</clone>");
+            c.attributes = vec![("n1", "master-svc", "10"), ("n2", "master-svc", "5")];
+        });
+        ids(&cluster.check()).concat()
+    };
+    assert_eq!([findings(""), findings("notify=true")], ["no-replication@svc", ""]);
 }

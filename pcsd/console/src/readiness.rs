@@ -4,7 +4,7 @@ use crate::state::Tone;
 use crate::widgets::{base_id, commas, node_link, resource_link, table};
 use crate::{Cluster, Context};
 use maud::{Markup, html};
-use rhapsody_readiness::{FailureKind, PredictedFailure, Readiness, Verdict, assumptions, text};
+use rhapsody_readiness::{FailureKind, PredictedFailure, Readiness, Verdict, text};
 use rhapsody_rest::readiness::Check;
 use rhapsody_status::{Entry, Status};
 use std::collections::BTreeSet;
@@ -59,7 +59,7 @@ pub fn card(readiness: &Readiness) -> Markup {
                 h2 { "If something fails" }
                 @match Verdict::of(readiness) {
                     Verdict::Ready => { span.badge.good { "Ready" } }
-                    Verdict::NotProven => { span.badge.warn { "Not proven" } }
+                    Verdict::NotProven => { span.badge { "Not proven" } }
                     _ => { span.badge.bad { "Not ready" } }
                 }
             }
@@ -69,7 +69,7 @@ pub fn card(readiness: &Readiness) -> Markup {
                     (finding.text) "." @if let Some(fix) = &finding.fix { " Fix: " code { (fix) } }
                 }
             }
-            @for assumption in assumptions(readiness) { p.muted { "Unknown: " (assumption) "." } }
+            @for line in text::assumed(readiness) { p.muted { (line.trim_start()) "." } }
             @for check in &readiness.unchecked { p.muted { "Not checked: " (check) "." } }
         }
     }

@@ -186,6 +186,9 @@ pub struct RehearsalRequest {
     pub resources: Vec<String>,
     /// Change nothing. Without it, the changes that an interrupted rehearsal has left are undone first.
     pub dry_run: bool,
+    /// `FORCE` also plans a move whose start is expected to fail.
+    #[serde(skip_serializing_if = "is_unforced")]
+    pub force_flags: ForceFlags,
 }
 
 /// Moves one service to a spare node and back, to prove that it can run there.
@@ -203,7 +206,8 @@ pub struct Rehearse {
     /// 0 turns the watch off.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub watch_s: Option<u64>,
-    /// `FORCE` promotes a replica although it lacks data, or its query has failed.
+    /// `FORCE` tries a start that is expected to fail. It also promotes a replica although it lacks data, or its query
+    /// has failed.
     #[serde(default, skip_serializing_if = "is_unforced")]
     pub force_flags: ForceFlags,
 }
@@ -241,9 +245,18 @@ pub struct RehearsedMove {
     pub with: Vec<String>,
     /// When the move began, in seconds since 1970.
     pub at: Option<i64>,
-    /// The time from the start of the move until all affected resources ran again.
+    /// The time from the start of the move until all affected resources ran again, and all of `tested` answered.
     pub outage_ms: Option<u64>,
     pub result: MoveResult,
     /// Why the move was skipped or failed, or why its result could not be recorded.
     pub reason: Option<String>,
+    /// In a plan, the reasons why a service may not start again on any node.
+    #[serde(default)]
+    pub risks: Vec<String>,
+    /// The addresses and ports to which another node has connected, before the rehearsal and after the move.
+    #[serde(default)]
+    pub tested: Vec<String>,
+    /// What a client may depend on, but was not tested.
+    #[serde(default)]
+    pub untested: Vec<String>,
 }

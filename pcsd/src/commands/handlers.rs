@@ -280,7 +280,7 @@ handlers! {
     CLUSTER_REHEARSAL_PLAN => rolling::rehearsal::list;
     CLUSTER_REHEARSE => rolling::rehearsal::run;
     CLUSTER_SURVEY_PART => rolling::survey::answer;
-    CLUSTER_FINGERPRINTS => rolling::rehearsal::fingerprints::local;
+    CLUSTER_FINGERPRINTS => readiness::spares::runs::recorder::fingerprints;
     NODE_WAIT => wait::command;
 
     CLUSTER_REPORT => report::run;

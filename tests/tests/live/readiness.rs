@@ -15,12 +15,10 @@ fn a_spare_that_cannot_start_the_service_is_found() {
     c.ok("n1", "rhapsody resource create svc ocf:heartbeat:Dummy state=/run/app/svc --disabled");
     c.ok("n1", "rhapsody constraint location svc prefers n1=100");
     c.ok("n1", "rhapsody resource enable svc --wait=120");
-    c.shows("n2", "rhapsody status", &["The next failover is not proven"]);
+    assert!(c.ok("n2", "rhapsody cluster check --no-probes").contains("Not proven"));
+    assert!(!c.ok("n2", "rhapsody status").contains("proven"), "that is no warning");
     let ready = c.ok("n1", "rhapsody cluster check");
-    until("the verdict reaches the other node's status", Duration::from_secs(30), || {
-        let status = c.ok("n2", "rhapsody status");
-        if status.contains("not proven") { Err(format!("{status}{ready}")) } else { Ok(()) }
-    });
+    c.shows("n2", "rhapsody cluster check --no-probes", &["Ready."]);
     assert!(ready.contains("svc starts on n2") && !ready.contains("Not checked"), "{ready}");
     let dry_run = c.ok("n1", "rhapsody resource ban svc n2 --dry-run");
     assert!(dry_run.contains("If n1 fails, svc stays down (n2: banned by"), "{dry_run}");
@@ -35,6 +33,83 @@ fn a_spare_that_cannot_start_the_service_is_found() {
     c.ok("n1", "rhapsody cluster check acknowledge svc 'a test'");
     assert!(c.ok("n1", "rhapsody cluster check --no-probes").contains("(acknowledged: a test)"));
     c.refused("n1", "rhapsody cluster check --fail n9", &["'n9' is not a node"]);
+}
+
+/// Two nodes with a web server and its address on n1. The server needs the module `/opt/app/pricing.py`.
+fn web_server(name: &str) -> Cluster {
+    let c = Cluster::start(name, 2, &[]);
+    let agent = r#"#!/bin/sh
+case $1 in
+  start) setsid python3 /opt/app/serve.py > /dev/null 2>&1 & echo $! > /run/app.pid
+    while kill -0 $!; do grep -q ':1F90 .* 0A ' /proc/net/tcp && exit 0; sleep 0.1; done; exit 1 ;;
+  stop) kill $(cat /run/app.pid); rm -f /run/app.pid; exit 0 ;;
+  monitor) kill -0 $(cat /run/app.pid) && exit 0 || exit 7 ;;
+  meta-data) echo '<resource-agent name="app"><parameters/><actions/></resource-agent>' ;;
+esac
+"#;
+    let server = "import http.server as h, pricing\nh.HTTPServer(('', 8080), h.SimpleHTTPRequestHandler).serve_forever()\n";
+    c.on_each(|node| {
+        c.write(node, "/run/agent", agent);
+        c.ok(node, "install -D /run/agent /usr/lib/ocf/resource.d/site/app; mkdir -p /opt/app; touch /opt/app/pricing.py");
+        c.write(node, "/opt/app/serve.py", server);
+    });
+    c.ok("n1", "rhapsody stonith create power fence_rhapsody_lab pcmk_host_list='n1 n2'");
+    c.ok("n1", "rhapsody resource create vip ocf:rhapsody:IPaddr2 ip=10.77.0.100 cidr_netmask=24 --group site --disabled");
+    c.ok("n1", "rhapsody resource create app ocf:site:app op monitor interval=2s --group site");
+    c.ok("n1", "rhapsody constraint location site prefers n1=100");
+    c.ok("n1", "rhapsody resource enable vip --wait=120");
+    c
+}
+
+#[test]
+#[ignore = "takes three minutes; make recovery runs it"]
+fn only_a_run_proves_a_spare_and_a_change_or_a_failure_ends_the_proof() {
+    if !can_run_live() {
+        return;
+    }
+    let c = web_server("proofs");
+    let says = |words: &[&str]| c.shows("n1", "rhapsody cluster check", words);
+    says(&["Not proven", "app has not run on n2 yet"]);
+
+    c.ok("n2", "rm /opt/app/pricing.py");
+    c.refused("n1", "rhapsody cluster rehearse --yes --watch 1s", &["FAILED: the start of app failed on n2"]);
+    c.ok("n2", "touch /opt/app/pricing.py; rhapsody resource cleanup; rhapsody status wait");
+    says(&["the start of app failed on n2", "Not proven"]);
+
+    c.ok("n1", "rhapsody resource ban site n1 --wait=120");
+    let epoch = || c.ok("n1", "cibadmin -Q | head -n 1 | grep -oE ' (epoch|num_updates)=.[0-9]+'");
+    let before = epoch();
+    until("n2 has recorded the run", Duration::from_secs(120), || {
+        let records = c.ok("n2", "cat /var/lib/rhapsody/pcsd/service-runs.json");
+        if records.contains("\"proved_ms\":null") || !records.contains("serve.py") {
+            Err(records)
+        } else {
+            Ok(())
+        }
+    });
+    assert_eq!(epoch(), before);
+    c.ok("n1", "rhapsody resource clear site --wait=120");
+    says(&["proved on n2", "Ready."]);
+
+    c.ok("n1", "sleep 3; echo 'RATE = 19' > /opt/app/pricing.py");
+    says(&["pricing.py has changed on n1 since app started", "Not proven"]);
+    c.refused("n1", "rhapsody cluster rehearse", &["pricing.py has changed", "may not come back"]);
+    c.ok("n1", "rhapsody resource restart app");
+    says(&["pricing.py has changed on n1 since it ran there", "Not proven"]);
+    let report = c.ok("n1", "rhapsody cluster rehearse --yes --watch 1s");
+    assert!(report.contains("Tested from another node: http://10.77.0.100:8080/"), "{report}");
+    says(&["Ready."]);
+
+    c.ok("n2", "nft 'add table ip t; add chain ip t c { type filter hook input priority 0; }'");
+    c.ok("n2", "nft add rule ip t c ip daddr 10.77.0.100 drop");
+    c.refused(
+        "n1",
+        "rhapsody cluster rehearse --yes --watch 1s",
+        &["http://10.77.0.100:8080/ on n2 does not answer n1"],
+    );
+    says(&["its rehearsal has failed", "Not proven"]);
+    c.ok("n2", "ip address add 10.77.0.100/24 dev eth0");
+    says(&["The address 10.77.0.100 of vip is on n2 too"]);
 }
 
 #[test]

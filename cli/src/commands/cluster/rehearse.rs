@@ -16,6 +16,7 @@ use rhapsody_rest::rolling::{MoveResult, RehearsalRequest, Rehearse, RehearsedMo
 use rhapsody_rest::state::CibOf;
 use rhapsody_text::printable;
 use serde::Serialize;
+use std::collections::BTreeSet;
 
 /// The exit code for a rehearsal that has failed or is incomplete.
 const NOT_PASSED: u8 = 2;
@@ -74,15 +75,17 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     let is_dry_run = context.options.has("--dry-run");
     let plan = request_plan(context, words)?;
     if is_dry_run && !is_json {
-        plan.iter().for_each(|planned| context.line(plan_line(planned)));
+        plan_lines(&plan).into_iter().for_each(|line| context.line(line));
         return Ok(());
     }
     let cluster = cluster_name(context)?;
     let report = if is_dry_run {
         Report { cluster, began_at: now(), ended_at: now(), result: Verdict::Planned, moves: plan }
     } else {
-        plan.iter().for_each(|planned| eprintln!("{}", plan_line(planned)));
-        confirm::require(context, "Each of these moves interrupts its services twice")?;
+        plan_lines(&plan).iter().for_each(|line| eprintln!("{line}"));
+        let is_risky = plan.iter().any(|planned| !planned.risks.is_empty());
+        let risk = if is_risky { ", and a service whose files have changed may not come back" } else { "" };
+        confirm::require(context, &format!("Each of these moves interrupts its services twice{risk}"))?;
         rehearse(context, cluster, plan, request)
     };
     if is_json {
@@ -102,7 +105,12 @@ fn request_plan(context: &mut Context, resources: &[String]) -> Result<Vec<Rehea
     let mut request = RehearsalRequest::default();
     request.resources = resources.to_vec();
     request.dry_run = context.options.has("--dry-run");
-    let plan = context.run(rest::CLUSTER_REHEARSAL_PLAN, &request)?;
+    let mut plan = context.run(rest::CLUSTER_REHEARSAL_PLAN, &request)?;
+    // A pcsd of 0.3.0 refuses the flag, so it is sent only if it can make a difference.
+    if context.options.force() && plan.iter().any(|planned| planned.result == MoveResult::Skipped) {
+        request.force_flags = context.force_flags();
+        plan = context.run(rest::CLUSTER_REHEARSAL_PLAN, &request)?;
+    }
     if plan.is_empty() {
         return Err(Failure::message("there is nothing to rehearse: no running service has a spare"));
     }
@@ -174,6 +182,22 @@ fn moves_of(response: Response) -> Result<Vec<RehearsedMove>, String> {
     Err(error.map_or_else(|| REQUEST_FAILED.to_owned(), |error| error.message.message))
 }
 
+fn plan_lines(plan: &[RehearsedMove]) -> Vec<String> {
+    let risks = each_once(plan, |planned| &planned.risks).into_iter();
+    let warnings = risks.map(|risk| format!("Warning: {}", printable::line(risk)));
+    let fails =
+        |planned: &RehearsedMove| planned.reason.iter().any(|text| text.contains(" fails to start on "));
+    let hint = plan
+        .iter()
+        .any(fails)
+        .then(|| "--force tries such a start, unless its agent, unit or secret is missing.".to_owned());
+    plan.iter().map(plan_line).chain(hint).chain(warnings).collect()
+}
+
+fn each_once(moves: &[RehearsedMove], list: fn(&RehearsedMove) -> &Vec<String>) -> Vec<&str> {
+    moves.iter().flat_map(list).map(String::as_str).collect::<BTreeSet<_>>().into_iter().collect()
+}
+
 fn plan_line(planned: &RehearsedMove) -> String {
     let RehearsedMove { resource, from, to, with, .. } = planned;
     let with = if with.is_empty() { String::new() } else { format!(", with {}", with.join(", ")) };
@@ -198,6 +222,15 @@ fn report_lines(report: &Report) -> Vec<String> {
              {outage:>outage_width$}  {result}"
         )
     }));
+    let proved: Vec<_> =
+        report.moves.iter().filter(|step| step.result == MoveResult::Proved).cloned().collect();
+    let tested = each_once(&proved, |step| &step.tested);
+    if !tested.is_empty() {
+        lines.push(format!("Tested from another node: {}", tested.join(", ")));
+    }
+    lines.extend(
+        each_once(&report.moves, |step| &step.untested).iter().map(|what| format!("Not tested: {what}")),
+    );
     lines.push(format!("Result: {}", report.result.as_str()));
     lines
 }

@@ -34,7 +34,7 @@ impl Loss<'_> {
         }
         for part in decisive_parts(reasons) {
             for origin in &part.origins {
-                let prefix = format!("{}; {} cannot run there: ", part.text, origin.resource);
+                let prefix = format!("{}; {}{}", part.text, origin.resource, crate::text::CANNOT_RUN_THERE);
                 diagnoses.push(self.diagnose_part(&origin.resource, node, &origin.part).prefixed(&prefix));
             }
             // An unavailable node also keeps away the resources that this one is colocated with.

@@ -3,15 +3,16 @@
 use super::resources::Validations;
 use super::{blocking, spares};
 use crate::app::App;
+use crate::commands::rolling::view::View;
 use rhapsody_cib::Cib;
 use rhapsody_conf::Conf;
 use rhapsody_engine::{EngineError, VersionKey};
-use rhapsody_readiness::{Evidence, Readiness, Scope, Site};
+use rhapsody_readiness::{Evidence, Readiness, ResourceProblem, Scope, Site, Standings};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 /// Up to this size of the CIB, a prediction takes so little time that a status or a page can wait for it.
-const SMALL_CIB_BYTES: usize = 256 << 10;
+pub(super) const SMALL_CIB_BYTES: usize = 256 << 10;
 /// How long a result is cached. Rules and failure timeouts can change it without a change of the CIB.
 const PREDICTION_AGE_MAX: Duration = Duration::from_secs(60);
 /// Older results of probes are dropped. They are renewed much sooner while the cluster runs.
@@ -24,6 +25,7 @@ pub struct Cache {
     predicting: tokio::sync::Mutex<()>,
     /// Lets one round of probes run at a time.
     pub(super) probing: tokio::sync::Mutex<()>,
+    pub runs: spares::runs::Store,
 }
 
 #[derive(Default)]
@@ -33,6 +35,7 @@ pub(super) struct Cached {
     pub evidence: Option<Evidence>,
     /// The services and nodes for which the last comparison found no difference.
     alike: spares::Alike,
+    standings: Standings,
     pub validations: Validations,
     /// Counts the changes of `evidence`.
     pub generation: u64,
@@ -75,11 +78,42 @@ impl Cache {
         self.cached().prediction = None;
     }
 
-    pub(super) fn set_evidence(&self, evidence: Evidence, alike: spares::Alike) {
+    pub(super) fn set_evidence(&self, evidence: Evidence, alike: spares::Alike, standings: Standings) {
         let mut cached = self.cached();
         cached.evidence = Some(evidence);
         cached.alike = alike;
+        cached.standings = standings;
         cached.generation += 1;
+    }
+
+    /// Ends the cached proofs of a node that has left, and of a service that has failed since. Otherwise they would count
+    /// again after a reboot or a cleanup, until the next probes.
+    pub(super) fn end_refuted_proofs(&self, view: &View) {
+        let (failures, mut cached) = (view.failures(), self.cached());
+        let mut has_ended = false;
+        for (node, standings) in &mut cached.standings {
+            for (id, standing) in standings {
+                let Ok(proved_at) = *standing else { continue };
+                let has_failed = failures
+                    .iter()
+                    .any(|failure| failure.id == *id && failure.node == *node && failure.time > proved_at);
+                if has_failed || !view.is_online(node) {
+                    let event = if has_failed { "it has failed there" } else { "the node has left" };
+                    *standing = Err(format!("{event} since the probes; run 'rhapsody cluster check'"));
+                    has_ended = true;
+                }
+            }
+        }
+        cached.prediction.take_if(|prediction| has_ended && prediction.is_small);
+    }
+
+    /// Whether the last validation of the resource on this node has failed.
+    pub(super) fn has_failed_validation(&self, id: &str) -> bool {
+        let cached = self.cached();
+        cached
+            .validations
+            .get(id)
+            .is_some_and(|last| matches!(last.problem, Some(ResourceProblem::Invalid { .. })))
     }
 }
 
@@ -93,6 +127,7 @@ pub(super) async fn site(app: &App) -> Site {
     let cached = app.readiness.cached();
     let evidence = cached.evidence.clone();
     site.alike = cached.alike.clone();
+    site.standings = cached.standings.clone();
     site.evidence =
         evidence.filter(|evidence| site.now.saturating_sub(evidence.taken_at) < EVIDENCE_AGE_MAX_S);
     site

@@ -1,12 +1,13 @@
 //! `cluster check`, and its cached result for the status, the API, the console and previews.
 
+mod addresses;
 mod cache;
 pub mod host;
 pub mod monitor;
 pub mod planned;
 pub mod preview;
 pub mod probes;
-mod replication;
+pub mod replication;
 mod resources;
 pub mod spares;
 mod units;
@@ -21,7 +22,7 @@ use cache::{predict, site};
 use rhapsody_api::messages;
 use rhapsody_cib::{Cib, acl};
 use rhapsody_engine::EngineError;
-use rhapsody_readiness::{PredictedFailure, Readiness, Scope, Verdict, text};
+use rhapsody_readiness::{PredictedFailure, Readiness, Scope, text};
 use rhapsody_rest::readiness::{Check, CheckChange};
 use rhapsody_status::Warning;
 use std::sync::Arc;
@@ -43,19 +44,15 @@ pub fn main_causes(failure: &PredictedFailure) -> String {
     causes.join("; ")
 }
 
-/// Returns the status's warning about readiness. A single node gets none, since it obviously cannot fail over, and a
+/// Returns the status's warning if the cluster is not ready. A single node gets none, since it obviously cannot fail over, and a
 /// partition without quorum has its own warning.
 pub async fn status_warning(app: &App) -> Option<Warning> {
     if crate::cluster_files::node_names(app).len() < 2 {
         return None;
     }
     let readiness = latest(app, Scope::All).await?;
-    let (code, text) = match Verdict::of(&readiness) {
-        Verdict::NotReady => ("NOT_READY", text::summary(&readiness).or_else(|| first_problem(&readiness))?),
-        Verdict::NotProven => ("NOT_PROVEN", "The next failover is not proven".to_owned()),
-        _ => return None,
-    };
-    Some(Warning { code, text: format!("{text}: see 'rhapsody cluster check'") })
+    let text = text::summary(&readiness).or_else(|| first_problem(&readiness))?;
+    Some(Warning { code: "NOT_READY", text: format!("{text}: see 'rhapsody cluster check'") })
 }
 
 /// Returns the first unacknowledged error, or `None` if the status already shows that error.

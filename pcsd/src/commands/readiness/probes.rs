@@ -1,29 +1,38 @@
 //! Collects the probe results of all members, and sends the combined evidence to each of them.
 
 use super::resources::Depth;
-use super::{blocking, host, replication, resources, spares};
+use super::{addresses, blocking, host, replication, resources, spares};
 use crate::app::App;
 use crate::auth::User;
 use crate::commands::fence_test::survey;
-use crate::commands::rolling::rehearsal::proofs;
 use crate::commands::{Ctx, Done, Sink, cib, cluster};
 use crate::{cluster_files, peers};
 use rhapsody_api::task::CommandOptions;
 use rhapsody_cib::Cib;
 use rhapsody_engine::EngineError;
 use rhapsody_host::unix_seconds;
-use rhapsody_readiness::{Evidence, Layout, NodeEvidence};
+use rhapsody_readiness::{Evidence, Layout, NodeEvidence, Standings, acknowledged};
 use rhapsody_rest::fencing::{ProbeDevices, Probed};
 use rhapsody_rest::readiness::{Document, Share};
 use rhapsody_rest::{
     CLUSTER_CHECK_NODE, CLUSTER_CHECK_READ, CLUSTER_CHECK_RESULTS, CLUSTER_CHECK_SHARE, Nothing,
 };
+use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::time::Duration;
 
 /// The timeout for a node's response. It is longer than the node's own limit for its probes.
 const NODE_TIMEOUT: Duration = Duration::from_secs(40);
 const SHARE_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The evidence as it is sent to other nodes. A pcsd of 0.3.0 ignores the further field.
+#[derive(Serialize, Deserialize)]
+struct Results {
+    #[serde(flatten)]
+    evidence: Evidence,
+    #[serde(default)]
+    standings: Standings,
+}
 
 /// Probes all online members and the fence devices, compares the spares, and gives every member the result.
 ///
@@ -36,8 +45,10 @@ pub async fn renew(app: &Arc<App>, depth: Depth) -> Result<(), EngineError> {
     let others = view.members.iter().filter(|member| member.online && member.name != view.local);
     let others: Vec<String> = others.map(|member| member.name.clone()).collect();
     let taken_at = unix_seconds() as i64;
-    let describe = move |cib: Cib| (rhapsody_readiness::definitions(&cib), Layout::new(&cib, taken_at));
-    let (definitions, layout) =
+    let describe = move |cib: Cib| {
+        (rhapsody_readiness::definitions(&cib), Layout::new(&cib, taken_at), acknowledged::all(&cib))
+    };
+    let (definitions, layout, acknowledged) =
         blocking(move || Cib::parse(&snapshot.cib).map(describe)).await?.unwrap_or_default();
     let mut evidence = Evidence { taken_at, definitions, ..Evidence::default() };
 
@@ -45,14 +56,12 @@ pub async fn renew(app: &Arc<App>, depth: Depth) -> Result<(), EngineError> {
     let reached: Vec<String> = others.into_iter().filter(|node| evidence.nodes.contains_key(node)).collect();
     let (_, comparisons) =
         tokio::join!(survey::run(&ctx, &mut evidence), spares::run(&ctx, &view.local, &reached));
-    proofs::add_to(&ctx, &mut evidence).await;
-    if let Ok(cib) = cib::whole(&ctx).await {
-        comparisons.add_doubts(&rhapsody_readiness::acknowledged::all(&cib), &mut evidence);
-    }
+    let standings = comparisons.standings(&layout, &evidence, &acknowledged);
     let alike = comparisons.add_to(&layout, &mut evidence);
 
-    send_results(&ctx, &reached, &evidence, &alike).await;
-    app.readiness.set_evidence(evidence, alike);
+    let results = Results { evidence, standings };
+    send_results(&ctx, &reached, &results, &alike).await;
+    app.readiness.set_evidence(results.evidence, alike, results.standings);
     Ok(())
 }
 
@@ -75,15 +84,15 @@ async fn probe_members(ctx: &Ctx, here: &str, others: &[String], depth: Depth, e
 }
 
 /// Sends the results to the nodes. Failures are ignored: such a node keeps its earlier evidence until that expires.
-async fn send_results(ctx: &Ctx, nodes: &[String], evidence: &Evidence, alike: &spares::Alike) {
-    let results = Document::new(serde_json::json!([evidence, alike]));
+async fn send_results(ctx: &Ctx, nodes: &[String], results: &Results, alike: &spares::Alike) {
+    let document = Document::new(serde_json::json!([results, alike]));
     let responses =
-        peers::call_all(&ctx.app, nodes, CLUSTER_CHECK_RESULTS, &results, &ctx.user, SHARE_TIMEOUT).await;
+        peers::call_all(&ctx.app, nodes, CLUSTER_CHECK_RESULTS, &document, &ctx.user, SHARE_TIMEOUT).await;
     // A node that failed may run the pcsd of 0.2.0, so send it the older request, which has only the evidence.
     let older: Vec<String> =
         responses.into_iter().filter(|(_, response)| response.is_err()).map(|(node, _)| node).collect();
     if !older.is_empty() {
-        let share = Share { evidence: evidence.clone() };
+        let share = Share { evidence: results.evidence.clone() };
         peers::call_all(&ctx.app, &older, CLUSTER_CHECK_SHARE, &share, &ctx.user, SHARE_TIMEOUT).await;
     }
 }
@@ -100,18 +109,27 @@ pub async fn read_node(ctx: &Ctx, _: Nothing) -> Done<NodeEvidence> {
 
 /// Runs this node's probes. Agents and parameters come from the CIB, never from the request.
 async fn probe_node(ctx: &Ctx, depth: Depth) -> Done<NodeEvidence> {
+    let mut own_addresses = spares::own_addresses();
     let cib = cib::whole(ctx).await?;
     let here = cluster_files::own_name(&ctx.app);
     let (app, node, now) = (ctx.app.clone(), here.clone(), unix_seconds() as i64);
     let probed = blocking(move || {
         let candidates = rhapsody_readiness::candidates(&cib, &node, now);
         let layout = Layout::new(&cib, now);
-        let evidence = resources::probe(&app, &node, &candidates, &layout.moving_paths, depth);
+        let present = spares::own_addresses();
+        let is_moving =
+            |address: &_| layout.moving_addresses.iter().any(|text| text.parse().as_ref() == Ok(address));
+        own_addresses.retain(|address| present.contains(address) && is_moving(address));
+        let mut evidence = resources::probe(&app, &node, &candidates, &layout.moving_paths, depth);
+        if !own_addresses.is_empty() {
+            let resources = rhapsody_readiness::discoverable(&cib, &node, now);
+            evidence.findings.extend(addresses::findings(&node, &layout, &resources, &own_addresses));
+        }
         (candidates, layout, evidence)
     });
     let (candidates, layout, mut evidence) = probed.await.map_err(|error| cluster::refused(ctx, &error))?;
     let (replica_findings, ()) = tokio::join!(
-        replication::probe(&ctx.app, &here, &layout, &candidates),
+        replication::probe(ctx, &here, &layout, &candidates),
         host::probe(&ctx.app, &candidates, &mut evidence)
     );
     evidence.findings.extend(replica_findings);
@@ -130,19 +148,19 @@ pub async fn receive_from_older(ctx: &Ctx, Share { mut evidence }: Share) -> Don
         let reason = "the last probes were those of an older pcsd; run 'rhapsody cluster check' on this node";
         spares::mark_not_compared(&layout.unwrap_or_default(), &mut evidence, |_, _| Some(reason.to_owned()));
     }
-    store_evidence(ctx, evidence, spares::Alike::new());
+    store_evidence(ctx, Results { evidence, standings: Standings::new() }, spares::Alike::new());
     Ok(())
 }
 
 /// Receives the evidence and the comparison of the spares from the node that has collected them.
 pub async fn receive_results(ctx: &Ctx, results: Document) -> Done {
-    let (evidence, alike) = spares::parse_request(ctx, results)?;
-    store_evidence(ctx, evidence, alike);
+    let (results, alike) = spares::parse_request(ctx, results)?;
+    store_evidence(ctx, results, alike);
     Ok(())
 }
 
-fn store_evidence(ctx: &Ctx, evidence: Evidence, alike: spares::Alike) {
+fn store_evidence(ctx: &Ctx, Results { evidence, standings }: Results, alike: spares::Alike) {
     // Use this node's clock, because the evidence expires by it.
     let taken_at = unix_seconds() as i64;
-    ctx.app.readiness.set_evidence(Evidence { taken_at, ..evidence }, alike);
+    ctx.app.readiness.set_evidence(Evidence { taken_at, ..evidence }, alike, standings);
 }

@@ -1,21 +1,66 @@
-//! Asks each replica on this node whether it still follows its primary.
+//! Compares each replica on this node with its primary, as a drain does.
 //!
-//! Most agents do not check that in a monitor. Those of MySQL do with `OCF_CHECK_LEVEL`, but that monitor also restarts
-//! the replication and changes scores, so the check cannot run it.
+//! Most agents do not check the replication in a monitor. Those of MySQL do with `OCF_CHECK_LEVEL`, but that monitor
+//! also restarts the replication and changes scores, so the check cannot run it.
 
-use crate::app::App;
-use crate::commands::replicas::{self, Reading, Role};
+use crate::commands::Ctx;
+use crate::commands::replicas::{self, Comparison, LAG_MAX, Reading, Role};
+use crate::commands::rolling::survey;
 use futures_util::future::join_all;
-use rhapsody_readiness::{Candidate, Finding, Layout, stopped_replica};
+use rhapsody_readiness::{Candidate, Finding, Layout, has_process, stopped_replica, warning};
 
-/// Returns a finding for each replica on this node that has stopped. One that cannot be queried gives none.
-pub async fn probe(app: &App, here: &str, layout: &Layout, candidates: &[Candidate]) -> Vec<Finding> {
-    let check = async |replica: &Candidate| match replicas::read(app, replica, Role::Replica).await {
-        Reading::Stopped { state, needs_repair } => {
-            Some(Finding { error: needs_repair, ..stopped_replica(&replica.id, here, &state) })
-        }
-        _ => None,
+/// The id of the finding about a replica that could not be asked.
+pub fn unknown_id(id: &str, node: &str) -> String {
+    format!("replica-unknown@{id}@{node}")
+}
+
+/// The id of the finding about the only replica of a service that needs one.
+pub fn alone_id(id: &str, node: &str) -> String {
+    format!("needs-replica@{id}@{node}")
+}
+
+/// Returns a finding for each replica on this node that does not follow, or could not be asked.
+pub async fn probe(ctx: &Ctx, here: &str, layout: &Layout, candidates: &[Candidate]) -> Vec<Finding> {
+    let replicas = candidates
+        .iter()
+        .filter(|candidate| layout.is_replica_on(&candidate.id, here) && has_process(&candidate.agent));
+    join_all(replicas.map(|replica| examine(ctx, here, layout, replica)))
+        .await
+        .into_iter()
+        .flatten()
+        .collect()
+}
+
+async fn examine(ctx: &Ctx, here: &str, layout: &Layout, replica: &Candidate) -> Option<Finding> {
+    let id = &replica.id;
+    let primary = match replicas::unsupported(&replica.agent) {
+        Some(reason) => Reading::Unsupported(reason),
+        None => survey::position(ctx, layout.active.get(id)?.first()?, id, Role::Primary).await,
     };
-    let replicas = candidates.iter().filter(|candidate| layout.is_replica_on(&candidate.id, here));
-    join_all(replicas.map(check)).await.into_iter().flatten().collect()
+    let mut reading = replicas::read(&ctx.app, replica, Role::Replica).await;
+    if let Reading::Stopped { state, needs_repair } = reading {
+        return Some(Finding { error: needs_repair, ..stopped_replica(id, here, &state) });
+    }
+    if matches!(replicas::compare(&primary, &reading), Comparison::Behind(_)) {
+        tokio::time::sleep(LAG_MAX).await;
+        reading = replicas::read(&ctx.app, replica, Role::Replica).await;
+    }
+    let (reason, fix) = match replicas::compare(&primary, &reading) {
+        Comparison::CaughtUp => {
+            let is_alone = layout.active.get(id)?.len() == 2 && replicas::needs_replica(replica).await;
+            let text = format!(
+                "After a failover, {id} on {here} would wait for a synchronous standby, and none is left"
+            );
+            return is_alone.then(|| {
+                warning(alone_id(id, here), text, "add a third instance, or replicate asynchronously")
+            });
+        }
+        Comparison::Behind(state) => return Some(stopped_replica(id, here, &state)),
+        Comparison::Failed(reason) => (reason, "correct that, and run the check again"),
+        Comparison::Unsupported(reason) => {
+            (reason, "watch the replication by other means, and acknowledge this")
+        }
+    };
+    let text = format!("It is not known whether the replica of {id} on {here} follows its primary: {reason}");
+    Some(warning(unknown_id(id, here), text, fix))
 }

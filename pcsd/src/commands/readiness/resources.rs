@@ -2,6 +2,7 @@
 
 mod validation;
 
+use super::spares::reader::{Miss, Reader};
 use crate::app::{App, agent_surroundings};
 use rhapsody_agents_catalog::{AgentName, Agents};
 use rhapsody_agents_run::local_secrets;
@@ -10,7 +11,6 @@ use rhapsody_cib::digest::md5_hex;
 use rhapsody_readiness::{Candidate, NodeEvidence, ResourceProblem};
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
-use std::io::ErrorKind;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 use std::time::Instant;
@@ -35,7 +35,7 @@ pub type Validations = BTreeMap<String, Validation>;
 pub struct Validation {
     /// A digest of the agent and the parameters that were validated.
     definition: String,
-    problem: Option<ResourceProblem>,
+    pub problem: Option<ResourceProblem>,
 }
 
 /// Checks the candidates, and computes the digests of the files in `/etc` that they name.
@@ -51,7 +51,7 @@ pub fn probe(
     let prober = Prober { app, here, moving_paths, depth, surroundings, began: Instant::now() };
     NodeEvidence {
         resources: prober.problems(candidates),
-        files: file_digests(candidates),
+        files: file_digests(&Reader::new(moving_paths), candidates),
         ..NodeEvidence::default()
     }
 }
@@ -62,18 +62,19 @@ pub fn agent_name(candidate: &Candidate) -> AgentName {
 }
 
 /// The digests of the files in `/etc` that parameters name. Files elsewhere are mostly state, or on shared storage.
-fn file_digests(candidates: &[Candidate]) -> BTreeMap<String, String> {
+fn file_digests(reader: &Reader, candidates: &[Candidate]) -> BTreeMap<String, String> {
     let values = candidates.iter().flat_map(|candidate| &candidate.parameters).map(|(_, value)| value);
     let paths = values.filter(|value| value.starts_with("/etc/") && !value.contains(char::is_whitespace));
-    paths.filter_map(|path| Some((path.clone(), digest(path)?))).collect()
+    paths.filter_map(|path| Some((path.clone(), digest(reader, path)?))).collect()
 }
 
 /// Returns a file's SHA-256, an empty string for a missing file, and `None` for anything but a small regular file.
-fn digest(path: &str) -> Option<String> {
-    match std::fs::symlink_metadata(path) {
-        Err(error) => (error.kind() == ErrorKind::NotFound).then(String::new),
+fn digest(reader: &Reader, path: &str) -> Option<String> {
+    match reader.entry(path).map(|entry| entry.metadata) {
+        Err(miss) => (miss == Miss::Absent).then(String::new),
         Ok(file) if file.is_file() && file.len() <= FILE_BYTES_MAX => {
-            Some(Sha256::digest(std::fs::read(path).ok()?).iter().map(|byte| format!("{byte:02x}")).collect())
+            let digest = Sha256::digest(reader.head(path, FILE_BYTES_MAX)?);
+            Some(digest.iter().map(|byte| format!("{byte:02x}")).collect())
         }
         Ok(_) => None,
     }

@@ -19,6 +19,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::process::Command;
 
+/// A replica that follows closely reaches a position of its primary within this time.
+pub const LAG_MAX: Duration = Duration::from_secs(1);
 const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The provider and name of each agent whose instances can be compared.
@@ -115,6 +117,13 @@ pub async fn read(app: &App, instance: &Candidate, role: Role) -> Reading {
         Err(reason) if agent.provider.as_deref() != Some(provider) => Reading::Unsupported(reason),
         Err(reason) => Reading::Failed(reason),
     }
+}
+
+/// Whether the instance on this node, once promoted, would take no write without a replica of its own. Only PAF is asked,
+/// because the agent `pgsql` turns that setting off by itself.
+pub async fn needs_replica(instance: &Candidate) -> bool {
+    let parameters = Parameters(instance.parameters.iter().cloned().collect());
+    instance.agent.name == "pgsqlms" && postgres::needs_standby(&parameters, postgres::PAF).await == Ok(true)
 }
 
 async fn query(app: &App, instance: &Candidate, server: Server, role: Role) -> Result<Reading, String> {

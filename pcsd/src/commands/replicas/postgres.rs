@@ -12,6 +12,8 @@ const PRIMARY_QUERY: &str = "SELECT 'primary', system_identifier, \
 const REPLICA_QUERY: &str = "SELECT status, system_identifier, received_tli, \
     greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn()) - '0/0' \
     FROM pg_control_system() LEFT JOIN pg_stat_wal_receiver ON true";
+const SYNCHRONOUS_QUERY: &str = "SELECT current_setting('synchronous_standby_names') <> '' \
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local')";
 
 /// The names of the parameters in which the two agents differ.
 #[derive(Clone, Copy)]
@@ -24,8 +26,17 @@ pub struct Names {
 pub const PGSQL: Names = Names { user: "pgdba", client: ("psql", "/usr/bin/psql", "") };
 pub const PAF: Names = Names { user: "system_user", client: ("bindir", "/usr/bin", "/psql") };
 
-/// Runs psql as the server's own user, as the agents do.
 pub async fn query(parameters: &Parameters, names: Names, role: Role) -> Result<Reading, String> {
+    parse(&psql(parameters, names, if role == Role::Primary { PRIMARY_QUERY } else { REPLICA_QUERY }).await?)
+}
+
+/// Whether this server, as a primary, would commit nothing without a standby.
+pub async fn needs_standby(parameters: &Parameters, names: Names) -> Result<bool, String> {
+    Ok(psql(parameters, names, SYNCHRONOUS_QUERY).await?.trim() == "t")
+}
+
+/// Runs psql as the server's own user, as the agents do.
+async fn psql(parameters: &Parameters, names: Names, query: &str) -> Result<String, String> {
     let user = parameters.get(names.user, "postgres");
     let (uid, gid) = accounts::user_ids(user).ok_or_else(|| format!("there is no user {user}"))?;
     let (client, default, suffix) = names.client;
@@ -38,8 +49,8 @@ pub async fn query(parameters: &Parameters, names: Names, role: Role) -> Result<
     if !host.is_empty() {
         command.arg(format!("--host={host}"));
     }
-    command.args(["--command", if role == Role::Primary { PRIMARY_QUERY } else { REPLICA_QUERY }]);
-    parse(&run(&mut command).await?)
+    command.args(["--command", query]);
+    run(&mut command).await
 }
 
 pub fn parse(row: &str) -> Result<Reading, String> {

@@ -17,10 +17,12 @@ pub mod standby;
 pub mod start_state;
 pub mod survey;
 #[cfg(test)]
-mod tests;
+pub mod tests;
 mod timers;
-mod view;
+pub mod view;
 pub mod watch;
+
+pub use gate::stability::default_watch_s;
 
 use super::commit::{apply, attempts};
 use super::{Ctx, Done, Sink, Stop, cib};
@@ -61,7 +63,7 @@ async fn own_name(app: &App) -> String {
 }
 
 /// A superuser context for work that no client waits for.
-fn background_ctx(app: &Arc<App>) -> Ctx {
+pub fn background_ctx(app: &Arc<App>) -> Ctx {
     Ctx::new(app.clone(), User::superuser(), Default::default(), Sink::default())
 }
 

@@ -1,6 +1,10 @@
-//! What planned work asks of a node beyond the CIB: the position of a replica, its inhibitors, and its clock.
+//! What planned work asks of a node beyond the CIB: the position of a replica, its inhibitors, its clock, the record of
+//! a run, and what a client would find.
 
+use super::rehearsal::clients::{self, Answer};
 use super::{now, own_name};
+use crate::commands::readiness::spares::Port;
+use crate::commands::readiness::spares::runs::recorder;
 use crate::commands::replicas::{self, Reading, Role};
 use crate::commands::resource::simulate;
 use crate::commands::{Ctx, Done, cib, on_nodes};
@@ -13,11 +17,15 @@ use rhapsody_rest::readiness::Document;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
 use std::time::Duration;
 use tokio::process::Command;
 
 /// It is longer than a node's own limit for a query.
 const NODE_TIMEOUT: Duration = Duration::from_secs(12);
+/// The same for reading the files of services.
+const RECORD_TIMEOUT: Duration = Duration::from_secs(20);
 const CLOCK_TIMEOUT: Duration = Duration::from_secs(3);
 const LOGIND_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -27,6 +35,9 @@ enum Request {
     Position { id: String, role: Role },
     Inhibitors,
     Clock,
+    RecordRuns { ids: BTreeSet<String>, is_proof: bool },
+    RecordFailure { ids: BTreeSet<String>, reason: String },
+    Connect(Vec<SocketAddr>),
 }
 
 /// The programs that block a shutdown, or the reason why that is not known.
@@ -55,9 +66,30 @@ pub async fn clocks(ctx: &Ctx, nodes: &[String]) -> Vec<i64> {
     responses.into_iter().filter_map(|(_, time)| time.ok()).collect()
 }
 
+/// Has the node record the present runs of these primitives. Returns the ports of its services, or `None` if it has not.
+pub async fn record_runs(
+    ctx: &Ctx,
+    node: &str,
+    ids: &BTreeSet<String>,
+    is_proof: bool,
+) -> Option<BTreeMap<String, Vec<Port>>> {
+    ask(ctx, node, Request::RecordRuns { ids: ids.clone(), is_proof }).await.ok()?
+}
+
+/// Has the node record that a rehearsal of these primitives has failed there. Returns whether it has.
+pub async fn record_failure(ctx: &Ctx, node: &str, ids: &BTreeSet<String>, reason: &str) -> bool {
+    ask::<()>(ctx, node, Request::RecordFailure { ids: ids.clone(), reason: reason.to_owned() }).await.is_ok()
+}
+
+/// Has the node connect to each of the targets once.
+pub async fn connect(ctx: &Ctx, node: &str, targets: Vec<SocketAddr>) -> Option<Vec<Answer>> {
+    ask(ctx, node, Request::Connect(targets)).await.ok()
+}
+
 async fn ask<T: DeserializeOwned>(ctx: &Ctx, node: &str, request: Request) -> Result<T, PeerError> {
     let nodes = [node.to_owned()];
-    let mut responses = on_nodes::run(ctx, &nodes, CLUSTER_SURVEY_PART, json!(request), NODE_TIMEOUT).await;
+    let timeout = if matches!(request, Request::RecordRuns { .. }) { RECORD_TIMEOUT } else { NODE_TIMEOUT };
+    let mut responses = on_nodes::run(ctx, &nodes, CLUSTER_SURVEY_PART, json!(request), timeout).await;
     responses.pop().map_or_else(|| Err(PeerError::Unknown(node.to_owned())), |(_, response)| response)
 }
 
@@ -73,6 +105,9 @@ pub async fn answer(ctx: &Ctx, request: Document) -> Done<Document> {
         Request::Position { id, role } => json!(own_position(ctx, &id, role).await?),
         Request::Inhibitors => json!(own_inhibitors(ctx).await),
         Request::Clock => json!(now()),
+        Request::RecordRuns { ids, is_proof } => json!(recorder::record_now(ctx, ids, is_proof).await?),
+        Request::RecordFailure { ids, reason } => json!(recorder::record_failure(ctx, ids, reason).await),
+        Request::Connect(targets) => json!(clients::connect(ctx, targets).await?),
     }))
 }
 

@@ -1,18 +1,19 @@
 //! Tests of the decisions in planned work, on simulated clusters of three nodes.
 
-mod clusters;
+pub mod clusters;
 mod gate;
 mod ownership;
 
 use super::follow::Progress;
 use super::reboot::{order, supervisor};
 use super::records::{self, DRAIN, STANDBY_REASON};
+use super::rehearsal::clients::{self, Clients};
 use super::rehearsal::plan;
-use super::rehearsal::proofs::refuted_attributes;
 use super::view::View;
 use super::{drain, returning, standby};
+use crate::commands::readiness::spares::Port;
 use clusters::*;
-use rhapsody_readiness::{Evidence, ResourceProblem, Scope, Site, proofs};
+use rhapsody_readiness::{Evidence, ResourceProblem, Scope, Site};
 use rhapsody_rest::rolling::{RebootStep, RehearsedMove, RollingReboot};
 use std::time::Duration;
 
@@ -79,14 +80,6 @@ fn a_node_in_standby_is_drained_only_with_force() {
 fn the_return_of_a_node_in_maintenance_fails() {
     let in_maintenance = with_attribute(&cluster(WEB, ""), "n3", "maintenance", "on");
     assert!(matches!(returning::progress(&in_maintenance, "n3"), Progress::Failed(_)));
-}
-
-#[test]
-fn a_failed_start_refutes_the_proof_on_that_node() {
-    let proved = with_attribute(&cluster(WEB, ""), "n2", "rhapsody-proved-web", &proofs::value(1, "same"));
-    assert!(refuted_attributes(&proved, "n2").is_empty());
-    let failed = with_attribute(&proved, "n2", "fail-count-web#start_0", "INFINITY");
-    assert_eq!(refuted_attributes(&failed, "n2"), ["rhapsody-proved-web"]);
 }
 
 #[test]
@@ -239,17 +232,51 @@ fn a_rehearsal_leaves_out_a_banned_node_and_skips_a_start_that_would_fail() {
 }
 
 #[test]
-fn a_proof_replaces_an_inconclusive_probe_while_its_fingerprint_holds() {
+fn a_proof_replaces_an_inconclusive_probe() {
     let view = cluster(WEB, &location("web", "n3", "-INFINITY"));
-    let view = with_attribute(&view, "n2", "rhapsody-proved-web", &proofs::value(1_800_000_000, "same"));
-    let report = |fingerprint: &str| {
+    let report = |standing| {
         let mut site = probed(&view, ResourceProblem::Unknown { text: "it hangs".to_owned() });
-        site.evidence.as_mut().unwrap().definitions.insert(proofs::key("web", "n2"), fingerprint.to_owned());
+        site.standings.entry("n2".to_owned()).or_default().extend(standing);
         rhapsody_readiness::text::report(&rhapsody_readiness::check(&view.cib, &site, Scope::All)).join("\n")
     };
-    let [same, other] = ["same", "other"].map(report);
-    assert!(same.contains("web: proved on n2 on 2027-01-1") && !same.contains("it hangs"), "{same}");
+    let [proved, other] = [Some(("web".to_owned(), Ok(1_800_000_000))), None].map(report);
+    assert!(proved.contains("web: proved on n2 on 2027-01-1") && !proved.contains("it hangs"), "{proved}");
     assert!(!other.contains("proved on") && other.contains("it hangs"), "{other}");
+}
+
+#[test]
+fn a_rehearsal_connects_to_the_ports_at_the_address_that_moves_and_lists_the_rest() {
+    let vip = "<primitive id='vip' class='ocf' provider='heartbeat' type='IPaddr2'><instance_attributes id='a'>\
+               <nvpair id='ip' name='ip' value='192.0.2.7'/></instance_attributes></primitive>";
+    let view = cluster(&format!("<group id='g'>{vip}{}</group>", WEB.replace("Dummy", "nginx")), "");
+    let port = |is_tcp, address: &str, number| Port {
+        is_tcp,
+        address: address.parse().unwrap(),
+        number,
+        beside: Vec::new(),
+        is_closed: false,
+    };
+    let plan = |ports: Vec<Port>| {
+        let moved = ["vip", "web"].map(str::to_owned).into();
+        let planned = Clients::plan(&view, &moved, "n2", &[("web".to_owned(), ports)].into());
+        (planned.targets.iter().map(clients::describe).collect::<Vec<_>>(), Vec::from_iter(planned.untested))
+    };
+    let (targets, untested) = plan(vec![
+        port(true, "0.0.0.0", 80),
+        port(true, "127.0.0.1", 81),
+        port(true, "192.0.2.1", 82),
+        port(false, "0.0.0.0", 53),
+    ]);
+    assert_eq!(targets, ["192.0.2.7:80"]);
+    assert_eq!(
+        untested,
+        [
+            "the TCP port 82 of web, which has no address that moves",
+            "the UDP port 53 of web",
+            "the answers of web, for lack of a health check"
+        ]
+    );
+    assert_eq!(plan(Vec::new()).0, ["192.0.2.7"]);
 }
 
 #[test]

@@ -81,6 +81,11 @@ impl View {
         .await
     }
 
+    /// The size of the CIB in bytes.
+    pub fn size(&self) -> usize {
+        self.text.len()
+    }
+
     /// Whether the cluster is idle and still in exactly this state. It waits up to `timeout` for a busy cluster.
     pub async fn is_idle(&self, ctx: &Ctx, timeout: Duration) -> bool {
         let engine = ctx.app.engine();
@@ -194,6 +199,24 @@ impl View {
                 score: self.promotion_score(primitive, &observed[node_index]),
             })
         })
+    }
+
+    /// Whether an instance of the primitive is on the node in any state, also while it starts or stops.
+    pub fn is_active_on(&self, id: &str, node: &str) -> bool {
+        let Cluster { config, observed, .. } = &self.cluster;
+        let mut instances = self.services().filter(|&primitive| config[primitive].name == id);
+        instances.any(|primitive| observed[primitive].active.iter().any(|&at| config[at].name == node))
+    }
+
+    /// When the instance was started or changed its role, in seconds since 1970. After a refresh it is the time of that.
+    pub fn running_since(&self, instance: &Instance) -> i64 {
+        let Cluster { config, observed, .. } = &self.cluster;
+        let histories = observed[instance.primitive].histories.iter();
+        let records = histories
+            .filter(|history| config[history.node].name == instance.node)
+            .flat_map(|history| observed.records(history));
+        let changes = records.filter(|record| record.interval_ms == 0 && record.task != Task::Notify);
+        changes.map(|record| record.time).max().unwrap_or(0)
     }
 
     /// The promotion score on a node, or 0. An attribute with the instance number precedes one without.

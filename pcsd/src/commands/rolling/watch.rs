@@ -37,10 +37,6 @@ struct Watch {
     version: Option<(u64, u64)>,
     /// When to check again even if the configuration is unchanged.
     due: Option<i64>,
-    /// Whether that configuration has proofs of a rehearsal.
-    has_proofs: bool,
-    /// The version of the CIB, including its status, in which refuted proofs were last looked for.
-    proofs_checked_at: Option<VersionKey>,
     /// It is loaded again each time that the cluster has been stopped, since a restore or a new cluster replaces it.
     seen: Option<Seen>,
     clock: Clock,
@@ -60,23 +56,11 @@ pub async fn run(app: Arc<App>) {
             continue;
         };
         start_state::apply(&app).await;
-        watch.withdraw_refuted_proofs(&app, key).await;
         watch.check_if_needed(&app, key).await;
     }
 }
 
 impl Watch {
-    /// A failed start changes only the status section, so this compares the whole version key.
-    async fn withdraw_refuted_proofs(&mut self, app: &Arc<App>, key: Option<VersionKey>) {
-        let may_have_changed = key.is_none() || key != self.proofs_checked_at;
-        if self.has_proofs
-            && may_have_changed
-            && rehearsal::proofs::withdraw_refuted(&background_ctx(app)).await.is_ok()
-        {
-            self.proofs_checked_at = key;
-        }
-    }
-
     /// Checks for planned work, unless the configuration is known to be unchanged and nothing is due.
     async fn check_if_needed(&mut self, app: &Arc<App>, key: Option<VersionKey>) {
         let version = key.map(|(admin_epoch, epoch, ..)| (admin_epoch, epoch));
@@ -94,7 +78,6 @@ impl Watch {
     async fn check(&mut self, ctx: &Ctx) -> Done {
         // Search the text first, to avoid parsing a CIB that has no records.
         let snapshot = cib::snapshot(ctx).await?;
-        self.has_proofs = snapshot.cib.contains(rhapsody_readiness::proofs::ATTRIBUTE_PREFIX);
         let mut names = records::ATTRIBUTES.iter().chain([&preferences::ATTRIBUTE]);
         if !names.any(|name| snapshot.cib.contains(name)) {
             let epoch = snapshot.key.map_or(0, |(_, epoch, ..)| epoch);

@@ -2,7 +2,7 @@
 //!
 //! That action may write, so it runs only at an administrator's request, and only with a permit from the core.
 
-use super::{Prober, unknown};
+use super::{Miss, Prober, Reader, unknown};
 use rhapsody_agents_catalog::{AgentName, Agents};
 use rhapsody_agents_run::by_hand::Call;
 use rhapsody_agents_run::exec::{End, Finished};
@@ -105,13 +105,14 @@ impl Prober<'_> {
 
 /// Finds the line about an address or a path that moves with the service. An agent's last line often hides that cause.
 fn line_about_moving_resource(stderr: &str, moving_paths: &[String]) -> Option<String> {
+    let reader = Reader::new(moving_paths);
     stderr.lines().rev().take(LINES_SEARCHED_MAX).find_map(|line| {
         let line = line.trim_start_matches("ocf-exit-reason:").trim();
         // The text of EADDRNOTAVAIL.
         if line.contains("assign requested address") {
             return Some(line.to_owned());
         }
-        let path = paths_in(line).find_map(|named| moving_path(Path::new(named), moving_paths))?;
+        let path = paths_in(line).find_map(|named| moving_path(&reader, named, moving_paths))?;
         let path = path.to_str()?;
         // The reason is truncated later, so put the path first unless it is sure to survive.
         let shows_path = line.len() <= REASON_CHARS_MAX && line.contains(path);
@@ -119,13 +120,16 @@ fn line_about_moving_resource(stderr: &str, moving_paths: &[String]) -> Option<S
     })
 }
 
-/// Returns the path if it is below one of the moving paths, or else the target of a link by which it leads there.
-fn moving_path(path: &Path, moving_paths: &[String]) -> Option<PathBuf> {
+/// Returns the path if it is below one of the moving paths, or else the path there to which it leads.
+fn moving_path(reader: &Reader, path: &str, moving_paths: &[String]) -> Option<PathBuf> {
     let moves = |path: &Path| moving_paths.iter().any(|moving| path.starts_with(moving));
-    if moves(path) {
-        return Some(path.to_path_buf());
+    if moves(Path::new(path)) {
+        return Some(path.into());
     }
-    path.ancestors().filter_map(|ancestor| std::fs::read_link(ancestor).ok()).find(|target| moves(target))
+    match reader.entry(path) {
+        Err(Miss::Avoided(target)) if moves(&target) => Some(target),
+        _ => None,
+    }
 }
 
 #[cfg(test)]
@@ -149,6 +153,6 @@ mod tests {
         let link = temp.path().join("link");
         std::os::unix::fs::symlink("/srv/data/etc", &link).unwrap();
         let line = line_about_data(&format!("{}/x.conf is missing", link.display()));
-        assert!(line.unwrap().starts_with("/srv/data/etc: "));
+        assert!(line.unwrap().starts_with("/srv/data/etc/x.conf: "));
     }
 }

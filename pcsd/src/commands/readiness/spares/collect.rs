@@ -1,15 +1,16 @@
 //! Collects, on the active node, the files, accounts, ports and packages that each service uses.
 
-mod paths;
+pub mod paths;
 mod running;
 
 use super::files::{self, is_below, parent};
-use super::usage::{Kind, Need, PathUse, Usage};
-use super::{Host, Usages, masks, packages, processes, programs, settings};
+use super::runs::Run;
+use super::usage::{Kind, Need, PathUse, Port, Usage};
+use super::{Host, Usages, certificates, masks, network, packages, programs, settings};
 use crate::commands::readiness::units::{pair_with_properties, unit_name};
-use rhapsody_readiness::Candidate;
+use rhapsody_host::system;
+use rhapsody_readiness::{Candidate, has_process, warning};
 use std::collections::BTreeMap;
-use std::path::Path;
 
 /// The contents of these directories are created at boot, or by the service.
 const VOLATILE_DIRECTORIES: [&str; 7] =
@@ -37,21 +38,69 @@ const IGNORED_PATHS: [&str; 16] = [
 const CREATED_BY_SYSTEMD: [(&str, &str); 2] =
     [("StateDirectory=", "/var/lib"), ("LogsDirectory=", "/var/log")];
 
+/// The code of the finding about a file that is newer than the service's process.
+pub const CHANGED_SINCE_START: &str = "changed-since-start";
+
+/// What systemd has loaded for a resource.
+#[derive(Default)]
+pub struct Unit {
+    /// The unit file and the drop-ins.
+    pub files: Vec<String>,
+    /// The names of the units that it requires.
+    required: Vec<String>,
+}
+
 /// Describes each service whose first active node is this one.
 pub fn describe_services(host: &Host) -> Usages {
     let is_first_here = |candidate: &&Candidate| {
         host.layout.active.get(&candidate.id).and_then(|nodes| nodes.first()) == Some(&host.name)
     };
     let services: Vec<&Candidate> = host.candidates.iter().filter(is_first_here).collect();
-    let files_by_unit = unit_files(&services);
-    let mounts = files::mounts();
+    let (units, mounts) = (units(&services), files::mounts());
+    let has_default_route = network::has_default_route();
     let mut usages = Usages::new();
     for candidate in services {
-        let unit_files = files_by_unit.get(&candidate.id).map_or(&[][..], Vec::as_slice);
-        usages.insert(candidate.id.clone(), describe_service(host, candidate, unit_files, &mounts));
+        let mut usage = describe_service(host, candidate, units.get(&candidate.id), &mounts);
+        usage.has_default_route = has_default_route;
+        add_state_of_inputs(host, candidate, &mut usage);
+        usages.insert(candidate.id.clone(), usage);
     }
     add_packages(&mut usages);
     usages
+}
+
+/// Adds the last change of what the service uses, and the findings about those files.
+pub fn add_state_of_inputs(host: &Host, candidate: &Candidate, usage: &mut Usage) {
+    let (id, here) = (&candidate.id, &host.name);
+    let run = Run::observe(host, candidate, usage, None);
+    usage.tracks_changes = true;
+    usage.last_change = run.last_change(host.now_ms);
+    if let Some(name) = run.stale_input() {
+        usage.doubts.push(warning(
+            format!("{CHANGED_SINCE_START}@{id}"),
+            format!(
+                "{name} has changed on {here} since {id} started, so {id} may not start again on any node"
+            ),
+            format!("check that change, and {}", settling_command(candidate, here)),
+        ));
+    }
+    let expiring = certificates::expiring(&host.reader, usage, id, here, host.now_ms / 1000);
+    usage.warnings.extend(expiring.into_iter().map(|certificate| certificate.finding));
+    usage.doubts.extend(host.unanswered_path(id));
+}
+
+/// The advice for a service that runs with outdated files on `node`. A rehearsal restarts no instance of a clone.
+pub fn settling_command(candidate: &Candidate, node: &str) -> String {
+    if candidate.is_single {
+        format!("run 'rhapsody cluster rehearse {}' at a quiet time", candidate.id)
+    } else {
+        format!("run 'rhapsody node drain {node}' and 'rhapsody node return {node}' at a quiet time")
+    }
+}
+
+/// The ports of each service that runs here.
+pub fn ports(host: &Host) -> BTreeMap<String, Vec<Port>> {
+    host.services.iter().map(|(id, service)| (id.clone(), running::ports(host, service))).collect()
 }
 
 /// Adds the packages of the programs and libraries. The package manager is queried for all services at once.
@@ -95,45 +144,45 @@ pub fn parameters_digest(candidate: &Candidate) -> String {
     masks::digest(&format!("{:?}", candidate.parameters))
 }
 
-/// The unit file and the drop-ins of each resource that is a unit, by the resource's id.
-pub fn unit_files(candidates: &[&Candidate]) -> BTreeMap<String, Vec<String>> {
-    let units: Vec<&Candidate> =
+/// The unit of each resource that is one, by the resource's id.
+pub fn units(candidates: &[&Candidate]) -> BTreeMap<String, Unit> {
+    let candidates: Vec<&Candidate> =
         candidates.iter().copied().filter(|candidate| candidate.agent.class != "ocf").collect();
-    let names: Vec<String> = units.iter().map(|candidate| unit_name(candidate)).collect();
-    let options = ["show", "--property=Id,FragmentPath,DropInPaths"];
+    let names: Vec<String> = candidates.iter().map(|candidate| unit_name(candidate)).collect();
+    let options = ["show", "--property=Id,FragmentPath,DropInPaths,Requires,BindsTo"];
     let output = programs::output("systemctl", &options, &names).unwrap_or_default();
-    let mut files_by_unit = BTreeMap::new();
-    for (candidate, properties) in pair_with_properties(units, &output) {
-        let paths: Vec<String> =
-            settings::named_paths(properties, None).into_iter().map(|named| named.path).collect();
-        files_by_unit.insert(candidate.id.clone(), paths);
+    let mut units = BTreeMap::new();
+    for (candidate, properties) in pair_with_properties(candidates, &output) {
+        let files = settings::named_paths(properties, None).into_iter().map(|named| named.path).collect();
+        let lists = properties
+            .lines()
+            .filter_map(|line| line.strip_prefix("Requires=").or(line.strip_prefix("BindsTo=")));
+        let required = lists.flat_map(str::split_whitespace).map(str::to_owned).collect();
+        units.insert(candidate.id.clone(), Unit { files, required });
     }
-    files_by_unit
+    units
 }
 
 /// Describes one service, from its unit, its parameters, its processes and its agent.
 pub fn describe_service(
     host: &Host,
     candidate: &Candidate,
-    unit_files: &[String],
+    unit: Option<&Unit>,
     mounts: &BTreeMap<String, String>,
 ) -> Usage {
     let usage =
         Usage { node: host.name.clone(), parameters: parameters_digest(candidate), ..Usage::default() };
-    let skipped =
-        IGNORED_PATHS.into_iter().map(str::to_owned).chain(host.layout.moving_paths.clone()).collect();
-    let mut collector = Collector { host, mounts, skipped, usage };
-    collector.add_unit(unit_files);
+    let skipped = IGNORED_PATHS.into_iter().map(str::to_owned).collect();
+    let mut collector =
+        Collector { host, mounts, skipped, is_single: candidate.is_single, is_in_process: false, usage };
+    unit.into_iter().for_each(|unit| collector.add_unit(unit));
     collector.add_parameters(candidate);
-    match host.services.get(&candidate.id).filter(|service| !service.pids.is_empty()) {
-        Some(service) => collector.add_processes(service),
-        None => {
-            let is_oneshot = unit_files.iter().any(|path| files::text(path).contains("Type=oneshot"));
-            collector.usage.is_partial |= processes::has_processes(candidate) && !is_oneshot;
-        }
-    }
     if let Some(agent) = host.agents.get(&candidate.id).and_then(|path| path.to_str()) {
         collector.add_agent(agent);
+    }
+    match host.services.get(&candidate.id).filter(|service| !service.pids.is_empty()) {
+        Some(service) => collector.add_processes(service),
+        None => collector.usage.is_partial |= has_process(&candidate.agent),
     }
     collector.usage
 }
@@ -145,17 +194,24 @@ struct Collector<'a> {
     mounts: &'a BTreeMap<String, String>,
     /// Paths that are not compared, with all below them.
     skipped: Vec<String>,
+    /// False for a clone, whose instances each have their own data.
+    is_single: bool,
+    /// True once the paths come from the processes, and no longer from the unit and the parameters.
+    is_in_process: bool,
     usage: Usage,
 }
 
 impl Collector<'_> {
-    fn add_unit(&mut self, unit_files: &[String]) {
-        for text in unit_files.iter().map(files::text) {
-            self.skipped.extend(directories_created_by_systemd(&text));
+    fn add_unit(&mut self, unit: &Unit) {
+        for path in &unit.files {
+            self.skipped.extend(directories_created_by_systemd(&self.host.reader.text(path)));
         }
-        for path in unit_files.iter().filter(|path| !is_below(path, &VOLATILE_DIRECTORIES)) {
+        for path in unit.files.iter().filter(|path| !is_below(path, &VOLATILE_DIRECTORIES)) {
             self.add_unit_file(path);
         }
+        // A mask, or a unit that replaces the packaged one, would appear at these paths.
+        let overrides = unit.required.iter().map(|name| format!("{}/{name}", system::ADMIN_UNITS));
+        self.usage.further_files.extend(overrides);
     }
 
     fn add_parameters(&mut self, candidate: &Candidate) {
@@ -167,9 +223,10 @@ impl Collector<'_> {
             for path in settings::named_paths(value, None).into_iter().map(|named| named.path) {
                 if !is_below(&path, &VOLATILE_DIRECTORIES) {
                     self.add(&path, Need::Loss, None);
-                } else if !is_below(&path, &self.skipped) {
+                } else if !self.is_skipped(&path) {
                     // The service creates a volatile file such as its pid file, but perhaps not the directory.
-                    let directory = if Path::new(&path).is_dir() { &path } else { parent(&path) };
+                    let is_directory = self.host.reader.metadata(&path).is_some_and(|found| found.is_dir());
+                    let directory = if is_directory { &path } else { parent(&path) };
                     self.record(directory, Kind::Directory, Need::Doubt, None);
                 }
             }
@@ -179,8 +236,8 @@ impl Collector<'_> {
     /// Adds the `device` of a Filesystem resource.
     fn add_mount_source(&mut self, source: &str) {
         let path = mount_source_path(source);
-        match std::fs::metadata(&path).ok().filter(|_| path.starts_with('/')) {
-            Some(_) if self.is_skipped(&path) => {}
+        match self.host.reader.metadata(&path) {
+            _ if self.is_skipped(&path) => {}
             Some(metadata) => {
                 let kind = if metadata.is_dir() { Kind::Directory } else { Kind::Device };
                 self.record(&path, kind, Need::Loss, None);

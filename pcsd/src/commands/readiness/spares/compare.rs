@@ -5,8 +5,9 @@ mod paths;
 #[cfg(test)]
 mod tests;
 
+use super::runs::{self, Proof};
 use super::usage::Usage;
-use super::{Host, Usages, collect, packages};
+use super::{Host, Usages, certificates, collect, packages};
 use crate::auth::accounts;
 use rhapsody_readiness::{Candidate, Finding, warning};
 use serde::{Deserialize, Serialize};
@@ -15,6 +16,9 @@ use std::net::IpAddr;
 
 /// The most packages that the warning about one service names.
 const PACKAGES_NAMED_MAX: usize = 3;
+
+/// The warnings that a run of the service on the spare outweighs.
+const OUTWEIGHED: [&str; 3] = ["package-differs", "program-differs", "user-differs"];
 
 /// The version of each installed package, by its name.
 type Versions = BTreeMap<String, String>;
@@ -26,6 +30,11 @@ pub struct Comparison {
     /// The reasons why the start would fail.
     pub losses: Vec<String>,
     pub warnings: Vec<Finding>,
+    /// The ids of the warnings that no earlier run outweighs, because a service can start in spite of their cause, or
+    /// because that comes and goes without a change of any file.
+    pub lasting: BTreeSet<String>,
+    /// It is `None` from a pcsd of 0.3.0.
+    pub proof: Option<Proof>,
     /// True if something could not be compared.
     pub has_doubt: bool,
     /// True if the service listens on an address that the cluster moves, so that a validation without it may fail.
@@ -39,9 +48,14 @@ impl Comparison {
     pub fn is_alike(&self) -> bool {
         self.losses.is_empty() && self.warnings.is_empty() && !self.has_doubt
     }
+
+    fn add_lasting(&mut self, warning: Finding) {
+        self.lasting.insert(warning.id.clone());
+        self.warnings.push(warning);
+    }
 }
 
-/// Compares this node with the active node of each service that has the same parameters on both.
+/// Compares this node with the active node of each service, and judges its own last run.
 pub fn compare_services(host: &Host, usages: &Usages) -> BTreeMap<String, Comparison> {
     let is_elsewhere = |usage: &Usage| usage.node != host.name;
     let usages_elsewhere = usages.values().filter(|usage| is_elsewhere(usage));
@@ -52,18 +66,16 @@ pub fn compare_services(host: &Host, usages: &Usages) -> BTreeMap<String, Compar
         .iter()
         .filter(|candidate| usages.get(&candidate.id).is_some_and(is_elsewhere))
         .collect();
-    let files_by_unit = collect::unit_files(&services);
+    let units = collect::units(&services);
 
     let mut comparisons = BTreeMap::new();
     for candidate in services {
         let (id, usage) = (&candidate.id, &usages[&candidate.id]);
-        if usage.parameters != collect::parameters_digest(candidate) {
-            continue;
-        }
         let mut comparison = compare_service(host, candidate, usage, versions.as_ref());
-        if let Some(unit_files) = files_by_unit.get(id) {
-            comparison.warnings.extend(extra_drop_ins(host, id, usage, unit_files));
-        }
+        let unit_files = units.get(id).map_or(&[][..], |unit| &unit.files);
+        extra_drop_ins(host, id, usage, unit_files)
+            .into_iter()
+            .for_each(|extra| comparison.add_lasting(extra));
         comparisons.insert(id.clone(), comparison);
     }
     comparisons
@@ -80,6 +92,7 @@ fn compare_service(
         host.layout.moving_addresses.iter().filter_map(|text| text.parse::<IpAddr>().ok());
     let binds_moving_address =
         moving_addresses.any(|address| usage.ports.iter().any(|port| port.address == address));
+    let proof = runs::proof(host, candidate, usage);
     let mut spare = Spare {
         host,
         usage,
@@ -87,19 +100,21 @@ fn compare_service(
         here: &host.name,
         active_node: &usage.node,
         is_active: host.layout.runs_on(&candidate.id, &host.name),
-        result: Comparison { has_doubt: usage.is_partial, binds_moving_address, ..Comparison::default() },
+        has_run: matches!(proof, Proof::Holds { .. }),
+        result: Comparison {
+            has_doubt: usage.is_partial,
+            binds_moving_address,
+            proof: Some(proof),
+            ..Comparison::default()
+        },
     };
-    let has_other_version = spare.compare_packages(versions);
-    spare.compare_paths(has_other_version);
-    spare.check_firewall();
-    if !spare.is_active {
-        spare.check_link(candidate);
-        spare.compare_users();
-        spare.check_ports();
-        spare.check_local_servers();
-        spare.check_mounts();
-        spare.check_address(candidate);
+    // A rule may give each node its own parameters, and so its own files.
+    if usage.parameters == collect::parameters_digest(candidate) {
+        spare.compare(candidate, versions);
+    } else {
+        spare.result.has_doubt = true;
     }
+    host.unanswered_path(&candidate.id).into_iter().for_each(|path| spare.result.add_lasting(path));
     spare.result
 }
 
@@ -138,12 +153,46 @@ struct Spare<'a> {
     active_node: &'a str,
     /// True if an instance of the clone runs here, so that nothing missing can prevent its start.
     is_active: bool,
+    /// True if the service has run here with the present files and accounts, so that none of them can be a loss.
+    has_run: bool,
     result: Comparison,
 }
 
 impl Spare<'_> {
+    fn compare(&mut self, candidate: &Candidate, versions: Option<&Versions>) {
+        let has_other_version = self.compare_packages(versions);
+        self.compare_paths(has_other_version);
+        self.check_certificates();
+        self.check_firewall();
+        self.check_default_route(candidate);
+        if !self.is_active {
+            self.check_link(candidate);
+            self.compare_users();
+            self.check_ports();
+            self.check_local_servers();
+            self.check_mounts();
+            self.check_address(candidate);
+        }
+    }
+
     fn warn(&mut self, code: &str, subject: &str, text: String) {
-        self.result.warnings.push(difference(code, subject, self.here, self.active_node, text));
+        let warning = difference(code, subject, self.here, self.active_node, text);
+        if OUTWEIGHED.contains(&code) {
+            self.result.warnings.push(warning);
+        } else {
+            self.result.add_lasting(warning);
+        }
+    }
+
+    fn check_certificates(&mut self) {
+        let Spare { host, usage, id, here, .. } = *self;
+        for certificate in certificates::expiring(&host.reader, usage, id, here, host.now_ms / 1000) {
+            if certificate.has_expired {
+                self.result.add_lasting(certificate.finding);
+            } else {
+                self.result.warnings.push(certificate.finding);
+            }
+        }
     }
 
     /// Whether the service starts after a resource that may provide any file, device or interface.
@@ -178,11 +227,11 @@ impl Spare<'_> {
         for user in &usage.users {
             let (name, their_uid, their_gid) = (&user.name, user.uid, user.gid);
             let Some((uid, gid)) = accounts::user_ids(name) else {
-                self.result.losses.push(format!("the user {name} does not exist"));
+                self.result.losses.extend((!self.has_run).then(|| format!("the user {name} does not exist")));
                 continue;
             };
             let groups = accounts::groups_of(name);
-            if has_storage && uid != their_uid {
+            if has_storage && uid != their_uid && !self.has_run {
                 self.result.losses.push(format!(
                     "{name} has the uid {uid}, but {their_uid} on {active_node}, where it writes the data"
                 ));

@@ -1,4 +1,6 @@
 //! Reads files, directories and mounts within limits, because the services' users control many of them.
+//!
+//! Call these directly only for `/proc`. Other paths go through a [`Reader`](super::reader::Reader).
 
 use crate::auth::accounts;
 use crate::commands::readiness::host::free_if_full;
@@ -15,6 +17,10 @@ const COMPARED_BYTES_MAX: u64 = 1 << 20;
 const TEXT_BYTES_MAX: u64 = 16 << 20;
 const ENTRIES_MAX: usize = 200;
 const BACKUP_SUFFIXES: [&str; 7] = ["~", ".bak", ".orig", ".old", ".rpmnew", ".rpmsave", ".ucf-dist"];
+/// Directories that hold only what a program has written for itself.
+const SCRATCH_DIRECTORIES: [&str; 5] = ["__pycache__", "log", "logs", "tmp", "cache"];
+const SHARED_FILE_SYSTEMS: [&str; 8] =
+    ["nfs", "nfs4", "cifs", "smb3", "ceph", "fuse.glusterfs", "gfs2", "ocfs2"];
 
 /// Reads the beginning of a regular file. It checks the type, because a service's user could put a FIFO or a link to a
 /// device in its place.
@@ -35,13 +41,13 @@ pub fn text(path: impl AsRef<Path>) -> String {
 
 /// Reads a file for a comparison. Returns `None` for large or binary files, and for keys and certificates, which may
 /// differ between nodes.
-pub fn comparable(path: &str) -> Option<String> {
+pub fn comparable(path: &Path) -> Option<String> {
     let bytes = head(path, COMPARED_BYTES_MAX).filter(|bytes| (bytes.len() as u64) < COMPARED_BYTES_MAX)?;
     String::from_utf8(bytes).ok().filter(|text| !text.contains('\0') && !text.contains("-----BEGIN"))
 }
 
 /// Lists a directory without hidden files and backups. Returns `None` if it has too many entries.
-pub fn entries(directory: &str) -> Option<Vec<String>> {
+pub fn entries(directory: &Path) -> Option<Vec<String>> {
     let listing = std::fs::read_dir(directory).ok()?.flatten().take(ENTRIES_MAX + 1);
     let mut names: Vec<String> = listing.filter_map(|entry| entry.file_name().into_string().ok()).collect();
     if names.len() > ENTRIES_MAX {
@@ -52,12 +58,17 @@ pub fn entries(directory: &str) -> Option<Vec<String>> {
     Some(names)
 }
 
-fn is_backup(name: &str) -> bool {
+pub fn is_backup(name: &str) -> bool {
     name.contains(".dpkg-") || BACKUP_SUFFIXES.iter().any(|suffix| name.ends_with(suffix))
 }
 
+/// Whether a program has probably written this entry of a directory for itself. Rotated logs are such entries.
+pub fn is_scratch(name: &str) -> bool {
+    SCRATCH_DIRECTORIES.contains(&name) || name.split(['.', '-']).skip(1).any(|part| part == "log")
+}
+
 /// Returns the reason, if no file can be created on the directory's file system.
-pub fn unwritable(directory: &str) -> Option<&'static str> {
+pub fn unwritable(directory: &Path) -> Option<&'static str> {
     let disk = rustix::fs::statvfs(directory).ok()?;
     if disk.f_flag.contains(StatVfsMountFlags::RDONLY) {
         return Some("read-only");
@@ -66,14 +77,27 @@ pub fn unwritable(directory: &str) -> Option<&'static str> {
     (lacks_inodes || free_if_full(&disk).is_some()).then_some("full")
 }
 
-/// Each mount point with the type of its file system.
+/// Each mount point with the type of its topmost file system.
 pub fn mounts() -> BTreeMap<String, String> {
+    mount_table().into_iter().collect()
+}
+
+/// The mount points of automounts, also of those that are mounted now.
+pub fn automounts() -> Vec<String> {
+    mount_table().into_iter().filter(|(_, kind)| kind == "autofs").map(|(point, _)| point).collect()
+}
+
+fn mount_table() -> Vec<(String, String)> {
     // A line begins with the source, the mount point and the type. A space in a path is written as `\040`.
     let entry = |line: &str| {
         let mut fields = line.split(' ').skip(1);
         Some((fields.next()?.replace("\\040", " "), fields.next()?.to_owned()))
     };
     text("/proc/self/mounts").lines().filter_map(entry).collect()
+}
+
+pub fn is_shared_file_system(kind: &str) -> bool {
+    SHARED_FILE_SYSTEMS.contains(&kind)
 }
 
 /// The name of a file's owner, or the uid if it has none.

@@ -3,20 +3,30 @@
 use super::firewall::Firewall;
 use super::masks::Masks;
 use super::network::{self, Socket};
-use super::processes::{self, Processes, ServiceProcesses};
-use crate::app::App;
+use super::processes::{Processes, ServiceProcesses};
+use super::reader::Reader;
+use super::runs::Records;
+use crate::app::{App, agent_surroundings};
 use crate::cluster_files;
+use crate::commands::fence_test::probe::boot_id;
 use crate::commands::readiness::resources::agent_name;
 use rhapsody_cib::Cib;
-use rhapsody_readiness::{Candidate, Layout};
+use rhapsody_readiness::{Candidate, Finding, Layout, has_process, warning};
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::sync::Arc;
 
 #[derive(Default)]
 pub struct Host {
     pub name: String,
+    pub boot: String,
+    pub now_ms: i64,
     pub layout: Layout,
+    pub reader: Reader,
+    pub records: Arc<Records>,
+    /// The directory of the secrets.
+    pub secrets: PathBuf,
     /// The primitives that may run here.
     pub candidates: Vec<Candidate>,
     /// The file of each resource's agent, if the agent has one of its own.
@@ -34,8 +44,10 @@ impl Host {
     /// Reads files and `/proc`, so call it on a blocking thread.
     pub fn read(app: &App, cib: &Cib) -> Host {
         let name = cluster_files::own_name(app);
-        let now = rhapsody_host::unix_seconds() as i64;
+        let now_ms = jiff::Timestamp::now().as_millisecond();
+        let now = now_ms / 1000;
         let layout = Layout::new(cib, now);
+        let reader = Reader::new(&layout.moving_paths);
         let candidates = rhapsody_readiness::candidates(cib, &name, now);
         let agents = candidates
             .iter()
@@ -48,12 +60,32 @@ impl Host {
         }
         let services = candidates
             .iter()
-            .filter(|candidate| layout.runs_on(&candidate.id, &name) && processes::has_processes(candidate))
-            .map(|candidate| (candidate.id.clone(), processes.of_service(candidate)))
+            .filter(|candidate| layout.runs_on(&candidate.id, &name) && has_process(&candidate.agent))
+            .map(|candidate| (candidate.id.clone(), processes.of_service(&reader, candidate)))
             .collect();
-        let masks = Masks::new(cluster_files::node_names(app), &layout.moving_addresses);
-        let firewall = OnceCell::new();
-        Host { name, layout, candidates, agents, masks, processes, services, sockets, firewall }
+        Host {
+            boot: boot_id().unwrap_or_default(),
+            records: app.readiness.runs.get(&app.paths),
+            secrets: agent_surroundings(&app.paths).secrets,
+            masks: Masks::new(cluster_files::node_names(app), &layout.moving_addresses),
+            firewall: OnceCell::new(),
+            name,
+            now_ms,
+            layout,
+            reader,
+            candidates,
+            agents,
+            processes,
+            services,
+            sockets,
+        }
+    }
+
+    /// The finding about a path that has not answered since the last call, while the service `id` was examined.
+    pub fn unanswered_path(&self, id: &str) -> Option<Finding> {
+        let (path, here) = (self.reader.take_unanswered().pop_first()?, &self.name);
+        let text = format!("{path}, which {id} uses, does not answer on {here}");
+        Some(warning(format!("path-hangs@{path}@{here}"), text, format!("repair its file system on {here}")))
     }
 
     pub fn firewall(&self) -> &Firewall {

@@ -47,11 +47,7 @@ impl Masks {
 
     /// Whether a part of the path, between its punctuation, is the name of a node.
     pub fn names_a_node(&self, path: &str) -> bool {
-        let is_word = |(start, name): (usize, &str)| {
-            !path[..start].ends_with(char::is_alphanumeric)
-                && !path[start + name.len()..].starts_with(char::is_alphanumeric)
-        };
-        self.names.iter().any(|name| path.match_indices(name.as_str()).any(is_word))
+        self.names.iter().any(|name| mask_word(path, name) != path)
     }
 
     /// Returns three digests: of the settings, of the settings without the nodes' names and identities, and of those
@@ -70,12 +66,12 @@ impl Masks {
     }
 
     fn mask_names(&self, text: &str) -> String {
-        self.names.iter().fold(text.to_owned(), |text, name| text.replace(name.as_str(), MASK))
+        self.names.iter().fold(text.to_owned(), |text, name| mask_word(&text, name))
     }
 
     fn mask_local(&self, text: &str) -> String {
         let values = self.local.iter().filter(|value| !value.is_empty());
-        values.fold(text.to_owned(), |text, value| mask_unless_continued(&text, value))
+        values.fold(text.to_owned(), |text, value| mask_word(&text, value))
     }
 }
 
@@ -84,19 +80,26 @@ fn is_identity(line: &str) -> bool {
     IDENTITIES.contains(&key.replace(['_', '-', '.'], "").to_lowercase().as_str())
 }
 
-/// Masks `value`, except where it is the beginning of a longer one, as `10.0.0.1` is of `10.0.0.100`.
-fn mask_unless_continued(text: &str, value: &str) -> String {
-    let mut pieces = text.split(value);
-    let mut masked = pieces.next().unwrap_or_default().to_owned();
-    for following in pieces {
-        masked.push_str(if following.starts_with(char::is_alphanumeric) { value } else { MASK });
-        masked.push_str(following);
+/// Masks `word`, except where it is part of a longer one, as `10.0.0.1` is of `10.0.0.100` and `db1` of `appdb1`.
+fn mask_word(text: &str, word: &str) -> String {
+    let (mut masked, mut copied) = (String::new(), 0);
+    for (start, _) in text.match_indices(word) {
+        let end = start + word.len();
+        if !text[..start].ends_with(char::is_alphanumeric) && !text[end..].starts_with(char::is_alphanumeric)
+        {
+            masked.extend([&text[copied..start], MASK]);
+            copied = end;
+        }
     }
-    masked
+    masked + &text[copied..]
 }
 
 pub fn digest(text: &str) -> String {
-    Sha256::digest(text.as_bytes()).iter().take(DIGEST_BYTES).map(|byte| format!("{byte:02x}")).collect()
+    digest_bytes(text.as_bytes())
+}
+
+pub fn digest_bytes(bytes: &[u8]) -> String {
+    Sha256::digest(bytes).iter().take(DIGEST_BYTES).map(|byte| format!("{byte:02x}")).collect()
 }
 
 #[cfg(test)]
@@ -121,9 +124,11 @@ mod tests {
     }
 
     #[test]
-    fn other_values_differ_even_if_they_begin_with_the_local_address() {
+    fn other_values_differ_even_if_they_contain_a_name_or_the_local_address() {
         assert!(!are_alike("port = 1", "port = 2"));
         assert!(!are_alike("to 10.0.0.100", "to 10.0.0.200"));
+        assert!(!are_alike("to 110.0.0.1", "to 110.0.0.2"));
+        assert!(!are_alike("host main1", "host main2") && !are_alike("host n10", "host n20"));
     }
 
     #[test]

@@ -3,6 +3,7 @@
 //! There are two steps. The active node describes the service in a [`Usage`], and each other node then reports what it
 //! lacks.
 
+mod certificates;
 mod collect;
 mod compare;
 mod files;
@@ -13,11 +14,17 @@ mod network;
 mod packages;
 mod processes;
 mod programs;
+pub mod reader;
 mod results;
+pub mod runs;
 mod settings;
+mod standing;
 mod usage;
 
+pub use collect::CHANGED_SINCE_START;
+pub use network::own_addresses;
 pub use results::{Alike, Comparisons, mark_not_compared, remove_losses};
+pub use usage::Port;
 
 use super::blocking;
 use crate::commands::{Ctx, Done, cib, cluster};
@@ -38,8 +45,8 @@ const STEP_TIMEOUT: Duration = Duration::from_secs(15);
 /// The timeout for a peer's response, which leaves it the time for its step.
 const PEER_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Limits the reading threads. One that reads from a dead file server never returns, and further rounds must not add
-/// more of them.
+/// Limits the threads of the steps. The files in `/proc` of a process that hangs may hang too, and further rounds must
+/// not add more such threads.
 static READERS: Semaphore = Semaphore::const_new(2);
 
 /// The usage of each service, by its id.
@@ -55,7 +62,7 @@ pub async fn run(ctx: &Ctx, here: &str, others: &[String]) -> Comparisons {
     let usages_by_node: BTreeMap<String, Usages> = parse_responses(here, local, of_peers, &mut silent);
     let usages: Usages = usages_by_node.into_values().flatten().collect();
     if usages.is_empty() {
-        return Comparisons { by_node: BTreeMap::new(), silent };
+        return Comparisons { usages, by_node: BTreeMap::new(), silent };
     }
 
     let request = Document::new(json!(usages));
@@ -63,7 +70,7 @@ pub async fn run(ctx: &Ctx, here: &str, others: &[String]) -> Comparisons {
         compare_locally(ctx, request.clone()),
         peers::call_all(&ctx.app, others, CLUSTER_CHECK_COMPARE, &request, &ctx.user, PEER_TIMEOUT)
     );
-    Comparisons { by_node: parse_responses(here, local, of_peers, &mut silent), silent }
+    Comparisons { usages, by_node: parse_responses(here, local, of_peers, &mut silent), silent }
 }
 
 /// Parses the responses, by node. Nodes without a readable response are added to `silent`.

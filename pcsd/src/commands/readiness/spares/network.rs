@@ -108,6 +108,14 @@ fn own_ipv6_addresses() -> Vec<IpAddr> {
     numbers.map(|bits| IpAddr::from(Ipv6Addr::from(bits))).collect()
 }
 
+pub fn has_default_route() -> bool {
+    // The columns of IPv4 begin with the interface and the network, and those of IPv6 end with the interface.
+    let is_ipv4 = |line: &str| line.split_whitespace().nth(1) == Some("00000000");
+    let is_ipv6 = |line: &str| line.split_whitespace().nth(1) == Some("00") && !line.ends_with(" lo");
+    files::text("/proc/net/route").lines().any(is_ipv4)
+        || files::text("/proc/net/ipv6_route").lines().any(is_ipv6)
+}
+
 pub fn has_interface(name: &str) -> bool {
     files::text("/proc/net/dev")
         .lines()

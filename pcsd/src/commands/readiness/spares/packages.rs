@@ -1,8 +1,32 @@
 //! Queries dpkg or rpm for the packages that own given files, and for their versions.
 
+use super::masks;
 use super::programs::output;
 use std::collections::{BTreeMap, BTreeSet};
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
+use std::sync::{Mutex, PoisonError};
+
+/// A package manager writes one of these with each change.
+const DATABASES: [&str; 4] = [
+    "/var/lib/dpkg/status",
+    "/var/lib/rpm/Packages",
+    "/var/lib/rpm/rpmdb.sqlite",
+    "/usr/lib/sysimage/rpm/Packages.db",
+];
+
+type Owners = BTreeMap<String, String>;
+
+/// The last result of [`owners`], with a digest of its question and of the database. That query takes more processor
+/// time than all other probes.
+static LAST_OWNERS: Mutex<Option<(String, Owners)>> = Mutex::new(None);
+
+/// Changes whenever a package is installed or removed.
+pub fn database_stamp() -> String {
+    let stamp =
+        |path| Path::new(path).metadata().ok().map(|file| (file.len(), file.ctime(), file.ctime_nsec()));
+    masks::digest(&format!("{:?}", DATABASES.map(stamp)))
+}
 
 fn has_dpkg() -> bool {
     Path::new("/var/lib/dpkg/status").exists()
@@ -15,14 +39,23 @@ pub fn without_usr(path: &str) -> &str {
 
 /// Returns the package that owns each path, keyed by the path [`without_usr`]. Returns `None` if `paths` is empty, or the
 /// package manager does not respond. A host without one has no packages.
-pub fn owners(paths: &BTreeSet<String>) -> Option<BTreeMap<String, String>> {
-    if has_dpkg() {
-        dpkg_owners(paths)
-    } else if Path::new("/usr/bin/rpm").exists() {
-        rpm_owners(paths)
-    } else {
-        Some(BTreeMap::new())
+pub fn owners(paths: &BTreeSet<String>) -> Option<Owners> {
+    let question = masks::digest(&format!("{} {paths:?}", database_stamp()));
+    let last = || LAST_OWNERS.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some((_, owners)) = last().as_ref().filter(|(asked, _)| *asked == question) {
+        return Some(owners.clone());
     }
+    let mut owners = if has_dpkg() {
+        dpkg_owners(paths)?
+    } else if Path::new("/usr/bin/rpm").exists() {
+        rpm_owners(paths)?
+    } else {
+        Owners::new()
+    };
+    let asked: BTreeSet<&str> = paths.iter().map(|path| without_usr(path)).collect();
+    owners.retain(|path, _| asked.contains(path.as_str()));
+    *last() = Some((question, owners.clone()));
+    Some(owners)
 }
 
 fn dpkg_owners(paths: &BTreeSet<String>) -> Option<BTreeMap<String, String>> {

@@ -1,7 +1,8 @@
 //! Finds the processes of a service: by its unit, by the environment that its agent passed on, by a pid file, or by
 //! name.
 
-use super::files::{self, text};
+use super::files::text;
+use super::reader::Reader;
 use crate::commands::readiness::units::unit_name;
 use rhapsody_readiness::Candidate;
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,23 +14,19 @@ pub const INIT_PID: u32 = 1;
 const DESCRIPTORS_MAX: usize = 4096;
 /// Bounds the search for a process's ancestors. `/proc` is not read atomically, so the parents could form a cycle.
 const ANCESTORS_MAX: usize = 32;
+/// The unit of a process's start time in `/proc`.
+const TICK_MS: i64 = 10;
 /// Only the beginning of a pid file is read.
 const PID_FILE_BYTES: u64 = 32;
-/// Agents whose resources have no process.
-const AGENTS_WITHOUT_PROCESS: [&str; 9] =
-    ["IPaddr", "IPaddr2", "IPv6addr", "Filesystem", "symlink", "Dummy", "Stateful", "ping", "MailTo"];
 /// A process with one of these as its last argument is the agent, not the service.
 const AGENT_ACTIONS: [&str; 8] =
     ["monitor", "status", "notify", "validate-all", "meta-data", "stop", "promote", "demote"];
 
-/// Whether the resource is expected to have processes while it runs.
-pub fn has_processes(candidate: &Candidate) -> bool {
-    candidate.agent.class != "ocf" || !AGENTS_WITHOUT_PROCESS.contains(&candidate.agent.name.as_str())
-}
-
 struct Process {
     name: String,
     parent: u32,
+    /// The time from the boot to its start.
+    started_ms: i64,
     cgroup: String,
     /// The value of `OCF_RESOURCE_INSTANCE`. A program that sets its process title erases it.
     resource: Option<String>,
@@ -48,6 +45,7 @@ impl Process {
         Some(Process {
             name: name.to_owned(),
             parent: fields.next()?.parse().ok()?,
+            started_ms: fields.nth(17)?.parse::<i64>().ok()? * TICK_MS,
             cgroup: text(format!("/proc/{pid}/cgroup")),
             resource: resource.and_then(|id| id.split(':').next()).map(str::to_owned),
         })
@@ -66,6 +64,8 @@ pub struct ServiceProcesses {
     pub topmost: Vec<u32>,
     /// The topmost processes and their descendants.
     pub pids: BTreeSet<u32>,
+    /// The start of the oldest process, in milliseconds since 1970.
+    pub began_ms: Option<i64>,
 }
 
 /// The processes of this host, by pid.
@@ -96,9 +96,9 @@ impl Processes {
     }
 
     /// Finds the processes of a service.
-    pub fn of_service(&self, candidate: &Candidate) -> ServiceProcesses {
+    pub fn of_service(&self, reader: &Reader, candidate: &Candidate) -> ServiceProcesses {
         let mut topmost = if candidate.agent.class == "ocf" {
-            self.started_by_agent(candidate)
+            self.started_by_agent(reader, candidate)
         } else {
             let unit = unit_name(candidate);
             self.topmost(|process| process.unit() == Some(unit.as_str()))
@@ -106,7 +106,8 @@ impl Processes {
         topmost.sort_unstable();
         topmost.dedup();
         let pids = self.0.keys().copied().filter(|&pid| self.descends_from(pid, &topmost)).collect();
-        ServiceProcesses { topmost, pids }
+        let started_ms = topmost.iter().filter_map(|pid| Some(self.0.get(pid)?.started_ms)).min();
+        ServiceProcesses { topmost, pids, began_ms: started_ms.map(|ms| boot_ms() + ms) }
     }
 
     /// Returns the processes that pass the filter while their parent does not.
@@ -122,17 +123,35 @@ impl Processes {
         lineage.take(ANCESTORS_MAX).any(|pid| ancestors.contains(&pid))
     }
 
-    /// Finds the topmost processes of an OCF resource by their environment and by pid files, or else by name.
-    fn started_by_agent(&self, candidate: &Candidate) -> Vec<u32> {
+    /// Finds the topmost processes of an OCF resource by their environment and by pid files, or else by their
+    /// directory or name.
+    fn started_by_agent(&self, reader: &Reader, candidate: &Candidate) -> Vec<u32> {
         let mut pids = self.topmost(|process| process.resource.as_ref() == Some(&candidate.id));
         pids.retain(|&pid| !is_agent(pid));
         pids.extend(
-            in_pid_files(candidate).into_iter().filter(|pid| *pid > INIT_PID && self.0.contains_key(pid)),
+            in_pid_files(reader, candidate)
+                .into_iter()
+                .filter(|pid| *pid > INIT_PID && self.0.contains_key(pid)),
         );
+        if pids.is_empty() {
+            pids.extend(self.in_data_directory(candidate));
+        }
         if pids.is_empty() {
             pids.extend(self.by_name(candidate));
         }
         pids
+    }
+
+    /// Finds a daemon that works in the resource's data directory. Its pid file is not read on the cluster's storage.
+    fn in_data_directory(&self, candidate: &Candidate) -> Vec<u32> {
+        let parameters = candidate.parameters.iter().filter(|(name, _)| name.contains("data"));
+        let directories: Vec<&Path> = parameters.map(|(_, value)| Path::new(value)).collect();
+        let works_there = |pid: &u32| {
+            !directories.is_empty()
+                && link(*pid, "cwd").is_some_and(|cwd| directories.contains(&Path::new(&cwd)))
+        };
+        let daemons = self.0.iter().filter(|(_, process)| process.parent == INIT_PID).map(|(pid, _)| *pid);
+        daemons.filter(works_there).collect()
     }
 
     /// Finds the process by the agent's name, but only if the match is unique. Another instance of the program may run
@@ -163,6 +182,12 @@ impl Processes {
     }
 }
 
+/// The time of the boot in milliseconds since 1970.
+fn boot_ms() -> i64 {
+    let uptime = rustix::time::clock_gettime(rustix::time::ClockId::Boottime);
+    jiff::Timestamp::now().as_millisecond() - uptime.tv_sec * 1000 - uptime.tv_nsec / 1_000_000
+}
+
 fn is_agent(pid: u32) -> bool {
     arguments(pid).last().is_some_and(|last| AGENT_ACTIONS.contains(&last.as_str()))
 }
@@ -177,20 +202,20 @@ fn names_a_parameter(pid: u32, candidate: &Candidate) -> bool {
 }
 
 /// Reads the pid files that a parameter names, or that are in a data directory which it names.
-fn in_pid_files(candidate: &Candidate) -> Vec<u32> {
+fn in_pid_files(reader: &Reader, candidate: &Candidate) -> Vec<u32> {
     let mut paths = Vec::new();
     for (name, value) in candidate.parameters.iter().filter(|(_, value)| value.starts_with('/')) {
         if name.contains("pid") || value.ends_with(".pid") {
             paths.push(value.clone());
         } else if name.contains("data") {
-            let entries = files::entries(value).unwrap_or_default().into_iter();
+            let entries = reader.names(value).unwrap_or_default().into_iter();
             paths.extend(
                 entries.filter(|entry| entry.ends_with(".pid")).map(|entry| format!("{value}/{entry}")),
             );
         }
     }
     let pid = |path: &String| {
-        String::from_utf8_lossy(&files::head(path, PID_FILE_BYTES)?).split_whitespace().next()?.parse().ok()
+        String::from_utf8_lossy(&reader.head(path, PID_FILE_BYTES)?).split_whitespace().next()?.parse().ok()
     };
     paths.iter().filter_map(pid).collect()
 }
@@ -233,12 +258,20 @@ pub fn sockets(pid: u32) -> BTreeSet<u64> {
         .collect()
 }
 
-/// The shared libraries that the process has mapped.
-pub fn libraries(pid: u32) -> BTreeSet<String> {
+/// The files that the process has mapped, each with whether it has been removed or replaced since.
+pub fn mapped_files(pid: u32) -> BTreeMap<String, bool> {
     let maps = text(format!("/proc/{pid}/maps"));
-    // The path is the sixth column.
-    let paths = maps.lines().filter_map(|line| line.split_whitespace().nth(5));
-    paths.filter(|path| path.ends_with(".so") || path.contains(".so.")).map(str::to_owned).collect()
+    // The path is the last column, and the only one with a slash.
+    let paths = maps.lines().filter_map(|line| line.get(line.find('/')?..));
+    let state = |path: &str| match path.strip_suffix(" (deleted)") {
+        Some(path) => (path.to_owned(), true),
+        None => (path.to_owned(), false),
+    };
+    paths.map(state).collect()
+}
+
+pub fn is_library(path: &str) -> bool {
+    path.ends_with(".so") || path.contains(".so.")
 }
 
 /// The effective user id of the process.

@@ -1,20 +1,22 @@
 //! Adds the comparisons of all spares to the evidence of `cluster check`.
 
 use super::compare::Comparison;
-use rhapsody_readiness::{Evidence, Finding, Layout, NodeEvidence, ResourceProblem, proofs};
+use super::runs::Proof;
+use super::{Usages, standing};
+use rhapsody_readiness::{Evidence, Layout, NodeEvidence, ResourceProblem, Standings};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The most losses that the problem of one service on one spare names.
 const LOSSES_NAMED_MAX: usize = 3;
 /// The end of the fix of a loss. The evidence has no field that tells those from the results of other probes.
 const COMPARED_AGAIN: &str = "'rhapsody cluster check' compares it again";
-/// The warnings about differences that often keep a service from starting or from serving its clients.
-const DOUBTFUL_DIFFERENCES: [&str; 4] = ["path-missing", "path-extra", "path-access", "path-unwritable"];
 
-/// The (service, node) combinations for which the comparison found no difference.
+/// The (service, node) combinations for which the comparison found no difference. It has only resources without a
+/// process, because for no other does that prove anything.
 pub type Alike = BTreeSet<(String, String)>;
 
 pub struct Comparisons {
+    pub(super) usages: Usages,
     /// The results, by node and service.
     pub(super) by_node: BTreeMap<String, BTreeMap<String, Comparison>>,
     /// The nodes that did not respond in one of the steps.
@@ -22,43 +24,55 @@ pub struct Comparisons {
 }
 
 impl Comparisons {
-    /// Records that it is unknown whether a service would start on a spare, if their comparison has found one of the
-    /// [`DOUBTFUL_DIFFERENCES`]. An earlier rehearsal on that spare then no longer counts as a proof either.
-    ///
-    /// A difference is ignored if the administrator has acknowledged it, by its code or by its whole id.
-    pub fn add_doubts(&self, acknowledged: &BTreeMap<String, String>, evidence: &mut Evidence) {
-        let is_doubtful = |warning: &&Finding| {
-            let code = warning.id.split('@').next().unwrap_or_default();
-            DOUBTFUL_DIFFERENCES.contains(&code)
-                && !acknowledged.contains_key(code)
-                && !acknowledged.contains_key(&warning.id)
-        };
-        for (node, comparisons) in &self.by_node {
-            let Some(probed) = evidence.nodes.get_mut(node) else { continue };
-            for (id, comparison) in comparisons {
-                let Some(warning) = comparison.warnings.iter().find(is_doubtful) else { continue };
-                let text = format!("it differs from the active node; correct or acknowledge {}", warning.id);
-                probed.resources.entry(id.clone()).or_insert(ResourceProblem::Unknown { text });
-                // A proof holds only while the evidence has the same fingerprint under this key.
-                evidence.definitions.remove(&proofs::key(id, node));
+    /// Decides for each service whether each of its spares is proven.
+    pub fn standings(
+        &self,
+        layout: &Layout,
+        evidence: &Evidence,
+        acknowledged: &BTreeMap<String, String>,
+    ) -> Standings {
+        let mut standings = Standings::new();
+        for (node, probed) in &evidence.nodes {
+            for (id, active) in layout.active.iter().filter_map(|(id, nodes)| Some((id, nodes.first()?))) {
+                let usage = self.usages.get(id);
+                let comparison = self.by_node.get(node).and_then(|comparisons| comparisons.get(id));
+                let standing = match usage.zip(comparison) {
+                    _ if node == active => None,
+                    Some((usage, comparison)) => {
+                        let has_process = !layout.without_process.contains(id);
+                        let spare = standing::Spare { id, node, has_process, probed, comparison };
+                        standing::decide(&spare, usage, acknowledged)
+                    }
+                    None => self.reason_for_silence(&evidence.silent, node, active).map(Err),
+                };
+                if let Some(standing) = standing {
+                    standings.entry(node.clone()).or_default().insert(id.clone(), standing);
+                }
             }
         }
+        standings
+    }
+
+    /// `unprobed` are the nodes that have not answered the other probes.
+    fn reason_for_silence(&self, unprobed: &[String], spare: &str, active: &str) -> Option<String> {
+        let is_silent = |node: &&str| self.silent.iter().chain(unprobed).any(|silent| silent == node);
+        Some(standing::not_compared([spare, active].into_iter().find(is_silent)?))
     }
 
     /// Adds the losses and warnings to the evidence, in a form that older versions of pcsd understand too. Returns the
     /// spares that have none.
     pub fn add_to(self, layout: &Layout, evidence: &mut Evidence) -> Alike {
-        let Comparisons { by_node, mut silent } = self;
-        silent.extend(evidence.silent.iter().cloned());
-        mark_not_compared(layout, evidence, |spare, active| {
-            let node = [spare, active].into_iter().find(|node| silent.contains(*node))?;
-            Some(format!("the nodes are not compared, because the pcsd on {node} is older or did not answer"))
-        });
+        let silent = evidence.silent.clone();
+        mark_not_compared(layout, evidence, |spare, active| self.reason_for_silence(&silent, spare, active));
+        let Comparisons { usages, by_node, .. } = self;
+        evidence
+            .findings
+            .extend(usages.into_values().flat_map(|usage| [usage.doubts, usage.warnings]).flatten());
         let mut alike = Alike::new();
         for (node, comparisons) in by_node {
             let Some(probed) = evidence.nodes.get_mut(&node) else { continue };
             for (id, comparison) in comparisons {
-                if comparison.is_alike() {
+                if comparison.is_alike() && layout.without_process.contains(&id) {
                     alike.insert((id.clone(), node.clone()));
                 }
                 add_comparison(probed, &node, id, comparison);
@@ -70,11 +84,13 @@ impl Comparisons {
 
 /// Adds the comparison of one service to the evidence of the spare `node`.
 fn add_comparison(probed: &mut NodeEvidence, node: &str, id: String, comparison: Comparison) {
-    if comparison.binds_moving_address
-        && let Some(ResourceProblem::Invalid { text, .. }) = probed.resources.get(&id)
-    {
-        let text = format!("its validation fails without the address on which it listens: {text}");
-        probed.resources.insert(id.clone(), ResourceProblem::Unknown { text });
+    if let Some(ResourceProblem::Invalid { text, .. }) = probed.resources.get(&id) {
+        if comparison.binds_moving_address {
+            let text = format!("its validation fails without the address on which it listens: {text}");
+            probed.resources.insert(id.clone(), ResourceProblem::Unknown { text });
+        } else if matches!(comparison.proof, Some(Proof::Holds { refutes_validation: true, .. })) {
+            probed.resources.remove(&id);
+        }
     }
     let is_already_missing = matches!(probed.resources.get(&id), Some(ResourceProblem::Missing { .. }));
     if !comparison.losses.is_empty() && !is_already_missing {
@@ -118,31 +134,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_missing_directory_ends_the_proof_unless_it_is_acknowledged() {
-        for (acknowledged, is_doubtful) in
-            [("other", true), ("path-missing", false), ("path-missing@/a@n2", false)]
-        {
-            let warnings = vec![rhapsody_readiness::warning("path-missing@/a@n2", "", "")];
-            let comparisons = [("svc".to_owned(), Comparison { warnings, ..Comparison::default() })].into();
-            let mut evidence = Evidence::default();
-            evidence.nodes.insert("n2".to_owned(), Default::default());
-            evidence.definitions.insert(proofs::key("svc", "n2"), "fingerprint".to_owned());
-            Comparisons { by_node: [("n2".to_owned(), comparisons)].into(), silent: BTreeSet::new() }
-                .add_doubts(&[(acknowledged.to_owned(), String::new())].into(), &mut evidence);
-            assert_eq!(evidence.nodes["n2"].resources.contains_key("svc"), is_doubtful);
-            assert_eq!(evidence.definitions.is_empty(), is_doubtful);
-        }
-    }
-
-    #[test]
     fn a_spare_is_unknown_if_it_or_the_active_node_is_silent() {
         let unknown_on = |silent: &str| {
             let (mut layout, mut evidence) = (Layout::default(), Evidence::default());
             layout.active.insert("svc".to_owned(), vec!["n1".to_owned()]);
             evidence.nodes.extend(["n1", "n2", "n3"].map(|node| (node.to_owned(), Default::default())));
-            Comparisons { by_node: BTreeMap::new(), silent: [silent.to_owned()].into() }
-                .add_to(&layout, &mut evidence);
+            let comparisons = Comparisons {
+                usages: Usages::new(),
+                by_node: BTreeMap::new(),
+                silent: [silent.to_owned()].into(),
+            };
+            let standings = comparisons.standings(&layout, &evidence, &BTreeMap::new());
+            comparisons.add_to(&layout, &mut evidence);
             evidence.nodes.retain(|_, probed| probed.resources.contains_key("svc"));
+            assert!(evidence.nodes.keys().all(|node| standings[node]["svc"].is_err()));
             evidence.nodes.into_keys().collect::<Vec<_>>()
         };
         assert_eq!(unknown_on("n1"), ["n2", "n3"]);

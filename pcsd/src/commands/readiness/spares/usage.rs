@@ -1,6 +1,7 @@
 //! The description of a running service's needs that nodes exchange. It has names and digests, but no file contents.
 
 use super::network::Protocol;
+use rhapsody_readiness::Finding;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -27,6 +28,30 @@ pub struct Usage {
     pub servers: BTreeMap<u16, String>,
     /// The version of each package that the service uses.
     pub packages: BTreeMap<String, String>,
+    pub has_default_route: bool,
+    /// False from a pcsd of 0.3.0, which does not look for changes.
+    pub tracks_changes: bool,
+    pub last_change: Option<LastChange>,
+    /// The findings about the active node that leave no spare proven.
+    pub doubts: Vec<Finding>,
+    /// Its other findings.
+    pub warnings: Vec<Finding>,
+    /// Files that are not compared, but whose change ends a proof. They need not exist.
+    #[serde(skip)]
+    pub further_files: BTreeSet<String>,
+    /// The programs that its processes run.
+    #[serde(skip)]
+    pub programs: BTreeSet<String>,
+    /// A program or library that has been removed or replaced under the running service.
+    #[serde(skip)]
+    pub deleted: Option<String>,
+}
+
+/// The last change of anything that the service uses on its active node.
+#[derive(Serialize, Deserialize)]
+pub struct LastChange {
+    pub name: String,
+    pub age_ms: i64,
 }
 
 /// The kind of object that a path refers to.
@@ -71,6 +96,15 @@ pub struct PathUse {
     pub digests: Vec<String>,
     /// The file names, if this is a directory with configuration files.
     pub entries: Option<Vec<String>>,
+    /// The path with its links resolved. It is empty from a pcsd of 0.3.0.
+    #[serde(default)]
+    pub target: String,
+    /// True if nothing names the path, and it was only seen in a process. Another release may use another one.
+    #[serde(default)]
+    pub is_seen: bool,
+    /// The first files below it, if this is a directory whose contents the service hands out, such as a web site.
+    #[serde(default)]
+    pub contents: Vec<String>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -81,7 +115,7 @@ pub struct Account {
     pub groups: Vec<String>,
 }
 
-#[derive(PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Port {
     /// False for UDP.
     pub is_tcp: bool,

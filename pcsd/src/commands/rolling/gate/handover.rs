@@ -1,7 +1,7 @@
 //! Predicts which replicas a step would promote, and compares them with their primaries.
 
 use crate::commands::Ctx;
-use crate::commands::replicas::{self, Comparison, Role};
+use crate::commands::replicas::{self, Comparison, LAG_MAX, Role};
 use crate::commands::rolling::preferences::{self, Preference, Terms};
 use crate::commands::rolling::view::{Instance, View};
 use crate::commands::rolling::{records, survey};
@@ -9,10 +9,6 @@ use rhapsody_api::messages;
 use rhapsody_cib::Cib;
 use rhapsody_readiness::{Finding, Site, is_stopped_replica, outlook};
 use std::collections::BTreeSet;
-use std::time::Duration;
-
-/// A replica that follows closely reaches a position of its primary within this time.
-const LAG_MAX: Duration = Duration::from_secs(1);
 
 /// A change that may move a promoted role.
 #[derive(Clone)]

@@ -124,6 +124,10 @@ impl Watch {
 pub fn default_s(view: &View, services: &BTreeSet<String>) -> u64 {
     let watched =
         view.services().filter(|&primitive| services.contains(view.cluster.config[primitive].name.as_str()));
-    let interval_ms = watched.filter_map(|primitive| view.monitor_interval_ms(primitive)).max();
+    default_watch_s(watched.filter_map(|primitive| view.monitor_interval_ms(primitive)).max())
+}
+
+/// The default time of a watch over a service with this monitor interval.
+pub fn default_watch_s(interval_ms: Option<u64>) -> u64 {
     interval_ms.unwrap_or(0).div_ceil(1000).saturating_mul(MONITORS).clamp(WATCH_MIN_S, WATCH_MAX_S)
 }

@@ -2,11 +2,10 @@
 //!
 //! Its constraints only prefer nodes, and they expire, so a leftover one keeps no service down.
 
-pub mod fingerprints;
+pub(super) mod clients;
 mod mover;
 mod moving;
 pub(super) mod plan;
-pub mod proofs;
 
 pub(super) use moving::recover;
 
@@ -31,9 +30,16 @@ pub async fn list(ctx: &Ctx, request: RehearsalRequest) -> Done<Vec<RehearsedMov
     let resources =
         request.resources.iter().map(|id| movable_resource(ctx, &view, id)).collect::<Done<Vec<_>>>()?;
     // Probe the nodes, so that the plan skips the starts that would fail.
-    readiness::check(ctx, Check { probe: true, ..Check::default() }).await?;
-    let site = planned::site(ctx).await;
-    let moves = simulate(ctx, move || Ok(plan::all_moves(&view, &site, &resources))).await?;
+    let findings = readiness::check(ctx, Check { probe: true, ..Check::default() }).await?.findings;
+    let site = planned::site_for_rehearsal(ctx, request.force_flags.force()).await;
+    let plan = move || {
+        let mut moves = plan::all_moves(&view, &site, &resources);
+        moves
+            .iter_mut()
+            .for_each(|planned| planned.report.risks = plan::risks(&view, &findings, &planned.report));
+        Ok(moves)
+    };
+    let moves = simulate(ctx, plan).await?;
     let possible = moves.iter().filter(|planned| planned.report.result == MoveResult::Planned);
     let handovers: Vec<_> = possible.flat_map(|planned| planned.handovers.clone()).collect();
     gate::handover::warn_of_unsupported(ctx, &handovers);

@@ -1,5 +1,6 @@
 //! Makes the moves of a rehearsal: it stores the constraints and the record, and waits for the services.
 
+use super::clients::{self, Clients};
 use super::{plan, refuse};
 use crate::commands::rolling::follow::{Pace, Progress, follow};
 use crate::commands::rolling::gate::stability::WATCH_MIN_S;
@@ -21,6 +22,8 @@ use tokio::time::Instant;
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The time beyond the timeout of a step before another node takes over.
 const TAKEOVER_MARGIN_S: i64 = 30;
+/// The least time that a moved service gets to answer its clients.
+const CLIENT_TIMEOUT_MIN: Duration = Duration::from_secs(30);
 const CANCELLED: &str = "the command was cancelled";
 
 /// The options of a rehearsal's request.
@@ -42,7 +45,9 @@ pub struct Mover<'a> {
     pub options: Options,
     /// The problems before the move. A rehearsal that was taken over reports no success, and needs none.
     pub known: Option<Known>,
-    /// The time that the gate may take after a move.
+    /// It is empty in a rehearsal that was taken over.
+    pub clients: Clients,
+    /// The time that the clients and the gate may take after a move.
     pub time_at_gate: Duration,
     /// The lock that shows that a process runs this node's rehearsal. The kernel releases it if the process dies.
     _lock: File,
@@ -52,7 +57,7 @@ pub struct Mover<'a> {
 pub struct Leg {
     pub began: Instant,
     pub began_unix_s: i64,
-    /// Since when all services have been seen running at their destination.
+    /// Since when all services have been seen running at their destination, and answering there.
     pub arrived: Option<Instant>,
     pub failure: Option<String>,
 }
@@ -69,7 +74,16 @@ impl<'a> Mover<'a> {
     pub fn lock(ctx: &'a Ctx, here: String, record: Rehearsal, options: Options) -> Option<Mover<'a>> {
         let file = File::create(ctx.app.paths.pcsd("rehearsal.lock")).ok()?;
         flock(&file, FlockOperation::NonBlockingLockExclusive).ok()?;
-        Some(Mover { ctx, here, record, options, known: None, time_at_gate: Duration::ZERO, _lock: file })
+        Some(Mover {
+            ctx,
+            here,
+            record,
+            options,
+            known: None,
+            clients: Clients::default(),
+            time_at_gate: Duration::ZERO,
+            _lock: file,
+        })
     }
 
     /// Must come before the constraints are stored.
@@ -94,6 +108,9 @@ impl<'a> Mover<'a> {
     /// Waits for the move that the stored constraints cause, and watches the services on the spare.
     pub async fn await_outward_move(&self, before: &View, arrivals: &BTreeSet<Placement>) -> Done<Leg> {
         let mut leg = self.await_move(before, arrivals, Direction::Outward).await?;
+        if leg.failure.is_none() {
+            self.await_clients(before, arrivals, Direction::Outward, &mut leg).await?;
+        }
         if leg.failure.is_none() {
             leg.failure = self.pass_gate(before, arrivals, self.options.watch_s).await?;
         }
@@ -143,6 +160,9 @@ impl<'a> Mover<'a> {
         let spare = View::read(self.ctx).await?;
         let mut leg = Leg { began, ..self.await_move(before, homes, Direction::Back).await? };
         self.end().await?;
+        if leg.failure.is_none() {
+            self.await_clients(&spare, homes, Direction::Back, &mut leg).await?;
+        }
         if has_arrived && leg.failure.is_none() {
             // The services ran here before, so the shortest watch is enough.
             leg.failure = self.pass_gate(&spare, homes, self.options.watch_s.or(Some(WATCH_MIN_S))).await?;
@@ -167,6 +187,59 @@ impl<'a> Mover<'a> {
             .map(|primitive| before.cluster.config[primitive].name.to_string());
         // A member of a group may be down for a reason of its own.
         Watch::new(before, &ids.collect() - &before.down_services(), None, seconds)
+    }
+
+    /// The time that moved services get to answer their clients.
+    pub fn client_timeout(
+        before: &View,
+        destination: &BTreeSet<Placement>,
+        watch_s: Option<u64>,
+    ) -> Duration {
+        Mover::watch(before, destination, watch_s).time().max(CLIENT_TIMEOUT_MIN)
+    }
+
+    /// Waits until everything that answered before the rehearsal answers again. The leg's outage lasts until then.
+    async fn await_clients(
+        &self,
+        before: &View,
+        destination: &BTreeSet<Placement>,
+        direction: Direction,
+        leg: &mut Leg,
+    ) -> Done {
+        let Rehearsal { resource, node: spare, homes, .. } = &self.record;
+        let home = homes.iter().find(|home| home.resource == *resource);
+        let Some(home) = home.filter(|_| !self.clients.targets.is_empty()).map(|home| &home.node) else {
+            return Ok(());
+        };
+        let (host, other) = if direction == Direction::Outward { (spare, home) } else { (home, spare) };
+        let deadline = Instant::now() + Mover::client_timeout(before, destination, self.options.watch_s);
+        let (mut silent, failures_before) = (self.clients.targets.clone(), before.failures());
+        leg.arrived = None;
+        loop {
+            let view = View::read(self.ctx).await?;
+            let observer = clients::observer(&view, host, other);
+            let answers = clients::failing(self.ctx, observer, &silent).await;
+            let is_asked = answers.is_some();
+            silent = answers.unwrap_or(silent);
+            if silent.is_empty() {
+                leg.arrived = Some(Instant::now());
+                return Ok(());
+            }
+            let is_outward = direction == Direction::Outward;
+            leg.failure = self.reason_to_abort(&view, before, &failures_before).filter(|_| is_outward);
+            if leg.failure.is_none() && Instant::now() >= deadline {
+                let targets = comma_list(silent.iter().map(clients::describe));
+                leg.failure = Some(if is_asked {
+                    format!("{targets} on {host} does not answer {observer} as it did before the rehearsal")
+                } else {
+                    format!("rhapsody-pcsd on {observer} has not tested {targets}")
+                });
+            }
+            if leg.failure.is_some() {
+                return Ok(());
+            }
+            tokio::time::sleep(2 * POLL_INTERVAL).await;
+        }
     }
 
     /// Returns the reason, if the move to `destination` may not be reported as a success.

@@ -1,18 +1,19 @@
 //! The course of a rehearsal: it plans the move, makes it, restores the placement and reports both directions.
 
+use super::clients::{self, Clients};
 use super::mover::{Leg, Mover, Options};
 use super::plan::{self, PlannedMove};
-use super::{proofs, refuse, require_no_other_work};
+use super::{refuse, require_no_other_work};
 use crate::commands::readiness::planned;
 use crate::commands::resource::simulate;
 use crate::commands::rolling::follow::Pace;
 use crate::commands::rolling::gate::{self, Change, Known, Step};
 use crate::commands::rolling::preferences::{self, OF_REHEARSAL, Terms};
 use crate::commands::rolling::records::{self, Reason, Rehearsal};
-use crate::commands::rolling::view::View;
-use crate::commands::rolling::{now, own_name};
+use crate::commands::rolling::view::{Placement, View};
+use crate::commands::rolling::{now, own_name, survey};
 use crate::commands::{Ctx, Done};
-use rhapsody_readiness::findings;
+use rhapsody_readiness::{Layout, findings};
 use rhapsody_rest::rolling::{MoveResult, RehearsedMove};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -38,28 +39,62 @@ pub async fn there_and_back(
         return Ok(vec![report]);
     }
 
+    let moved = primitives_at(&before, &arrivals, node);
     let outward = mover.await_outward_move(&before, &arrivals).await?;
-    let is_proved = outward.failure.is_none();
-    let back = mover.restore(&before, is_proved).await?;
-    let [mut outward_report, back_report] = report_both_legs(report, &outward, &back);
+    let has_passed = outward.failure.is_none();
+    // Without a watch, the run shows too little.
+    let is_proof = has_passed && options.watch_s != Some(0);
+    let mut is_recorded = !is_proof || survey::record_runs(ctx, node, &moved, true).await.is_some();
+    let back = mover.restore(&before, has_passed).await?;
+    if is_proof && back.failure.is_none() {
+        survey::record_runs(ctx, &report.from, &moved, true).await;
+    }
+    // A move that has failed because the user cancelled it shows nothing, so an earlier proof stays.
+    if let Some(reason) = outward.failure.as_ref().filter(|_| !ctx.reports.is_abandoned()) {
+        let reason = format!("its rehearsal has failed: {reason}");
+        is_recorded = survey::record_failure(ctx, node, &suspects(&before, moved), &reason).await;
+    }
 
-    // A successful move is recorded as a proof, and a failed one withdraws the earlier proof. A move that has failed
-    // because the user cancelled it shows nothing, so the earlier proof stays.
-    if is_proved || !ctx.reports.is_abandoned() {
-        let resources: BTreeSet<String> = arrivals
-            .into_iter()
-            .filter(|arrival| arrival.node == node)
-            .map(|arrival| arrival.resource)
-            .collect();
-        let why_unrecorded = if is_proved {
-            proofs::record(ctx, node, &resources).await?
-        } else {
-            proofs::withdraw(ctx, node, &resources).await?;
-            None
-        };
-        outward_report.reason = outward_report.reason.or(why_unrecorded);
+    let mut report = report;
+    report.tested = mover.clients.targets.iter().map(clients::describe).collect();
+    report.untested = mover.clients.untested.iter().cloned().collect();
+    let [mut outward_report, back_report] = report_both_legs(report, &outward, &back);
+    if !is_recorded {
+        let reason = format!(
+            "not recorded for 'cluster check': rhapsody-pcsd on {node} is older, or could not read its files"
+        );
+        outward_report.reason.get_or_insert(reason);
     }
     Ok(vec![outward_report, back_report])
+}
+
+/// The primitives of the resources that arrive on the node.
+fn primitives_at(view: &View, arrivals: &BTreeSet<Placement>, node: &str) -> BTreeSet<String> {
+    let arrives = |top: &str| arrivals.iter().any(|arrival| arrival.node == node && arrival.resource == top);
+    let instances = view.instances().filter(|instance| arrives(view.top_level_id(instance.primitive)));
+    instances.map(|instance| instance.id.to_owned()).collect()
+}
+
+/// The primitives that a failed rehearsal counts against. The node itself records a failed start of any other.
+fn suspects(view: &View, moved: BTreeSet<String>) -> BTreeSet<String> {
+    let with_process = &moved - &Layout::new(&view.cib, now()).without_process;
+    if with_process.is_empty() { moved } else { with_process }
+}
+
+/// Finds out what answers before the move. The node that the services leave also notes what they use, so that a file
+/// which each start writes again does not count as a change after the move back.
+async fn examine_home(ctx: &Ctx, view: &View, planned: &PlannedMove) -> Clients {
+    let RehearsedMove { from: home, to: spare, .. } = &planned.report;
+    let moved = primitives_at(view, &planned.arrivals, spare);
+    let ports = survey::record_runs(ctx, home, &moved, false).await;
+    let mut clients = Clients::plan(view, &moved, spare, ports.as_ref().unwrap_or(&Default::default()));
+    if ports.is_none() {
+        clients
+            .untested
+            .insert(format!("the ports, because rhapsody-pcsd on {home} is older or did not answer"));
+    }
+    clients.keep_answering(ctx, clients::observer(view, home, spare)).await;
+    clients
 }
 
 /// Takes over a rehearsal whose process or node is gone, and restores the placement. `overdue` is a record whose time
@@ -99,7 +134,7 @@ async fn begin(
     let requested_at = Instant::now();
     loop {
         let view = await_idle_cluster(ctx, pace).await?;
-        let (mut planned, known) = plan_move(ctx, &view, resource, node).await?;
+        let (mut planned, known) = plan_move(ctx, &view, resource, node, force).await?;
         if planned.report.result == MoveResult::Skipped {
             // The obstacle may be a promotion score that is about to return, so plan again for a while.
             if requested_at.elapsed() >= view.reattach_time().min(timeout / 2) {
@@ -116,8 +151,9 @@ async fn begin(
             constraints: Vec::new(),
         };
         mover.known = Some(known);
-        mover.time_at_gate =
-            2 * (Mover::watch(&view, &planned.arrivals, watch_s).time() + gate::patience(&view));
+        mover.clients = examine_home(ctx, &view, &planned).await;
+        mover.time_at_gate = Mover::client_timeout(&view, &planned.arrivals, watch_s)
+            + 2 * (Mover::watch(&view, &planned.arrivals, watch_s).time() + gate::patience(&view));
         mover.activate(&planned.preferences).await;
         let step =
             Step { change: Some(Change::Prefer(planned.preferences.clone())), force, ..Step::default() };
@@ -154,11 +190,17 @@ async fn await_idle_cluster(ctx: &Ctx, pace: Pace) -> Done<Arc<View>> {
 
 /// Runs [`plan::single_move`] on a blocking thread. Also returns the problems that the cluster has before the move, and
 /// is predicted to have after it.
-async fn plan_move(ctx: &Ctx, view: &Arc<View>, resource: &str, node: &str) -> Done<(PlannedMove, Known)> {
-    let site = planned::site(ctx).await;
+async fn plan_move(
+    ctx: &Ctx,
+    view: &Arc<View>,
+    resource: &str,
+    node: &str,
+    force: bool,
+) -> Done<(PlannedMove, Known)> {
+    let (site, hopeful) = (planned::site(ctx).await, planned::site_for_rehearsal(ctx, force).await);
     let (view, id, spare) = (view.clone(), resource.to_owned(), node.to_owned());
     let compute = move || {
-        let planned = plan::single_move(&view, &site, &findings(&view.cib, &site), &id, &spare)?;
+        let planned = plan::single_move(&view, &hopeful, &findings(&view.cib, &site), &id, &spare)?;
         let mut moved = view.cib.clone();
         preferences::add(&mut moved, &planned.preferences, &Terms { work: OF_REHEARSAL, ..Terms::default() });
         Some((planned, Known::of(&view, &site, Some(&moved))))
@@ -187,6 +229,7 @@ fn report_leg(
     on_success: MoveResult,
 ) -> RehearsedMove {
     report.at = Some(leg.began_unix_s);
+    report.tested.retain(|_| leg.arrived.is_some());
     report.outage_ms = outage.map(|outage| outage.as_millis() as u64);
     report.result = if leg.failure.is_some() { MoveResult::Failed } else { on_success };
     report.reason = leg.failure.clone();

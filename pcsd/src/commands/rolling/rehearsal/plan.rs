@@ -1,5 +1,7 @@
 //! Plans the moves of a rehearsal, by simulating each of them.
 
+use crate::commands::readiness::replication;
+use crate::commands::readiness::spares::CHANGED_SINCE_START;
 use crate::commands::rolling::gate::handover::{self, Handover, is_about_replication};
 use crate::commands::rolling::preferences::{self, OF_REHEARSAL, Preference, Terms};
 use crate::commands::rolling::view::{Placement, View};
@@ -115,6 +117,19 @@ pub fn single_move(
     Some(PlannedMove { report, preferences, homes, arrivals: prediction.arrivals, handovers })
 }
 
+/// The reasons why a service of the move may not start again on any node.
+pub fn risks(view: &View, findings: &[Finding], planned: &RehearsedMove) -> Vec<String> {
+    let is_stopped = |finding: &&Finding| {
+        let id = finding.id.strip_prefix(CHANGED_SINCE_START).and_then(|rest| rest.strip_prefix('@'));
+        let top = id
+            .and_then(|id| view.cluster.config.resource_or_instance(id))
+            .map(|found| view.top_level_id(found));
+        top.is_some_and(|top| planned.resource == top || planned.with.iter().any(|other| other == top))
+    };
+    let is_made = planned.result == MoveResult::Planned;
+    findings.iter().filter(|_| is_made).filter(is_stopped).map(|finding| finding.text.clone()).collect()
+}
+
 /// The top-level resources other than `moved` that the move starts, restarts or promotes.
 fn other_affected_resources(after: &View, recoveries: &[Recovery], moved: &str) -> Vec<String> {
     let ids: BTreeSet<&str> = recoveries
@@ -196,7 +211,13 @@ pub fn promotion_obstacle(view: &View, findings: &[Finding], placement: &Placeme
     let ids: Vec<&str> = view.instances_at(placement).map(|instance| instance.id).collect();
     // Replication findings count even if acknowledged: accepting data loss in a failure is no consent to it in a
     // rehearsal.
-    let finding = findings.iter().find(|finding| {
+    // The gate has its own rule for a replica that cannot be asked, and a switchover leaves the new primary a replica.
+    let mut findings = findings.iter().filter(|finding| {
+        ids.iter().all(|id| {
+            finding.id != replication::unknown_id(id, node) && finding.id != replication::alone_id(id, node)
+        })
+    });
+    let finding = findings.find(|finding| {
         is_about(finding, &ids, node) && (finding.acknowledged.is_none() || is_about_replication(finding))
     });
     if let Some(finding) = finding {

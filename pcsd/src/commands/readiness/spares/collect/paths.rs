@@ -2,6 +2,7 @@
 
 use super::{Collector, VOLATILE_DIRECTORIES};
 use crate::commands::readiness::spares::files::{self, is_below, parent};
+use crate::commands::readiness::spares::reader::{Entry, Miss};
 use crate::commands::readiness::spares::usage::{Kind, Need, PathUse};
 use crate::commands::readiness::spares::{network, settings};
 use std::fs::Metadata;
@@ -51,15 +52,21 @@ const INSTALLED_EXTENSIONS: [&str; 18] = [
 const SCRIPT_EXTENSIONS: [&str; 5] = ["py", "pl", "rb", "js", "sh"];
 /// Files with these extensions are state in any directory.
 const STATE_EXTENSIONS: [&str; 4] = ["pid", "log", "lock", "state"];
-const SHARED_FILE_SYSTEMS: [&str; 8] =
-    ["nfs", "nfs4", "cifs", "smb3", "ceph", "fuse.glusterfs", "gfs2", "ocfs2"];
+/// The most paths below a directory that are examined for its [`contents`](PathUse::contents).
+const CONTENTS_MAX: usize = 300;
+/// A name with this many hexadecimal digits is the id of a container, or the like, and is new with each start.
+const ID_DIGITS_MIN: usize = 32;
 
 impl Collector<'_> {
     /// Adds a path that the service refers to. `need` applies to installed files and devices. A directory gets only a
     /// warning, because the service could create it at its start.
     pub(super) fn add(&mut self, path: &str, need: Need, named_by: Option<&str>) {
-        let Ok(metadata) = std::fs::metadata(path) else { return };
-        if self.is_skipped(path) || self.host.masks.names_a_node(path) || self.is_recorded(path) {
+        if self.is_skipped(path) || self.is_recorded(path) {
+            return;
+        }
+        let Some(metadata) = self.host.reader.metadata(path) else { return };
+        if self.host.masks.names_a_node(path) {
+            self.add_further_file(path);
             return;
         }
         let file_type = metadata.file_type();
@@ -85,8 +92,22 @@ impl Collector<'_> {
         }
     }
 
+    /// Adds a file that is not compared with other nodes, unless it is the service's state.
+    pub(super) fn add_further_file(&mut self, path: &str) {
+        if !is_below(path, &VOLATILE_DIRECTORIES)
+            && !self.is_skipped(path)
+            && self
+                .host
+                .reader
+                .metadata(path)
+                .is_some_and(|found| found.is_file() && is_installed(path, &found))
+        {
+            self.usage.further_files.insert(path.to_owned());
+        }
+    }
+
     fn add_installed_file(&mut self, path: &str, kind: Kind, need: Need, named_by: Option<&str>) {
-        if !self.record(path, kind, need, named_by) || is_below(path, &PACKAGED_DIRECTORIES) {
+        if !self.record(path, kind, need, named_by) || is_packaged(path) {
             return;
         }
         let Some(text) = self.add_digests(path) else { return };
@@ -98,18 +119,40 @@ impl Collector<'_> {
     /// Adds a directory. If it holds configuration, its files are added too.
     fn add_directory(&mut self, path: &str, named_by: Option<&str>) {
         let holds_configuration = is_configuration(parent(path)) && !is_below(path, &CERTIFICATE_DIRECTORIES);
-        if !self.record(path, Kind::Directory, Need::Warning, named_by) || !holds_configuration {
+        if !self.record(path, Kind::Directory, Need::Warning, named_by) {
             return;
         }
-        let entries = files::entries(path);
+        if !holds_configuration {
+            return self.add_contents(path, named_by);
+        }
+        let entries = self.host.reader.names(path);
         if let Some(directory) = self.usage.paths.last_mut() {
             directory.entries = entries.clone();
         }
         // Subdirectories count only where a file names them.
         for file in entries.into_iter().flatten().map(|name| format!("{path}/{name}")) {
-            if Path::new(&file).is_file() {
+            if self.host.reader.metadata(&file).is_some_and(|found| found.is_file()) {
                 self.add(&file, Need::Warning, named_by);
             }
+        }
+    }
+
+    /// Lists the files of the directory that was recorded last, if it may be a web site or the like. A start succeeds
+    /// without them.
+    fn add_contents(&mut self, path: &str, named_by: Option<&str>) {
+        let is_site =
+            is_below(path, &["/srv", "/var/www"]) || !is_below(path, &["/var", "/etc", "/usr", "/dev"]);
+        let is_configured = named_by.is_some_and(|file| !is_packaged(file));
+        if !(self.is_single && is_site && is_configured && path.matches('/').count() > 1) {
+            return;
+        }
+        let below = self.host.reader.files_below(path, CONTENTS_MAX).into_iter().map(|(file, _)| file);
+        let is_content = |file: &String| {
+            !STATE_EXTENSIONS.contains(&extension(file)) && !self.host.masks.names_a_node(file)
+        };
+        let contents = below.filter(is_content).collect();
+        if let Some(directory) = self.usage.paths.last_mut() {
+            directory.contents = contents;
         }
     }
 
@@ -131,7 +174,7 @@ impl Collector<'_> {
 
     /// Adds the digests to the file that was recorded last. Returns its text, unless it cannot be compared.
     fn add_digests(&mut self, path: &str) -> Option<String> {
-        let text = files::comparable(path)?;
+        let text = self.host.reader.comparable(path)?;
         let digests = self.host.masks.digests(&text);
         self.usage.paths.last_mut()?.digests = digests;
         Some(text)
@@ -149,10 +192,16 @@ impl Collector<'_> {
         }
     }
 
-    /// Whether the path, as it is written or with its links resolved, is below a skipped one.
+    /// Whether the path, as it is written or with its links resolved, is skipped or moves with a resource.
     pub(super) fn is_skipped(&self, path: &str) -> bool {
-        let resolved = std::fs::canonicalize(path).unwrap_or_default();
-        is_below(path, &self.skipped) || is_below(&resolved.to_string_lossy(), &self.skipped)
+        let is_id =
+            |name: &str| name.split(|c: char| !c.is_ascii_hexdigit()).any(|run| run.len() >= ID_DIGITS_MIN);
+        is_below(path, &self.skipped)
+            || is_id(path)
+            || match self.host.reader.entry(path) {
+                Ok(entry) => is_below(&entry.target, &self.skipped),
+                Err(miss) => matches!(miss, Miss::Avoided(_)),
+            }
     }
 
     fn is_recorded(&self, path: &str) -> bool {
@@ -165,13 +214,12 @@ impl Collector<'_> {
             self.usage.is_partial = true;
             return false;
         }
-        let Some(metadata) = std::fs::metadata(path).ok().filter(|_| !self.is_recorded(path)) else {
-            return false;
-        };
+        let entry = self.host.reader.entry(path).ok().filter(|_| !self.is_recorded(path));
+        let Some(Entry { target, metadata, .. }) = entry else { return false };
         // The mount points are sorted, so the last one that matches is the innermost.
         let mount = self.mounts.iter().rfind(|(point, _)| Path::new(path).starts_with(point));
         if let Some((point, file_system)) = mount
-            && SHARED_FILE_SYSTEMS.contains(&file_system.as_str())
+            && files::is_shared_file_system(file_system)
         {
             self.usage.mounts.insert(point.clone());
         }
@@ -185,28 +233,33 @@ impl Collector<'_> {
             bytes: metadata.len(),
             is_writable: kind == Kind::Directory
                 && !is_below(path, &["/etc", "/usr"])
-                && files::unwritable(path).is_none(),
+                && self.host.reader.unwritable(path).is_none(),
             digests: Vec::new(),
             entries: None,
+            target,
+            is_seen: self.is_in_process && named_by.is_none(),
+            contents: Vec::new(),
         });
         true
     }
 }
 
-pub(super) fn is_configuration(path: &str) -> bool {
+pub fn is_packaged(path: &str) -> bool {
+    is_below(path, &PACKAGED_DIRECTORIES)
+}
+
+pub fn is_configuration(path: &str) -> bool {
     is_below(path, &CONFIGURATION_DIRECTORIES)
 }
 
 /// Whether a package or an administrator has put the file there, as opposed to the service itself.
-fn is_installed(path: &str, metadata: &Metadata) -> bool {
+pub fn is_installed(path: &str, metadata: &Metadata) -> bool {
     let extension = extension(path);
     if STATE_EXTENSIONS.contains(&extension) {
         return false;
     }
     let looks_installed = files::is_executable(metadata) || INSTALLED_EXTENSIONS.contains(&extension);
-    is_configuration(path)
-        || is_below(path, &PACKAGED_DIRECTORIES)
-        || (looks_installed && !path.starts_with("/var/"))
+    is_configuration(path) || is_packaged(path) || (looks_installed && !path.starts_with("/var/"))
 }
 
 fn extension(path: &str) -> &str {

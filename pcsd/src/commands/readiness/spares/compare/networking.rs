@@ -22,6 +22,17 @@ impl Spare<'_> {
         }
     }
 
+    /// Warns if clients in other networks could reach the service only on the active node.
+    pub(super) fn check_default_route(&mut self, candidate: &Candidate) {
+        let Spare { host, usage, here, active_node, .. } = *self;
+        let has_clients = managed_address(candidate).is_some()
+            || usage.ports.iter().any(|port| !port.address.is_loopback());
+        let is_managed = || host.candidates.iter().any(|other| other.agent.name == "Route");
+        if usage.has_default_route && has_clients && !is_managed() && !network::has_default_route() {
+            self.warn("no-route", "default", format!("{here} has no default route, unlike {active_node}"));
+        }
+    }
+
     /// Checks that no other program listens on the service's ports here.
     pub(super) fn check_ports(&mut self) {
         let Spare { host, usage, .. } = *self;

@@ -2,16 +2,17 @@
 
 use super::{Spare, parameter};
 use crate::commands::readiness::spares::files::{self, is_below};
+use crate::commands::readiness::spares::reader::Miss;
 use crate::commands::readiness::spares::usage::{Kind, Need, PathUse};
 use rhapsody_readiness::{Candidate, FILE_DIFFERS_FIX, warning};
 use std::collections::BTreeSet;
 use std::fs::Metadata;
-use std::io::{self, ErrorKind};
 
 impl Spare<'_> {
     /// Compares all paths. `has_other_version` is true if one of the service's packages has another version here.
     pub(super) fn compare_paths(&mut self, has_other_version: bool) {
         let usage = self.usage;
+        let has_other_release = usage.paths.iter().any(|used| self.is_other_release(used));
         let mut same_files: BTreeSet<&String> = BTreeSet::new();
         for used in &usage.paths {
             // A path that was found in a file, such as an include, is needed here only if that file is the same here.
@@ -21,16 +22,59 @@ impl Spare<'_> {
             if used.named_by.as_ref().is_some_and(|file| !same_files.contains(file)) {
                 continue;
             }
-            if !has_other_version {
+            let lasting = self.result.lasting.clone();
+            if !has_other_version && !has_other_release {
                 self.compare_size(used);
             }
-            self.check_writable(used);
-            // Another version of a program may need other libraries.
-            let need = if used.kind == Kind::Library && has_other_version { Need::Doubt } else { used.need };
-            if self.compare_path(used, need) {
+            // Another version of a program may use other libraries and paths.
+            let may_be_unused =
+                (used.is_seen || used.kind == Kind::Library) && (has_other_version || has_other_release);
+            if self.compare_path(used, if may_be_unused { Need::Doubt } else { used.need }) {
                 same_files.insert(&used.path);
             }
+            // The service has done without it if it has run here.
+            if used.is_seen {
+                self.result.lasting = lasting;
+            }
+            self.check_writable(used);
+            if !has_other_release {
+                self.compare_site(used);
+            }
         }
+    }
+
+    /// Whether the path shows that this node has another release of the service, outside any package.
+    fn is_other_release(&self, used: &PathUse) -> bool {
+        let reader = &self.host.reader;
+        match (used.kind, reader.entry(&used.path)) {
+            (Kind::Library | Kind::Device | Kind::Socket, _) => false,
+            (kind, Ok(entry)) => {
+                let is_rewritten =
+                    kind == Kind::Program && !used.digests.is_empty() && !self.has_same_settings(used);
+                is_rewritten || !(used.target.is_empty() || used.target == entry.target)
+            }
+            (kind, Err(_)) => kind == Kind::Program && used.is_seen && used.need != Need::Loss,
+        }
+    }
+
+    /// Warns if a directory lacks files that the service hands out on the active node.
+    fn compare_site(&mut self, used: &PathUse) {
+        let Spare { host, id, here, active_node, .. } = *self;
+        let is_absent = |path: &str| host.reader.entry(path).err() == Some(Miss::Absent);
+        if used.contents.is_empty() || is_absent(&used.path) || self.follows_unknown_resource() {
+            return;
+        }
+        let mut missing = used.contents.iter().filter(|path| is_absent(path));
+        let Some(first) = missing.next() else { return };
+        let files = match missing.count() {
+            0 => format!("{first} is"),
+            more => format!("{first} and {more} more files are"),
+        };
+        self.warn(
+            "path-missing",
+            &used.path,
+            format!("{files} missing on {here}, unlike on {active_node}, where {id} runs"),
+        );
     }
 
     /// Warns of a program or library that has another size here, and so may be damaged.
@@ -39,7 +83,7 @@ impl Spare<'_> {
         let path = &used.path;
         let is_binary = matches!(used.kind, Kind::Program | Kind::Library) && used.digests.is_empty();
         if is_binary
-            && let Ok(metadata) = std::fs::metadata(path)
+            && let Some(metadata) = self.host.reader.metadata(path)
             && metadata.len() != used.bytes
         {
             let text =
@@ -52,7 +96,7 @@ impl Spare<'_> {
         let Spare { id, here, active_node, .. } = *self;
         let path = &used.path;
         if used.is_writable
-            && let Some(state) = files::unwritable(path)
+            && let Some(state) = self.host.reader.unwritable(path)
         {
             let text =
                 format!("The file system of {path} is {state} on {here}, and {id} uses it on {active_node}");
@@ -66,10 +110,10 @@ impl Spare<'_> {
         if self.is_active && used.digests.is_empty() && used.entries.is_none() {
             return false;
         }
-        let metadata = match std::fs::metadata(&used.path) {
-            Ok(metadata) => metadata,
-            Err(error) => {
-                self.add_unreadable(&used.path, need, &error);
+        let metadata = match self.host.reader.entry(&used.path) {
+            Ok(entry) => entry.metadata,
+            Err(miss) => {
+                self.add_unreadable(used, need, &miss);
                 return false;
             }
         };
@@ -81,13 +125,14 @@ impl Spare<'_> {
     }
 
     /// Adds the loss, warning or doubt for a path that is missing here, or cannot be examined.
-    fn add_unreadable(&mut self, path: &str, need: Need, error: &io::Error) {
+    fn add_unreadable(&mut self, used: &PathUse, need: Need, miss: &Miss) {
         let Spare { id, here, active_node, .. } = *self;
-        let is_missing = matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory);
+        let (path, is_missing) = (&used.path, *miss == Miss::Absent);
+        let is_refuted = self.has_run && !matches!(used.kind, Kind::Directory | Kind::Device);
         let may_appear = self.follows_unknown_resource() && !is_below(path, &["/etc", "/usr"]);
         if !is_missing || may_appear || need == Need::Doubt {
             self.result.has_doubt = true;
-        } else if need == Need::Loss && !self.is_active {
+        } else if need == Need::Loss && !self.is_active && !is_refuted {
             self.result.losses.push(format!("{path} is missing, which {id} uses on {active_node}"));
         } else {
             let text = format!("{path} is missing on {here}, and {id} uses it on {active_node}");
@@ -106,7 +151,7 @@ impl Spare<'_> {
             && need == Need::Loss
             && used.named_by.as_ref().is_none_or(|file| file.ends_with(".service"))
             && !is_below(path, &["/etc"]);
-        if is_executed && !files::is_executable(metadata) && !self.is_active {
+        if is_executed && !files::is_executable(metadata) && !self.is_active && !self.has_run {
             self.result.losses.push(format!("{path} is not executable"));
             return;
         }
@@ -124,7 +169,7 @@ impl Spare<'_> {
     /// Warns of each file in a configuration directory that the active node does not have.
     fn compare_entries(&mut self, directory: &str, their_entries: &[String]) {
         let Spare { host, id, here, active_node, .. } = *self;
-        for name in files::entries(directory).into_iter().flatten() {
+        for name in host.reader.names(directory).into_iter().flatten() {
             if !their_entries.contains(&name) && !host.masks.names_a_node(&name) {
                 let path = format!("{directory}/{name}");
                 let text =
@@ -136,16 +181,21 @@ impl Spare<'_> {
 
     /// Returns whether the file has the same settings here, and warns if not.
     fn compare_contents(&mut self, used: &PathUse) -> bool {
-        let Spare { host, here, active_node, .. } = *self;
+        let Spare { here, active_node, .. } = *self;
         let path = &used.path;
         self.result.compared_files.insert(path.clone());
-        let digests = files::comparable(path).map(|text| host.masks.digests(&text)).unwrap_or_default();
-        let is_same = digests.iter().zip(&used.digests).any(|(ours, theirs)| ours == theirs);
+        let is_same = self.has_same_settings(used);
         if !is_same {
             let text = format!("{path} differs between {active_node} and {here}");
             self.result.warnings.push(warning(format!("file-differs@{path}"), text, FILE_DIFFERS_FIX));
         }
         is_same
+    }
+
+    fn has_same_settings(&self, used: &PathUse) -> bool {
+        let text = self.host.reader.comparable(&used.path);
+        let digests = text.map(|text| self.host.masks.digests(&text)).unwrap_or_default();
+        digests.iter().zip(&used.digests).any(|(ours, theirs)| ours == theirs)
     }
 
     /// Checks that a symlink resource can create its link. Without `backup_suffix`, the agent replaces no existing
@@ -156,17 +206,32 @@ impl Spare<'_> {
             return;
         };
         let directory = files::parent(link);
-        if is_below(directory, &host.layout.moving_paths) || self.follows_unknown_resource() {
+        if self.follows_unknown_resource() {
             return;
         }
-        let resolve = |path: &str| std::fs::canonicalize(path).ok();
-        if resolve(&format!("{directory}/")).is_none() {
-            self.result.losses.push(format!("{directory} is missing, where {id} makes its link"));
-            return;
-        }
-        let Some(existing) = resolve(link) else { return };
-        let points_to_target = Some(existing) == parameter(candidate, "target").and_then(resolve);
-        if !points_to_target && parameter(candidate, "backup_suffix").is_none_or(str::is_empty) {
+        // The reader does not follow the link itself, which moves.
+        let name = link[directory.len()..].trim_start_matches('/').to_owned();
+        let examine = move |directory: &std::path::Path| {
+            let link = directory.join(name);
+            Ok(link
+                .symlink_metadata()
+                .is_ok()
+                .then(|| link.read_link().ok().map(|text| directory.join(text))))
+        };
+        let existing = match host.reader.run(&format!("{directory}/"), examine) {
+            Ok(Some(existing)) => existing,
+            Err(Miss::Absent) => {
+                return self.result.losses.push(format!("{directory} is missing, where {id} makes its link"));
+            }
+            Ok(None) | Err(_) => return,
+        };
+        let resolve = |path: &str| host.reader.entry(path).ok().map(|entry| entry.target);
+        // A link that leads nowhere is replaced.
+        let is_replaceable = existing.is_some_and(|leads_to| {
+            let resolved = leads_to.to_str().and_then(resolve);
+            resolved.is_none() || resolved == parameter(candidate, "target").and_then(resolve)
+        });
+        if !is_replaceable && parameter(candidate, "backup_suffix").is_none_or(str::is_empty) {
             self.result.losses.push(format!("{link} exists, and is not the link of {id}"));
         }
     }

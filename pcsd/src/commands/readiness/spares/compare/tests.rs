@@ -2,6 +2,7 @@
 
 use super::super::network;
 use super::super::processes::Processes;
+use super::super::reader::Reader;
 use super::super::usage::{Account, Kind, Port};
 use super::*;
 use rhapsody_scheduler::config::Agent;
@@ -23,11 +24,18 @@ fn host(name: &str) -> Host {
 
 /// The usage of a service whose only parameter names `/bin/sh`.
 fn shell_usage(active: &Host) -> Usage {
-    collect::describe_service(active, &service(&[("program", "/bin/sh")]), &[], &BTreeMap::new())
+    collect::describe_service(active, &service(&[("program", "/bin/sh")]), None, &BTreeMap::new())
 }
 
 fn compare_on(spare: &Host, usage: &Usage) -> Comparison {
-    compare_service(spare, &service(&[]), usage, None)
+    let candidate = service(&[]);
+    let usage = Usage { parameters: collect::parameters_digest(&candidate), ..copy(usage) };
+    compare_service(spare, &candidate, &usage, None)
+}
+
+/// The usage as another node receives it.
+fn copy(usage: &Usage) -> Usage {
+    serde_json::from_value(serde_json::json!(usage)).unwrap()
 }
 
 /// The usage of a service that listens on a TCP port at all IPv4 addresses.
@@ -70,7 +78,7 @@ fn a_missing_file_is_a_loss_unless_the_file_that_names_it_differs() {
 #[test]
 fn a_file_that_moves_with_the_service_is_not_compared() {
     let mut active = host("n1");
-    active.layout.moving_paths.push("/bin".to_owned());
+    active.reader = Reader::new(&["/bin".to_owned()]);
     assert!(shell_usage(&active).paths.is_empty());
 }
 
@@ -121,10 +129,33 @@ fn a_link_needs_its_directory_and_a_free_name() {
         let mut symlink =
             service(&[("link", link), ("target", "/dev/null"), ("backup_suffix", backup_suffix)]);
         symlink.agent.name = "symlink".into();
-        compare_service(&host("n2"), &symlink, &Usage::default(), None).losses.concat()
+        let usage = Usage { parameters: collect::parameters_digest(&symlink), ..Usage::default() };
+        compare_service(&host("n2"), &symlink, &usage, None).losses.concat()
     };
     assert!(losses("/bin/sh", "").contains("is not the link"));
     assert!(losses("/no-such-directory/link", "").contains("is missing"));
     assert_eq!(losses("/bin/sh", ".old"), "");
     assert_eq!(losses("/bin/no-such-link", ""), "");
+}
+
+#[test]
+fn a_library_of_another_release_is_no_loss() {
+    let mut usage = shell_usage(&host("n1"));
+    let mut library = copy(&usage).paths.remove(0);
+    (library.path, library.kind, library.is_seen) =
+        ("/opt/app-1.4.0/libpack.so".to_owned(), Kind::Library, true);
+    usage.paths.push(library);
+    assert_eq!(compare_on(&host("n2"), &usage).losses.len(), 1);
+    usage.paths[0].target = "/opt/app-1.4.0/sh".to_owned();
+    let comparison = compare_on(&host("n2"), &usage);
+    assert!(comparison.losses.is_empty() && comparison.lasting.is_empty() && !comparison.is_alike());
+}
+
+#[test]
+fn a_missing_part_of_a_site_is_not_outweighed_by_a_run() {
+    let mut usage = shell_usage(&host("n1"));
+    usage.paths[0].contents = vec!["/bin/sh".to_owned(), "/bin/no-such-page".to_owned()];
+    let comparison = compare_on(&host("n2"), &usage);
+    assert!(comparison.warnings[0].text.starts_with("/bin/no-such-page is missing on n2"));
+    assert!(comparison.lasting.contains(&comparison.warnings[0].id));
 }

@@ -1,0 +1,56 @@
+//! Reads the dates of the certificates that a service's files name.
+
+use super::reader::Reader;
+use super::usage::{Kind, Usage};
+use super::{files, settings};
+use rhapsody_readiness::{Finding, warning};
+use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::PemObject;
+use std::collections::BTreeSet;
+
+const NOTICE_DAYS: i64 = 30;
+const SECONDS_PER_DAY: i64 = 86_400;
+/// A file with more certificates is a list of authorities, in which some have usually expired.
+const CHAIN_MAX: usize = 4;
+const FILE_BYTES_MAX: u64 = 64 << 10;
+
+pub struct Expiring {
+    pub finding: Finding,
+    pub has_expired: bool,
+}
+
+/// The certificates on this node that expire soon. This node's files may name others than those of the active node.
+pub fn expiring(reader: &Reader, usage: &Usage, id: &str, here: &str, now: i64) -> Vec<Expiring> {
+    let mut paths = BTreeSet::new();
+    for used in usage.paths.iter().filter(|used| used.kind == Kind::File) {
+        let text = if used.digests.is_empty() { None } else { reader.comparable(&used.path) };
+        let named = settings::named_paths(&text.unwrap_or_default(), Some(files::parent(&used.path)));
+        paths.extend(named.into_iter().map(|named| named.path).chain([used.path.clone()]));
+    }
+    let examine = |path: &String| {
+        // Some files in these directories block a reader, or are consumed by it.
+        let is_small = |metadata: std::fs::Metadata| (1..=FILE_BYTES_MAX).contains(&metadata.len());
+        if files::is_below(path, &["/proc", "/sys", "/dev"]) || !reader.metadata(path).is_some_and(is_small) {
+            return None;
+        }
+        let left_s = chain_expiry(&reader.head(path, FILE_BYTES_MAX)?)?.saturating_sub(now);
+        let state = match left_s {
+            ..=0 => "has expired".to_owned(),
+            _ if left_s < NOTICE_DAYS * SECONDS_PER_DAY => {
+                format!("expires in {} days", left_s / SECONDS_PER_DAY)
+            }
+            _ => return None,
+        };
+        let text = format!("The certificate {path} of {id} on {here} {state}");
+        let finding = warning(format!("certificate-file@{path}@{here}"), text, format!("renew it on {here}"));
+        Some(Expiring { finding, has_expired: left_s <= 0 })
+    };
+    paths.iter().filter_map(examine).collect()
+}
+
+/// A chain is refused as soon as one of its certificates has expired.
+fn chain_expiry(pem: &[u8]) -> Option<i64> {
+    let chain: Vec<_> = CertificateDer::pem_slice_iter(pem).map_while(Result::ok).collect();
+    let ends = chain.iter().filter_map(|certificate| rhapsody_tls::validity(certificate)).map(|(_, end)| end);
+    ends.min().filter(|_| chain.len() <= CHAIN_MAX)
+}

@@ -1,0 +1,196 @@
+//! The files and accounts that one run of a service has used, each with a stamp that shows a later change.
+//!
+//! This takes more than the comparison of two nodes does. A file too many only ends a proof early.
+
+use crate::auth::accounts;
+use crate::commands::readiness::spares::collect::paths::{is_configuration, is_installed, is_packaged};
+use crate::commands::readiness::spares::files::{self, is_below, parent};
+use crate::commands::readiness::spares::reader::{Entry, Miss, Reader};
+use crate::commands::readiness::spares::usage::{Kind, PathUse, Usage};
+use crate::commands::readiness::spares::{Host, masks};
+use rhapsody_agents_run::local_secrets;
+use rhapsody_readiness::Candidate;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+
+/// The directories in which the configuration of a program is named after it.
+const BY_NAME: [&str; 3] = ["/etc", "/etc/default", "/etc/sysconfig"];
+/// The files of the cluster itself are no inputs of a service.
+const OWN_NAMES: [&str; 3] = ["rhapsody", "corosync", "pacemaker"];
+/// Two names of at least this length belong together if one begins with the other, as `postgres` and `postgresql` do.
+const STEM_MIN: usize = 5;
+const VISITS_PER_TREE_MAX: usize = 400;
+const TREES_MAX: usize = 16;
+/// A file up to this size has not changed while its contents and permissions are the same.
+const DIGESTED_BYTES_MAX: u64 = 64 << 10;
+const USER_PREFIX: &str = "the user ";
+
+#[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Inputs {
+    /// The directories in which a new file is a change too.
+    trees: BTreeSet<String>,
+    /// The stamps by path, or by [`USER_PREFIX`] and name.
+    stamps: BTreeMap<String, Stamp>,
+}
+
+#[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+struct Stamp {
+    /// It is empty for a path that does not exist.
+    value: String,
+    /// Only a regular file has it. While it is the same, the contents need not be read again.
+    changed_ms: Option<i64>,
+}
+
+impl Inputs {
+    pub fn collect(host: &Host, candidate: &Candidate, usage: &Usage, previous: Option<&Inputs>) -> Inputs {
+        let mut trees: BTreeSet<String> =
+            usage.paths.iter().filter_map(|used| tree_of(used, usage)).collect();
+        trees.extend(named_after(&host.reader, &names_of(candidate, usage)));
+        let trees: BTreeSet<String> = trees.into_iter().take(TREES_MAX).collect();
+
+        let mut names = files_in(&host.reader, &trees);
+        names.extend(
+            usage.paths.iter().filter(|used| used.kind != Kind::Socket).map(|used| used.path.clone()),
+        );
+        names.extend(usage.further_files.iter().cloned());
+        names.extend(usage.users.iter().map(|user| format!("{USER_PREFIX}{}", user.name)));
+        let secret_names =
+            candidate.parameters.iter().filter(|(_, value)| value == local_secrets::PLACEHOLDER);
+        let secret_path = |name| host.secrets.join(&candidate.id).join(name).into_os_string().into_string();
+        names.extend(secret_names.filter_map(|(name, _)| secret_path(name).ok()));
+
+        let stamped = |name: String| {
+            let stamp = stamp(&host.reader, &name, previous.and_then(|inputs| inputs.stamps.get(&name)))?;
+            Some((name, stamp))
+        };
+        Inputs { trees, stamps: names.into_iter().filter_map(stamped).collect() }
+    }
+
+    /// An input that is different now. One that does not answer is left to [`Reader::take_unanswered`].
+    pub fn first_change(&self, reader: &Reader) -> Option<String> {
+        let differs = |(name, old): &(&String, &Stamp)| {
+            stamp(reader, name, Some(old)).is_some_and(|new| new.value != old.value)
+        };
+        let changed = self.stamps.iter().find(differs).map(|(name, _)| name.clone());
+        changed.or_else(|| {
+            files_in(reader, &self.trees).into_iter().find(|path| !self.stamps.contains_key(path))
+        })
+    }
+
+    /// The file that was written last, among those that `previous` does not have in the same state.
+    pub fn newest(&self, previous: Option<&Inputs>) -> Option<(String, i64)> {
+        let is_new = |(name, stamp): &(&String, &Stamp)| {
+            previous.and_then(|inputs| inputs.stamps.get(*name)).is_none_or(|old| old.value != stamp.value)
+        };
+        let times =
+            self.stamps.iter().filter(is_new).filter_map(|(name, stamp)| Some((name, stamp.changed_ms?)));
+        times.max_by_key(|(_, at_ms)| *at_ms).map(|(name, at_ms)| (name.clone(), at_ms))
+    }
+
+    /// Forgets the directories and devices that have gone with the stop of the service.
+    pub fn forget_transient(&mut self, reader: &Reader) {
+        self.stamps.retain(|name, stamp| {
+            let is_transient = stamp.changed_ms.is_none() && !stamp.value.is_empty() && name.starts_with('/');
+            !is_transient || reader.entry(name).err() != Some(Miss::Absent)
+        });
+    }
+}
+
+/// The directory that may hold further code or configuration beside this path, such as the modules of a script.
+fn tree_of(used: &PathUse, usage: &Usage) -> Option<String> {
+    let directory = match used.kind {
+        // A directory that belongs to the service holds its state.
+        Kind::Directory if usage.users.iter().all(|user| user.name != used.owner) => &used.path,
+        Kind::File | Kind::Program if !is_configuration(&used.path) => parent(&used.path),
+        _ => return None,
+    };
+    let is_general = directory.matches('/').count() < 2
+        || directory.ends_with("bin")
+        || is_packaged(directory)
+        || is_below(directory, &["/var", "/run", "/tmp", "/dev", "/etc/ssl", "/etc/pki", "/etc/systemd"]);
+    (!is_general).then(|| directory.to_owned())
+}
+
+fn files_in(reader: &Reader, trees: &BTreeSet<String>) -> BTreeSet<String> {
+    let found = trees.iter().flat_map(|tree| reader.files_below(tree, VISITS_PER_TREE_MAX));
+    found.filter(|(path, metadata)| is_installed(path, metadata)).map(|(path, _)| path).collect()
+}
+
+/// The stems of the names of the service's unit, programs and users.
+fn names_of(candidate: &Candidate, usage: &Usage) -> BTreeSet<String> {
+    let unit = (candidate.agent.class != "ocf").then_some(candidate.agent.name.as_str());
+    let names = usage.programs.iter().filter_map(|path| path.rsplit('/').next());
+    let names = names.chain(unit).chain(usage.users.iter().map(|user| user.name.as_str()));
+    names.map(stem).filter(|stem| !stem.is_empty() && !OWN_NAMES.contains(&stem.as_str())).collect()
+}
+
+/// `mysql` for `mysqld_safe`, and `java` for `java-17-openjdk`.
+fn stem(name: &str) -> String {
+    let letters = name.split(|c: char| !c.is_ascii_alphabetic()).next().unwrap_or_default();
+    letters.strip_suffix('d').unwrap_or(letters).to_lowercase()
+}
+
+/// The files and directories in `/etc` that have one of these stems. Most programs have their path compiled in.
+fn named_after(reader: &Reader, stems: &BTreeSet<String>) -> Vec<String> {
+    if stems.is_empty() {
+        return Vec::new();
+    }
+    let is_related = |name: &String| {
+        let found = stem(name);
+        let extends = |short: &str, long: &str| short.len() >= STEM_MIN && long.starts_with(short);
+        !files::is_backup(name)
+            && stems.iter().any(|stem| *stem == found || extends(stem, &found) || extends(&found, stem))
+    };
+    let list = |path: &Path| -> std::io::Result<Vec<String>> {
+        Ok(path.read_dir()?.flatten().filter_map(|entry| entry.file_name().into_string().ok()).collect())
+    };
+    let in_directory = |directory: &'static str| {
+        let names = reader.run(directory, list).unwrap_or_default().into_iter();
+        names.filter(is_related).map(move |name| format!("{directory}/{name}"))
+    };
+    BY_NAME.into_iter().flat_map(in_directory).collect()
+}
+
+/// Returns `None` if the path cannot be examined.
+fn stamp(reader: &Reader, name: &str, old: Option<&Stamp>) -> Option<Stamp> {
+    if let Some(user) = name.strip_prefix(USER_PREFIX) {
+        let value = format!("{:?} {:?}", accounts::user_ids(user), accounts::groups_of(user));
+        return Some(Stamp { value, changed_ms: None });
+    }
+    let Entry { target, metadata, changed_ms } = match reader.entry(name) {
+        Ok(entry) => entry,
+        Err(Miss::Absent) => return Some(Stamp::default()),
+        Err(_) => return None,
+    };
+    if !metadata.is_file() {
+        // Where a device's link leads, and a directory's mode, may depend on whether the service runs.
+        return Some(Stamp {
+            value: if metadata.is_dir() { target } else { "device".to_owned() },
+            changed_ms: None,
+        });
+    }
+    let value = if metadata.len() > DIGESTED_BYTES_MAX || is_packaged(&target) {
+        format!("{target} {} {changed_ms}", metadata.len())
+    } else if let Some(old) =
+        old.filter(|old| old.changed_ms == Some(changed_ms) && old.value.starts_with(&target))
+    {
+        old.value.clone()
+    } else {
+        let contents =
+            reader.run(name, |path| Ok((files::head(path, DIGESTED_BYTES_MAX), capabilities(path))));
+        let (bytes, capabilities) = contents.ok()?;
+        let access = (metadata.mode(), metadata.uid(), metadata.gid(), capabilities);
+        format!("{target} {} {}", masks::digest_bytes(&bytes?), masks::digest(&format!("{access:?}")))
+    };
+    Some(Stamp { value, changed_ms: Some(changed_ms) })
+}
+
+fn capabilities(path: &Path) -> Vec<u8> {
+    let mut value = [0; 32];
+    let length = rustix::fs::getxattr(path, "security.capability", &mut value[..]).unwrap_or(0);
+    value[..length].to_vec()
+}

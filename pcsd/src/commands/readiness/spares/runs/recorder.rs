@@ -1,0 +1,269 @@
+//! Records each run on this node that outlives the watch of a drain, and each failure. It only reads the cluster.
+
+use super::{Record, Records, Run};
+use crate::app::App;
+use crate::cluster_files;
+use crate::commands::readiness::cache::SMALL_CIB_BYTES;
+use crate::commands::readiness::spares::reader::Reader;
+use crate::commands::readiness::spares::usage::Port;
+use crate::commands::readiness::spares::{Host, collect, files, on_host};
+use crate::commands::rolling::view::{Instance, View};
+use crate::commands::rolling::{background_ctx, default_watch_s};
+use crate::commands::{Ctx, Done};
+use rhapsody_api::core::CRASHED;
+use rhapsody_readiness::{Candidate, Layout};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+const TICK: Duration = Duration::from_secs(1);
+/// After a look at the cluster, the recorder pauses for this many times its duration.
+const REST_FACTOR: u32 = 50;
+const REST_MAX: Duration = Duration::from_secs(30);
+/// A large CIB must have been unchanged for this many ticks, so that the recorder never competes with a failover.
+const QUIET_TICKS: u32 = 5;
+
+/// A run that is not on record yet.
+pub(super) struct Pending {
+    pub id: String,
+    pub mark: String,
+    /// When it started by the CIB, in seconds since 1970.
+    pub since_s: i64,
+    pub watch_s: i64,
+    pub is_replica: bool,
+}
+
+pub async fn run(app: Arc<App>) {
+    let (mut version, mut quiet_ticks) = (None, 0);
+    // When to look again although the CIB is unchanged, in seconds since 1970.
+    let mut due: Option<i64> = None;
+    let mut is_large = false;
+    loop {
+        tokio::time::sleep(TICK).await;
+        let Ok(current) = app.engine().version().await else { continue };
+        quiet_ticks += 1;
+        if current.is_none() || current != version {
+            (quiet_ticks, due) = (if current.is_none() { QUIET_TICKS } else { 0 }, Some(0));
+            version = current;
+        }
+        quiet_ticks = quiet_ticks.min(QUIET_TICKS);
+        if due.is_none_or(|due| due > now_s()) || (is_large && quiet_ticks < QUIET_TICKS) {
+            continue;
+        }
+        let (ctx, began) = (background_ctx(&app), Instant::now());
+        let Ok(view) = View::read(&ctx).await else { continue };
+        is_large = view.size() > SMALL_CIB_BYTES;
+        let rest = (began.elapsed() * REST_FACTOR).min(REST_MAX);
+        due = look(&ctx, view).await.unwrap_or(Some(now_s() + REST_MAX.as_secs() as i64));
+        if is_large {
+            tokio::time::sleep(rest).await;
+        }
+    }
+}
+
+fn now_s() -> i64 {
+    rhapsody_host::unix_seconds() as i64
+}
+
+/// Brings the records up to date. Returns when the next run outlives its watch.
+async fn look(ctx: &Ctx, view: Arc<View>) -> Done<Option<i64>> {
+    let here = cluster_files::own_name(&ctx.app);
+    // Until it has joined, this node may have an old status.
+    if !view.is_online(&here) {
+        return Ok(None);
+    }
+    ctx.app.readiness.end_refuted_proofs(&view);
+    let app = ctx.app.clone();
+    let follow = move || {
+        let records = app.readiness.runs.update(&app.paths, |records| {
+            let before = records.clone();
+            follow(Arc::make_mut(records), &view, &here);
+            *records != before
+        });
+        pending(&records, &view, &here)
+    };
+    let Ok(pending) = tokio::task::spawn_blocking(follow).await else { return Ok(None) };
+    let due = |run: &Pending| run.since_s + run.watch_s;
+    let (ripe, young): (Vec<_>, Vec<_>) = pending.into_iter().partition(|run| due(run) < now_s());
+    let mut next = young.iter().map(|run| due(run) + 1).min();
+    if !ripe.is_empty() {
+        let app = ctx.app.clone();
+        let restarted = on_host(ctx, move |host| record_runs(&app, host, &ripe, true)).await?;
+        next = next.into_iter().chain(restarted).min();
+    }
+    Ok(next)
+}
+
+/// Distinguishes the runs of a service on a node. It changes with a restart in place too.
+fn mark(view: &View, instance: &Instance) -> String {
+    let crash = view.attribute(instance.node, &format!("{CRASHED}{}", instance.id));
+    format!("{} {}", view.running_since(instance), crash.unwrap_or_default())
+}
+
+/// Applies the failures, starts and stops on this node to the records.
+pub(super) fn follow(records: &mut Records, view: &View, here: &str) {
+    let config = &view.cluster.config;
+    let configured: BTreeSet<&str> =
+        view.services().map(|primitive| config[primitive].name.as_str()).collect();
+    records.retain(|id, _| configured.contains(id.as_str()));
+    for failure in view.failures().into_iter().filter(|failure| failure.node == here) {
+        let record = records.entry(failure.id.clone()).or_default();
+        if record.counted_failure.replace(failure.time) == Some(failure.time) {
+            continue;
+        }
+        record.end_proof();
+        let has_failed =
+            |task| view.attribute(here, &format!("fail-count-{}#{task}_0", failure.id)).is_some();
+        if has_failed("start") || has_failed("promote") {
+            record.failed_start = Some((failure.time, view.describe_failure(&failure)));
+        }
+    }
+    let running: BTreeMap<&str, i64> = view
+        .instances()
+        .filter(|instance| instance.node == here)
+        .map(|instance| (instance.id, view.running_since(&instance)))
+        .collect();
+    let mut reader = None;
+    for (id, record) in records {
+        if let Some(since_s) = running.get(id.as_str()) {
+            record.failed_start.take_if(|(at, _)| *at < *since_s);
+        } else if let Some(run) = &mut record.run
+            && !view.is_active_on(id, here)
+            && run.mark.take().is_some()
+        {
+            let new_reader = || Reader::new(&Layout::new(&view.cib, now_s()).moving_paths);
+            run.inputs.forget_transient(reader.get_or_insert_with(new_reader));
+        }
+    }
+}
+
+impl Record {
+    fn end_proof(&mut self) {
+        if let Some(run) = &mut self.run {
+            run.proved_ms = None;
+        }
+    }
+}
+
+/// The runs on this node that are monitored, and that are not proved yet.
+pub(super) fn pending(records: &Records, view: &View, here: &str) -> Vec<Pending> {
+    let is_new = |run: &Pending| {
+        let recorded = records.get(&run.id).and_then(|record| record.run.as_ref());
+        recorded
+            .is_none_or(|recorded| recorded.mark.as_ref() != Some(&run.mark) || recorded.proved_ms.is_none())
+    };
+    let is_watched = |instance: &Instance| {
+        instance.node == here
+            && view.cluster.observed[instance.primitive].managed
+            && view.is_monitored(instance)
+    };
+    let describe = |instance: Instance| {
+        let mut run = Pending::of(view, &instance);
+        // A failure that was ignored has restarted nothing.
+        let failure = records.get(instance.id).and_then(|record| record.counted_failure);
+        run.since_s = run.since_s.max(failure.unwrap_or(0));
+        run
+    };
+    view.instances().filter(is_watched).map(describe).filter(is_new).collect()
+}
+
+impl Pending {
+    fn of(view: &View, instance: &Instance) -> Pending {
+        Pending {
+            id: instance.id.to_owned(),
+            mark: mark(view, instance),
+            since_s: view.running_since(instance),
+            is_replica: !instance.promoted && view.cluster.config.is_promotable(instance.primitive),
+            watch_s: default_watch_s(view.monitor_interval_ms(instance.primitive)) as i64,
+        }
+    }
+}
+
+/// Stores what these runs use, and with `is_proof` that they have outlived their watch. Returns when to look again at
+/// a service whose process is younger than the CIB says.
+fn record_runs(app: &App, host: &Host, runs: &[Pending], is_proof: bool) -> Option<i64> {
+    let candidates: Vec<&Candidate> = host
+        .candidates
+        .iter()
+        .filter(|candidate| host.layout.runs_on(&candidate.id, &host.name))
+        .filter(|candidate| runs.iter().any(|run| run.id == candidate.id))
+        .collect();
+    let (units, mounts) = (collect::units(&candidates), files::mounts());
+    let (mut observed, mut next) = (Vec::new(), Vec::new());
+    for pending in runs {
+        let Some(candidate) = candidates.iter().find(|candidate| candidate.id == pending.id) else {
+            continue;
+        };
+        let usage = collect::describe_service(host, candidate, units.get(&candidate.id), &mounts);
+        let mut run = Run::observe(host, candidate, &usage, Some(pending.since_s));
+        let due_s = run.began_ms / 1000 + pending.watch_s;
+        let is_complete = host.reader.take_unanswered().is_empty();
+        if !is_complete || due_s > host.now_ms / 1000 {
+            next.push(if is_complete { due_s + 1 } else { now_s() + REST_MAX.as_secs() as i64 });
+            continue;
+        }
+        let earlier = host.records.get(&candidate.id).and_then(|record| record.run.as_ref());
+        let earlier = earlier.filter(|earlier| earlier.mark.as_ref() == Some(&pending.mark));
+        run.proved_ms =
+            if is_proof { Some(host.now_ms) } else { earlier.and_then(|earlier| earlier.proved_ms) };
+        run.refutes_validation = app.readiness.has_failed_validation(&candidate.id);
+        run.is_only_replica &= pending.is_replica;
+        run.mark = Some(pending.mark.clone());
+        observed.push((&candidate.id, run));
+    }
+    app.readiness.runs.update(&app.paths, |records| {
+        let has_changes = !observed.is_empty();
+        for (id, run) in observed {
+            let record = Arc::make_mut(records).entry(id.clone()).or_default();
+            record.failed_start.take_if(|_| is_proof);
+            record.run = Some(run);
+        }
+        has_changes
+    });
+    next.into_iter().min()
+}
+
+/// Records the present runs of these services for a rehearsal, which has its own watch. Returns the ports of all
+/// services on this node, or `None` if a run could not be recorded.
+pub async fn record_now(
+    ctx: &Ctx,
+    ids: BTreeSet<String>,
+    is_proof: bool,
+) -> Done<Option<BTreeMap<String, Vec<Port>>>> {
+    let (view, app) = (View::read(ctx).await?, ctx.app.clone());
+    on_host(ctx, move |host| {
+        let instances =
+            view.instances().filter(|instance| instance.node == host.name && ids.contains(instance.id));
+        let runs: Vec<Pending> =
+            instances.map(|instance| Pending { watch_s: 0, ..Pending::of(&view, &instance) }).collect();
+        let is_recorded = record_runs(&app, host, &runs, is_proof).is_none();
+        (is_recorded || !is_proof).then(|| collect::ports(host))
+    })
+    .await
+}
+
+/// Records that a rehearsal of these services has failed on this node.
+pub async fn record_failure(ctx: &Ctx, ids: BTreeSet<String>, reason: String) {
+    let app = ctx.app.clone();
+    let edit = move |records: &mut Arc<Records>| {
+        for id in ids {
+            let record = Arc::make_mut(records).entry(id).or_default();
+            record.end_proof();
+            record.failed_start = Some((now_s(), reason.clone()));
+        }
+        true
+    };
+    let _ = tokio::task::spawn_blocking(move || app.readiness.runs.update(&app.paths, edit)).await;
+}
+
+/// Answers a pcsd of 0.3.0, which keeps a proof as long as this value stays the same.
+pub async fn fingerprints(ctx: &Ctx, _: rhapsody_rest::Nothing) -> Done<BTreeMap<String, String>> {
+    on_host(ctx, |host| {
+        let fingerprint = |candidate: &Candidate| match super::proof(host, candidate, &Default::default()) {
+            super::Proof::Holds { at, .. } => Some((candidate.id.clone(), at.to_string())),
+            _ => None,
+        };
+        host.candidates.iter().filter_map(fingerprint).collect()
+    })
+    .await
+}

@@ -1,0 +1,203 @@
+//! Tests of the proofs, with real files. The service is a script, and this process stands for it.
+
+use super::super::processes::ServiceProcesses;
+use super::super::reader::Reader;
+use super::super::{certificates, collect};
+use super::*;
+use crate::commands::rolling::tests::clusters::{WEB, cluster, edited, set_transient};
+use rhapsody_scheduler::config::Agent;
+
+const HOUR_MS: i64 = 3_600_000;
+
+/// One node with the files of the service `web`.
+struct Node {
+    directory: tempfile::TempDir,
+    records: Records,
+}
+
+impl Node {
+    fn new() -> Node {
+        let node = Node { directory: tempfile::tempdir().unwrap(), records: Records::new() };
+        node.write("serve.py", "import pricing");
+        node.write("pricing.py", "RATE=19");
+        node
+    }
+
+    fn path(&self, name: &str) -> String {
+        // The prefix hides that the file is in /tmp, which the comparison ignores.
+        format!("/..{}/{name}", self.directory.path().display())
+    }
+
+    fn write(&self, name: &str, text: &str) {
+        // A change time has the resolution of the kernel's tick.
+        std::thread::sleep(std::time::Duration::from_millis(15));
+        std::fs::write(self.path(name), text).unwrap();
+    }
+
+    fn service(&self) -> Candidate {
+        Candidate {
+            id: "web".to_owned(),
+            agent: Agent { class: "ocf".into(), provider: Some("site".into()), name: "app".into() },
+            parameters: vec![("program".to_owned(), self.path("serve.py"))],
+            meta: Vec::new(),
+            is_single: true,
+        }
+    }
+
+    /// The node at a time when the service's process has this age.
+    fn host(&self, age_ms: i64) -> Host {
+        let now_ms = jiff::Timestamp::now().as_millisecond();
+        let process = ServiceProcesses { began_ms: Some(now_ms - age_ms), ..ServiceProcesses::default() };
+        Host {
+            name: "n2".to_owned(),
+            now_ms,
+            records: Arc::new(self.records.clone()),
+            services: [("web".to_owned(), process)].into(),
+            ..Host::default()
+        }
+    }
+
+    fn usage(&self, age_ms: i64) -> Usage {
+        let (host, service) = (self.host(age_ms), self.service());
+        let mut usage = collect::describe_service(&host, &service, None, &BTreeMap::new());
+        collect::add_state_of_inputs(&host, &service, &mut usage);
+        usage
+    }
+
+    /// Records a run that has just begun as proved.
+    fn prove(&mut self) {
+        let host = self.host(0);
+        let run = Run::observe(&host, &self.service(), &self.usage(0), None);
+        self.records.entry("web".to_owned()).or_default().run =
+            Some(Run { proved_ms: Some(host.now_ms), ..run });
+    }
+
+    fn proof(&self, active: &Usage) -> Proof {
+        proof(&self.host(0), &self.service(), active)
+    }
+
+    fn holds(&self) -> bool {
+        matches!(self.proof(&Usage::default()), Proof::Holds { .. })
+    }
+}
+
+#[test]
+fn a_proof_ends_when_a_module_changes_appears_or_goes_but_not_with_logs_or_a_rewrite() {
+    type Change = fn(&Node);
+    let changes: [(Change, bool); 6] = [
+        (|node| node.write("pricing.py", "RATE=20"), false),
+        (|node| node.write("json.py", ""), false),
+        (|node| std::fs::remove_file(node.path("pricing.py")).unwrap(), false),
+        (|node| node.write("pricing.py", "RATE=19"), true),
+        (|node| node.write("access.log.1", ""), true),
+        (|node| node.write("serve.py.bak", ""), true),
+    ];
+    for (number, (change, holds)) in changes.into_iter().enumerate() {
+        let mut spare = Node::new();
+        assert_eq!(spare.proof(&Usage::default()), Proof::Never);
+        spare.prove();
+        assert!(spare.holds());
+        change(&spare);
+        assert_eq!(spare.holds(), holds, "change {number}");
+    }
+}
+
+#[test]
+fn a_proof_ends_with_a_reboot() {
+    let mut spare = Node::new();
+    spare.prove();
+    let rebooted = Host { boot: "another".to_owned(), ..spare.host(0) };
+    assert!(matches!(proof(&rebooted, &spare.service(), &Usage::default()), Proof::Ended(_)));
+}
+
+#[test]
+fn a_later_change_on_the_active_node_ends_the_proof_even_after_a_restart_there() {
+    let (mut active, mut spare) = (Node::new(), Node::new());
+    active.prove();
+    spare.write("pricing.py", "RATE=19");
+    spare.prove();
+    assert!(matches!(spare.proof(&active.usage(0)), Proof::Holds { .. }));
+    active.write("pricing.py", "RATE=20");
+    active.prove();
+    assert!(matches!(spare.proof(&active.usage(0)), Proof::Ended(reason) if reason.contains("pricing.py")));
+}
+
+#[test]
+fn a_change_counts_from_the_start_that_first_used_it() {
+    let (mut active, mut spare) = (Node::new(), Node::new());
+    active.prove();
+    // The active node is upgraded while the service runs on the other one.
+    active.write("pricing.py", "RATE=20");
+    spare.write("pricing.py", "RATE=19");
+    spare.prove();
+    active.write("access.log", "");
+    assert!(matches!(spare.proof(&active.usage(0)), Proof::Ended(_)));
+}
+
+#[test]
+fn a_file_that_is_newer_than_the_process_or_gone_is_a_doubt() {
+    let mut active = Node::new();
+    assert!(active.usage(0).doubts.is_empty());
+    assert_eq!(active.usage(HOUR_MS).doubts[0].id, "changed-since-start@web");
+
+    active.prove();
+    let run = active.records.get_mut("web").unwrap().run.as_mut().unwrap();
+    (run.began_ms, run.changed) = (run.began_ms - HOUR_MS, None);
+    assert!(active.usage(HOUR_MS).doubts.is_empty());
+    std::fs::remove_file(active.path("pricing.py")).unwrap();
+    assert!(active.usage(HOUR_MS).doubts[0].text.contains("pricing.py"));
+}
+
+#[test]
+fn a_failed_start_stays_on_record_after_a_cleanup_until_the_service_starts_there() {
+    let (mut spare, sound) = (Node::new(), cluster(WEB, ""));
+    spare.prove();
+    let failed = edited(&sound, |cib| {
+        set_transient(cib, "n2", "fail-count-web#start_0", "INFINITY");
+        set_transient(cib, "n2", "last-failure-web#start_0", "1000");
+    });
+    for view in [&failed, &sound] {
+        recorder::follow(&mut spare.records, view, "n2");
+        assert_eq!(spare.proof(&Usage::default()), Proof::Failed("web failed on n2".to_owned()));
+    }
+    // The simulated service runs on n1.
+    recorder::follow(&mut spare.records, &sound, "n1");
+    assert!(matches!(spare.proof(&Usage::default()), Proof::Ended(_)));
+    assert_eq!(recorder::pending(&spare.records, &sound, "n1")[0].watch_s, 30);
+    assert!(recorder::pending(&spare.records, &sound, "n2").is_empty());
+}
+
+#[test]
+fn a_damaged_record_proves_nothing() {
+    let (mut node, temp) = (Node::new(), tempfile::tempdir().unwrap());
+    node.prove();
+    let paths = Paths::below(temp.path());
+    std::fs::create_dir_all(Store::path(&paths).parent().unwrap()).unwrap();
+    Store::default().update(&paths, |records| {
+        *records = Arc::new(node.records.clone());
+        true
+    });
+    assert!(load(&paths) == node.records);
+    let bytes = std::fs::read(Store::path(&paths)).unwrap();
+    for length in 0..bytes.len() {
+        std::fs::write(Store::path(&paths), &bytes[..length]).unwrap();
+        assert!(load(&paths).is_empty());
+    }
+}
+
+#[test]
+fn a_certificate_that_a_file_names_gets_a_warning_30_days_ahead() {
+    let node = Node::new();
+    let mut parameters = rcgen::CertificateParams::default();
+    parameters.not_after = rcgen::date_time_ymd(2030, 1, 1);
+    let end = 1_893_456_000;
+    node.write("own.pem", &parameters.self_signed(&rcgen::KeyPair::generate().unwrap()).unwrap().pem());
+    let usage = node.usage(0);
+    // This node's version of the file names a certificate that the active node does not know.
+    node.write("serve.py", &format!("load('{}')", node.path("own.pem")));
+    let states = [31, 29, -1].map(|days| {
+        let found = certificates::expiring(&Reader::default(), &usage, "web", "n2", end - days * 86_400);
+        found.first().map(|certificate| certificate.has_expired)
+    });
+    assert_eq!(states, [None, Some(false), Some(true)]);
+}
