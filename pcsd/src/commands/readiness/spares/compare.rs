@@ -165,7 +165,9 @@ impl Spare<'_> {
         self.check_certificates();
         self.check_firewall();
         self.check_default_route(candidate);
-        if !self.is_active {
+        if self.is_active {
+            self.check_listeners();
+        } else {
             self.check_link(candidate);
             self.compare_users();
             self.check_ports();

@@ -33,6 +33,26 @@ impl Spare<'_> {
         }
     }
 
+    /// Warns if the instance on this node does not listen at an address that would move here. It is not restarted then.
+    pub(super) fn check_listeners(&mut self) {
+        let Spare { host, usage, id, here, active_node, .. } = *self;
+        let moves =
+            |port: &&Port| host.layout.moving_addresses.iter().any(|text| text.parse() == Ok(port.address));
+        for port in usage.ports.iter().filter(moves) {
+            let is_same = |listener: &Socket| {
+                listener.has_port(port.protocol(), port.number)
+                    && network::overlap(listener.local.ip(), port.address)
+            };
+            if !host.listeners().any(is_same) {
+                let text = format!(
+                    "{id} listens at the {port} of {} on {active_node}, but not on {here}",
+                    port.address
+                );
+                self.warn("not-listening", &format!("{id}:{}", port.number), text);
+            }
+        }
+    }
+
     /// Checks that no other program listens on the service's ports here.
     pub(super) fn check_ports(&mut self) {
         let Spare { host, usage, .. } = *self;

@@ -106,6 +106,14 @@ fn a_port_on_a_moving_address_is_noted() {
 }
 
 #[test]
+fn a_running_instance_must_listen_at_the_address_that_would_move_to_it() {
+    let mut spare = host("n2");
+    spare.layout.moving_addresses.push("0.0.0.0".to_owned());
+    spare.layout.active.insert("svc".to_owned(), vec!["n1".to_owned(), "n2".to_owned()]);
+    assert!(compare_on(&spare, &listening_usage(80)).lasting.contains("not-listening@svc:80@n2"));
+}
+
+#[test]
 fn another_uid_is_a_loss_only_with_shared_storage() {
     let user = Account { name: "root".to_owned(), uid: 4711, gid: 0, groups: Vec::new() };
     let usage = Usage { users: vec![user], ..Usage::default() };
