@@ -6,7 +6,7 @@ mod detect;
 pub use detect::is_secret;
 
 use crate::Cib;
-use detect::secret_range;
+use detect::{embedded_password, secret_range};
 use rhapsody_xml::{Document, Element};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -15,6 +15,9 @@ pub const HIDDEN: &str = "****";
 
 /// Shorter secrets are not scrubbed from texts, because they would match almost everywhere.
 const SECRET_BYTES_MIN: usize = 3;
+
+/// A shorter path of a webhook may be an ordinary word, so texts are scrubbed only of its whole address.
+const KEY_BYTES_MIN: usize = 12;
 
 /// A value with its secret taken out.
 struct Masked {
@@ -27,7 +30,13 @@ struct Masked {
 fn mask(name: &str, value: &str) -> Option<Masked> {
     let range = secret_range(name, value)?;
     let shown = [&value[..range.start], HIDDEN, &value[range.end..]].concat();
-    Some(Masked { shown, secret: value[range].to_owned() })
+    let is_short_key = range.len() < KEY_BYTES_MIN && name.is_empty() && embedded_password(value).is_none();
+    Some(Masked { shown, secret: if is_short_key { value } else { &value[range] }.to_owned() })
+}
+
+/// The value with [`HIDDEN`] in place of its secret, if it has one. The name of a recipient's value is empty.
+pub fn shown(name: &str, value: &str) -> Option<String> {
+    mask(name, value).map(|masked| masked.shown)
 }
 
 /// An element whose value may hold a secret: an nvpair, or the recipient of an alert.
@@ -120,7 +129,9 @@ pub fn scrub_given(text: String, params: &BTreeMap<String, String>) -> String {
 
 /// Whether `value` has a secret, and `shown` is that value with the secret hidden.
 pub fn is_shown_as(name: &str, value: &str, shown: &str) -> bool {
-    shown != value && mask(name, value).is_some_and(|masked| masked.shown == shown)
+    // Release 0.3.0 shows a recipient like any option, with only its password hidden.
+    let names = [name, if name.is_empty() { "value" } else { name }];
+    shown != value && names.iter().any(|name| mask(name, value).is_some_and(|masked| masked.shown == shown))
 }
 
 /// Whether the value has the placeholder in place of a secret.

@@ -1,5 +1,6 @@
 //! Operations on alerts and their recipients.
 
+use crate::cib_diff::masked;
 use crate::dto::nvset::{self as dto, Nvset};
 use crate::resource::create::{Attributes, pairs};
 use crate::resource::tree;
@@ -275,7 +276,7 @@ fn check_duplicate_value(
         .any(|recipient| Some(recipient) != updated && doc.attr(recipient, "value") == Some(value));
     if is_duplicate {
         let id = tree::id(doc, alert);
-        work.forceable(force, messages::cib_alert_recipient_already_exists(&id, value));
+        work.forceable(force, messages::cib_alert_recipient_already_exists(&id, &masked("", value)));
     }
 }
 

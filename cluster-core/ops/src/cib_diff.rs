@@ -14,6 +14,7 @@ pub fn masked(name: &str, value: &str) -> String {
     match value {
         "" | EXTERNAL_SECRET => value.to_owned(),
         _ if secrets::is_secret(name) => secrets::HIDDEN.to_owned(),
+        _ if name.is_empty() => secrets::shown(name, value).unwrap_or_else(|| value.to_owned()),
         _ => secrets::scrub_given(value.to_owned(), &[(name.to_owned(), value.to_owned())].into()),
     }
 }
@@ -152,7 +153,7 @@ fn label_with_attributes(doc: &Document, element: Element, mask: Mask) -> String
     }
     let mut text = label(doc, element);
     for (name, value) in doc.attrs(element).filter(|(name, _)| *name != "id") {
-        // The value of a recipient may be an address with a password.
+        // The value of a recipient may be the address of a webhook.
         let value = if name == "value" { mask("", value) } else { value.to_owned() };
         text.push_str(&format!(" {name}={}", printable_word(&value)));
     }

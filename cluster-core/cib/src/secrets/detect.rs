@@ -33,6 +33,9 @@ const SECRET_NAME_PARTS: &[&str] = &[
 /// These match only whole words of a name, so that `bypass` is not a secret.
 const SECRET_WORDS: &[&str] = &["pass", "pw", "pwd", "psk"];
 
+/// The beginnings of the chats' paths, which are the same for all their webhooks.
+const PUBLIC_PATHS: [&str; 3] = ["/hooks/", "/services/", "/api/webhooks/"];
+
 /// Whether an option of this name holds a secret.
 pub fn is_secret(name: &str) -> bool {
     let name = name.to_lowercase();
@@ -40,7 +43,8 @@ pub fn is_secret(name: &str) -> bool {
         || name.split(['_', '-']).any(|word| SECRET_WORDS.contains(&word))
 }
 
-/// The range of `value` that is secret: all of it if the option's name says so, otherwise an embedded password.
+/// The range of `value` that is secret: all of it if the option's name says so, otherwise an embedded password. An
+/// empty name stands for the recipient of an alert.
 pub(super) fn secret_range(name: &str, value: &str) -> Option<Range<usize>> {
     if value.is_empty() {
         return None;
@@ -48,7 +52,27 @@ pub(super) fn secret_range(name: &str, value: &str) -> Option<Range<usize>> {
     if is_secret(name) {
         return Some(0..value.len());
     }
+    let password = embedded_password(value);
+    let Some(key) = webhook_key(value).filter(|_| name.is_empty()) else { return password };
+    match password {
+        // Release 0.3.0 hides only the password, and its placeholder must never be stored.
+        Some(password) if value[password.clone()] == *super::HIDDEN => Some(password),
+        Some(password) => Some(password.start.min(key.start)..key.end),
+        None => Some(key),
+    }
+}
+
+pub(super) fn embedded_password(value: &str) -> Option<Range<usize>> {
     password_in_address(value).or_else(|| secrets_in_options(value))
+}
+
+/// The range of the path and the query of a web address. Whoever knows those of a webhook can post to it.
+fn webhook_key(value: &str) -> Option<Range<usize>> {
+    let (scheme, rest) = value.split_once("://")?;
+    let path = &rest[rest.find(['/', '?'])?..];
+    let key = PUBLIC_PATHS.iter().find_map(|public| path.strip_prefix(public)).unwrap_or(&path[1..]);
+    let is_web = ["http", "https"].contains(&scheme.to_ascii_lowercase().as_str());
+    (is_web && !key.is_empty()).then(|| value.len() - key.len()..value.len())
 }
 
 /// The range of the password in `https://user:password@host/path`.

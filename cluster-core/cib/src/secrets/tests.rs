@@ -65,7 +65,7 @@ fn only_the_digests_of_resources_with_secrets_are_hidden() {
 
 #[test]
 fn a_password_in_an_address_is_hidden() {
-    let shown = |value: &str| mask("", value).map(|masked| masked.shown);
+    let shown = |value: &str| mask("url", value).map(|masked| masked.shown);
     assert_eq!(shown("https://joe:a:b@c@hook/x?y=@").as_deref(), Some("https://joe:****@hook/x?y=@"));
     for plain in ["https://hook/a:b@c", "https://joe@hook/", "https://joe:@hook", "joe:pw@hook", "", "://"] {
         assert_eq!(shown(plain), None, "{plain}");
@@ -123,4 +123,31 @@ fn a_placeholder_without_a_matching_secret_is_refused() {
     for new in [other_id, other_name, other_host] {
         assert_eq!(put_back(&cib_with_secrets(), &mut cib(&new)).unwrap_err().owner, "f");
     }
+}
+
+#[test]
+fn the_path_of_a_recipient_is_hidden_and_restored() {
+    let with_recipient =
+        |value: &str| Document::parse(&format!("<cib><recipient id='r' value='{value}'/></cib>")).unwrap();
+    for (value, expected) in [
+        ("https://hooks.example/services/T1/B2/key", "https://hooks.example/services/****"),
+        ("HTTP://chat:8000/a", "HTTP://chat:8000/****"),
+        ("https://chat?sig=key", "https://chat?****"),
+        ("https://chat/key?token=t", "https://chat/****"),
+        ("https://joe:pw@chat/key", "https://joe:****"),
+        ("https://chat/hooks/", "https://chat/hooks/"),
+        ("https://chat/", "https://chat/"),
+        ("/var/log/events", "/var/log/events"),
+    ] {
+        let mut doc = with_recipient(value);
+        hide(&mut doc);
+        assert_eq!(doc.to_xml(), with_recipient(expected).to_xml());
+        assert_eq!(put_back(&with_recipient(value), &mut doc), Ok(()));
+        assert_eq!(doc.to_xml(), with_recipient(value).to_xml());
+    }
+    let (old, mut of_older_release) =
+        (with_recipient("https://joe:pw@chat/key"), with_recipient("https://joe:****@chat/key"));
+    assert_eq!(put_back(&old, &mut of_older_release), Ok(()));
+    assert_eq!(of_older_release.to_xml(), old.to_xml());
+    assert_eq!(scrub("shop".to_owned(), &hide(&mut with_recipient("http://chat/shop"))), "shop");
 }

@@ -6,7 +6,7 @@ use crate::resource::create::Attributes;
 use crate::resource::tree;
 use crate::work::{Stop, Work};
 use rhapsody_api::messages;
-use rhapsody_cib::Cib;
+use rhapsody_cib::{Cib, secrets};
 use rhapsody_xml::Element;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -89,8 +89,9 @@ fn write_recipients(work: &mut Work<'_>, target: &Target<'_>, specs: Vec<Recipie
     let mut unmatched: Vec<Element> =
         target.existing.into_iter().flat_map(|alert| work.cib.children_named(alert, "recipient")).collect();
     for spec in specs {
+        let is_meant = |value: &str| value == spec.value || secrets::is_shown_as("", value, &spec.value);
         let position =
-            unmatched.iter().position(|recipient| work.cib.attr(*recipient, "value") == Some(&spec.value));
+            unmatched.iter().position(|recipient| work.cib.attr(*recipient, "value").is_some_and(is_meant));
         let existing = position.map(|position| unmatched.remove(position));
         let current = existing.map(|recipient| read_recipient(&work.cib, recipient)).unwrap_or_default();
         let request = alert::RecipientRequest {

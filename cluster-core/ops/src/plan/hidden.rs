@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 /// returned as it is. `None` means that neither the name nor the form of the value indicates a secret.
 pub fn masked(name: &str, value: &str) -> Option<String> {
     // If the name does not mark a secret, one can only occur in a URL or in a list of options.
-    if !value.contains(['@', '=']) && !secrets::is_secret(name) {
+    if !value.contains(['@', '=', ':']) && !secrets::is_secret(name) {
         return None;
     }
     let masked = crate::cib_diff::masked(name, value);
@@ -28,6 +28,7 @@ pub fn mask_step(step: Step, unmarked: &BTreeSet<String>, reports: &mut [Report]
     let mut params = step.request.params();
     let mut hidden_values = BTreeSet::new();
     visit_strings("", &mut params, &mut |name, value| {
+        let name = if name == "recipient_value" { "" } else { name };
         if let Some(shown) = masked(name, value).or_else(|| unmarked.contains(value).then(|| HIDDEN.into())) {
             hidden_values.insert(std::mem::replace(value, shown));
         }

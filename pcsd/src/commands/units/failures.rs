@@ -119,8 +119,8 @@ fn describe(
 fn mask_line(line: &str) -> String {
     // One call of `masked` handles either a single URL or the pairs, so two passes are needed. The first hides each
     // `://` from it, so that it masks the pairs. The second gives it one word at a time, so that it masks every URL.
-    let without_pairs = masked("", &line.replace("://", "\0")).replace('\0', "://");
-    without_pairs.split(' ').map(|word| masked("", word)).collect::<Vec<_>>().join(" ")
+    let without_pairs = masked("line", &line.replace("://", "\0")).replace('\0', "://");
+    without_pairs.split(' ').map(|word| masked("word", word)).collect::<Vec<_>>().join(" ")
 }
 
 #[cfg(test)]
