@@ -1,6 +1,8 @@
 //! Finds the settings that the cluster would not read as they were meant: a value that does not fit its type in the
 //! table of options, or a name that is nearly one of the table's. Other names may belong to agents or to the site.
 
+mod alerts;
+
 use crate::cib::RESOURCE_ELEMENTS;
 use crate::score::HEALTH_COLOURS;
 use crate::{Cib, Role, Score, boolean, duration, nvpair};
@@ -20,7 +22,7 @@ const META_TABLES: &[&[Setting]] = &[PRIMITIVE_META, CLONE_META, OTHER_META];
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub struct Misread {
-    /// The id of the resource, the name of the node, or `crm_config`, `rsc_defaults` or `op_defaults`.
+    /// The id of the resource, alert or recipient, the name of the node, or `crm_config`, `rsc_defaults` or `op_defaults`.
     pub owner: String,
     pub name: String,
     /// One sentence, without its full stop.
@@ -53,6 +55,9 @@ pub fn all(cib: &Cib) -> Vec<Misread> {
             search.check_resource(element);
         }
     }
+    for alert in cib.alerts().into_iter().flat_map(|section| cib.children_named(section, "alert")) {
+        search.check_alert(alert);
+    }
     search.misreads
 }
 
@@ -73,8 +78,12 @@ enum Owner<'a> {
     ResourceDefaults,
     OperationDefaults,
     Node(&'a str),
+    /// A resource, an alert or a recipient.
     Resource(&'a str),
-    Operation { resource: &'a str, name: &'a str },
+    Operation {
+        resource: &'a str,
+        name: &'a str,
+    },
 }
 
 impl<'a> Owner<'a> {
