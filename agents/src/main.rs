@@ -68,7 +68,7 @@ enum Agent {
     /// A fence agent whose metadata and validation are generated from its description.
     Plugin(&'static glue::Plugin),
     /// An alert program, which sends one alert.
-    Alert(fn(&alert::Alert) -> Result<(), String>),
+    Alert(alert::Program),
 }
 
 impl Agent {

@@ -1,6 +1,6 @@
 //! Sends an alert through the machine's `sendmail`, which has the relay and its credentials configured.
 
-use super::{Alert, SEND_TIMEOUT};
+use super::{Alert, Failed, SEND_TIMEOUT};
 use crate::child;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -9,14 +9,21 @@ use std::process::{Command, Stdio};
 /// Keeps the subject well below the limit of 998 bytes for a header line, even as base64-encoded UTF-8.
 const SUBJECT_CHARS_MAX: usize = 120;
 
-pub fn send(alert: &Alert) -> Result<(), String> {
+pub fn send(alert: &Alert) -> Result<(), Failed> {
     let mut command = Command::new(alert.option("sendmail").unwrap_or("/usr/sbin/sendmail"));
     // With `-i` a line of only a dot does not end the message, and `-t` takes the recipients from its headers.
     command.args(["-i", "-t"]).stdout(Stdio::null());
     if let Some(from) = alert.option("from") {
-        command.args(["-f", from]);
+        command.args(["-f", envelope_sender(from)]);
     }
-    child::run(&mut command, &message(alert)?, SEND_TIMEOUT).map(drop)
+    child::run(&mut command, &message(alert)?, SEND_TIMEOUT)?;
+    Ok(())
+}
+
+/// The address in `Name <address>`. A mail server refuses a sender with a name, and msmtp does not remove it.
+fn envelope_sender(from: &str) -> &str {
+    let bracketed = from.rsplit_once('<').and_then(|(_, rest)| rest.split_once('>'));
+    bracketed.map_or(from, |(address, _)| address).trim()
 }
 
 /// The mail with its headers. The body has one sentence on each line.
@@ -65,5 +72,12 @@ mod tests {
         let message = message(&alert).unwrap();
         assert!(message.starts_with("To: a@b Bcc: c@d\nSubject: One X: y\n"), "{message}");
         assert!(message.ends_with("\n\nOne\nX: y.\nTwo.\n"), "{message}");
+    }
+
+    #[test]
+    fn the_envelope_has_only_the_address() {
+        for from in ["ha@example.com", "Cluster <ha@example.com>", "\"A <b>\" <ha@example.com> "] {
+            assert_eq!(envelope_sender(from), "ha@example.com");
+        }
     }
 }

@@ -1,12 +1,17 @@
 //! The alert programs `webhook` and `mail`.
 //!
 //! The engine calls them for every event, as it calls any alert, and they ignore those calls unless `events=all`.
-//! pcsd calls them with the kinds `failover`, `readiness`, `maintenance` and `test`.
+//! pcsd calls them with the kinds `failover`, `service`, `readiness`, `maintenance` and `test`.
 
+mod chat;
 pub mod mail;
+mod proxy;
+mod refusal;
+mod retry;
 pub mod webhook;
 
 use crate::to_string_lossy;
+use retry::Failed;
 use std::collections::BTreeMap;
 use std::process::ExitCode;
 use std::time::Duration;
@@ -14,6 +19,9 @@ use std::time::Duration;
 /// The timeout for sending. It is shorter than an alert's default timeout, so that the reason for a failure is
 /// reported.
 const SEND_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// Sends one alert.
+pub type Program = fn(&Alert) -> Result<(), Failed>;
 
 /// The environment variables of one call.
 pub struct Alert(BTreeMap<String, String>);
@@ -35,8 +43,8 @@ impl Alert {
 
     /// Whether the alert is to be sent: pcsd's always are, and the engine's only with `events=all`.
     fn is_selected(&self) -> bool {
-        matches!(self.event_field("kind"), "failover" | "readiness" | "maintenance" | "test")
-            || self.option("events") == Some("all")
+        matches!(self.event_field("kind"), "failover" | "service" | "readiness" | "maintenance" | "test")
+            || self.option("events").is_some_and(|events| events.eq_ignore_ascii_case("all"))
     }
 
     /// The message for a human reader.
@@ -64,21 +72,21 @@ impl Alert {
 }
 
 /// Reads the alert from the environment, and passes it to `send` if its kind is selected.
-pub fn main(send: fn(&Alert) -> Result<(), String>) -> ExitCode {
+pub fn main(send: Program) -> ExitCode {
     let variables = std::env::vars_os().map(|(name, value)| (to_string_lossy(name), to_string_lossy(value)));
     let alert = Alert(variables.collect());
     let result = match alert.event_field("kind") {
-        "" => Err("this is an alert program, which the cluster runs; see 'rhapsody alert --help'".to_owned()),
+        "" => Err("this is an alert program, which the cluster runs; see 'rhapsody alert --help'"
+            .to_owned()
+            .into()),
         _ if alert.is_selected() => send(&alert),
         _ => Ok(()),
     };
-    match result {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(reason) => {
-            eprintln!("{reason}");
-            ExitCode::FAILURE
-        }
-    }
+    let Err(Failed { reason, retry_after }) = result else { return ExitCode::SUCCESS };
+    eprintln!("{reason}");
+    let Some(delay) = retry_after else { return ExitCode::FAILURE };
+    println!("{}", delay.as_secs());
+    ExitCode::from(retry::EXIT_TEMPORARY)
 }
 
 #[cfg(test)]

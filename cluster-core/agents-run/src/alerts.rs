@@ -1,13 +1,21 @@
 //! Selects the alerts of a CIB for an event, and builds the commands that run their agents. The core runs alerts for
 //! events, and pcsd for summaries and tests.
 
-use crate::exec::{Command, End};
+use crate::alert_retries::{CALLER_RETRIES, EXIT_TEMPORARY};
+use crate::exec::{Command, End, Finished};
 use crate::local_secrets::PLACEHOLDER;
 use crate::surroundings::Surroundings;
-use rhapsody_cib::{Cib, Element, RuleContext, duration, nvpair};
+use rhapsody_cib::{Cib, Element, RuleContext, duration, nvpair, secrets};
 use std::collections::BTreeMap;
+use std::path::Path;
 
 pub use crate::alert_account::as_account;
+pub use crate::alert_retries::Retries;
+
+const WEBHOOK: &str = "/usr/lib/rhapsody/alerts/webhook";
+const MAIL: &str = "/usr/lib/rhapsody/alerts/mail";
+/// The longest reason for a failure, which becomes a node attribute.
+const REASON_CHARS_MAX: usize = 200;
 
 const DEFAULT_TIMEOUT_MS: u64 = 30_000;
 /// In the syntax of `date`.
@@ -78,6 +86,25 @@ impl Target {
         self.id.split(' ').next().unwrap_or_default()
     }
 
+    /// Whether the program is one of Rhapsody's.
+    pub fn is_built_in(&self) -> bool {
+        self.is_webhook() || Path::new(&self.path) == Path::new(MAIL)
+    }
+
+    pub(crate) fn is_webhook(&self) -> bool {
+        Path::new(&self.path) == Path::new(WEBHOOK)
+    }
+
+    /// Like [`failure`], with the reason that the program has stated. Every reader of the CIB sees it, so it is taken
+    /// only from Rhapsody's programs, which print no secrets.
+    pub fn stated_failure(&self, run: &Finished) -> Option<String> {
+        let has_reason = self.is_built_in() && matches!(run.end, End::Exited(1 | EXIT_TEMPORARY));
+        let last_line = run.stderr.lines().next_back().filter(|_| has_reason);
+        let stated = last_line.map(|line| secrets::scrub_given(line.to_owned(), &self.options));
+        let reason = stated.or_else(|| failure(&run.end))?;
+        Some(reason.chars().filter(|c| !c.is_control()).take(REASON_CHARS_MAX).collect())
+    }
+
     /// Builds the agent's command. `variables` are the `CRM_alert_*` variables without that prefix. Options that are
     /// local secrets are left out.
     pub fn command<'a>(
@@ -89,6 +116,9 @@ impl Target {
         surroundings.give(&mut command);
         let mut command = as_account(command, &self.path);
         command.env.extend(self.options.clone().into_iter().filter(|(_, value)| value != PLACEHOLDER));
+        if self.is_webhook() {
+            command.env.insert(CALLER_RETRIES.to_owned(), "true".to_owned());
+        }
         let recipient = self.recipient.clone().map(|value| ("recipient", value));
         let version = ("version", PACEMAKER_VERSION.to_owned());
         for (name, value) in variables.into_iter().chain([version]).chain(recipient) {

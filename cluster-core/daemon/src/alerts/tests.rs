@@ -19,6 +19,10 @@ fn alerts() -> (TempDir, Alerts) {
 }
 
 fn publish(alerts: &mut Alerts, code: &str, fields: Value) {
+    publish_with(alerts, CIB, code, fields);
+}
+
+fn publish_with(alerts: &mut Alerts, cib: &str, code: &str, fields: Value) {
     let event = Event {
         number: 1,
         wall_ms: 1_700_000_000_964,
@@ -27,7 +31,7 @@ fn publish(alerts: &mut Alerts, code: &str, fields: Value) {
         text: String::new(),
         fields,
     };
-    alerts.on_event(&event, &Cib::parse(CIB).unwrap(), |node| node.strip_prefix('n')?.parse().ok());
+    alerts.on_event(&event, &Cib::parse(cib).unwrap(), |node| node.strip_prefix('n')?.parse().ok());
 }
 
 fn ended(rc: i32) -> Finished {
@@ -89,7 +93,7 @@ fn deliver(alerts: &mut Alerts, code: &str, fields: Value) -> Vec<Run> {
         && !started.is_empty()
     {
         for run in &started {
-            assert!(alerts.finished(run.id, &ended(0)));
+            assert!(alerts.finished(run.id, &ended(0), 0));
         }
         runs.extend(started);
     }
@@ -157,13 +161,56 @@ fn alerts_are_ordered_per_recipient_and_a_hung_agent_blocks_no_other() {
     assert_eq!(started(&first), ["one 1", "two 1"]);
     assert!(alerts.next(10).is_empty());
     // The agent for the first recipient hangs, and the one for the second ends.
-    assert!(alerts.finished(first[1].id, &ended(1)));
+    assert!(alerts.finished(first[1].id, &ended(1), 0));
     let second = alerts.next(20);
     assert_eq!(started(&second), ["two 2"]);
     assert!(alerts.next(5000).is_empty(), "a slow agent, such as one that sends mail, is awaited");
     assert_eq!(alerts.deadline(), Some(HEAD_OF_LINE_TIMEOUT_MS));
     assert_eq!(started(&alerts.next(HEAD_OF_LINE_TIMEOUT_MS)), ["one 2"]);
-    assert!(alerts.finished(second[0].id, &ended(0)));
-    assert!(!alerts.finished(7, &ended(0)), "this run is not an alert");
+    assert!(alerts.finished(second[0].id, &ended(0), 0));
+    assert!(!alerts.finished(7, &ended(0), 0), "this run is not an alert");
     assert_eq!(started(&alerts.next(HEAD_OF_LINE_TIMEOUT_MS)), ["two 3"]);
+}
+
+/// Alerts with a webhook, which has failed temporarily for `r1` at the first of two events. Also returns their CIB.
+fn after_a_temporary_failure() -> (TempDir, Alerts, String) {
+    let (root, mut alerts) = alerts();
+    let cib = CIB.replace("/x/agent", "/usr/lib/rhapsody/alerts/webhook");
+    for rc in [1, 2] {
+        publish_with(&mut alerts, &cib, "operation", monitor_result(rc, 0, 1000));
+    }
+    let runs = alerts.next(0);
+    let busy = Finished { stdout: "5\n".into(), stderr: "HTTP status 429\n".into(), ..ended(75) };
+    assert!(alerts.finished(runs[0].id, &busy, 100) && alerts.finished(runs[1].id, &ended(0), 100));
+    let runs = alerts.next(100);
+    assert_eq!(
+        Vec::from_iter(runs.iter().map(|run| variable(run, "recipient"))),
+        ["two"],
+        "it does not wait"
+    );
+    alerts.finished(runs[0].id, &ended(0), 200);
+    (root, alerts, cib)
+}
+
+#[test]
+fn a_webhook_is_repeated_in_order_with_its_current_address() {
+    let (_root, mut alerts, cib) = after_a_temporary_failure();
+    assert_eq!(alerts.notices["#alert-failed-r1"].as_deref(), Some("HTTP status 429"));
+    assert!(alerts.next(5099).is_empty() && alerts.deadline() == Some(5100));
+    publish_with(&mut alerts, &cib.replace("\"one\"", "\"new\""), "config", json!({}));
+    for rc in ["1", "2"] {
+        let runs = alerts.next(5100);
+        assert_eq!((runs.len(), variable(&runs[0], "rc"), variable(&runs[0], "recipient")), (1, rc, "new"));
+        alerts.finished(runs[0].id, &ended(0), 5100);
+    }
+    assert_eq!((alerts.pending(), &alerts.notices["#alert-failed-r1"]), (0, &None));
+}
+
+#[test]
+fn retries_end_with_their_recipient_or_at_a_shutdown() {
+    let (_root, mut alerts, cib) = after_a_temporary_failure();
+    publish_with(&mut alerts, &cib.replace("r1", "r3"), "config", json!({}));
+    assert_eq!(alerts.pending(), 0);
+    let (_root, mut alerts, _) = after_a_temporary_failure();
+    assert_eq!((alerts.abandon_retries(), alerts.pending()), (2, 0));
 }

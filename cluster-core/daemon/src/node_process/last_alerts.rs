@@ -12,7 +12,13 @@ impl Shell {
     /// Runs the queued alerts in place of the loop, until none is left or [`TIMEOUT`] has passed.
     pub(super) fn deliver_last_alerts(&mut self) {
         let deadline = Instant::now() + TIMEOUT;
-        while self.alerts.pending() > 0 {
+        loop {
+            if let count @ 1.. = self.alerts.abandon_retries() {
+                log::warning(format!("{count} alerts are not tried again: this node is shutting down"));
+            }
+            if self.alerts.pending() == 0 {
+                return;
+            }
             let Some(remaining) = deadline.checked_duration_since(Instant::now()) else {
                 return log::warning(format!(
                     "{} alerts are not delivered: this node is shutting down",
@@ -25,7 +31,7 @@ impl Shell {
             // The executor keeps other results for the next node process.
             if let Ok(LoopEvent::Executor(ToNode::Finished { id, result })) =
                 self.inbox.recv_timeout(remaining)
-                && self.alerts.finished(id, &result.finished)
+                && self.alerts.finished(id, &result.finished, clock::mono_ms())
             {
                 self.executor.acknowledge(id);
             }

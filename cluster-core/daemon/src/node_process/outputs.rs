@@ -107,7 +107,7 @@ impl Shell {
     pub(super) fn on_run_finished(&mut self, id: u64, result: &OperationResult) {
         self.driver.on_run_reported(id);
         self.executor.acknowledge(id);
-        if !self.alerts.finished(id, &result.finished)
+        if !self.alerts.finished(id, &result.finished, crate::clock::mono_ms())
             && let Some(step) = self.agents.finished(id, result)
         {
             self.advance(step);
