@@ -5,7 +5,7 @@ use rhapsody_cib::{Cib, Element};
 
 /// The prefix before a check's id. `rhapsody-agent` sets the attribute to `FAILURES/LIMIT REASON`, where the
 /// limit is the check's `fall` parameter.
-const CHECK_FAILING: &str = "#check-failing-";
+pub(crate) const CHECK_FAILING: &str = "#check-failing-";
 /// The prefix before an alert's id. pcsd sets the attribute if the alert's program cannot be executed.
 pub const ALERT_UNUSABLE: &str = "#alert-unusable-";
 /// The prefix before the id of a recipient, or of an alert without recipients. The core sets the attribute if its
@@ -27,6 +27,10 @@ pub struct Notice {
     pub node: String,
     /// A sentence without its full stop.
     pub text: String,
+    /// The words of the check or the alert program alone.
+    pub reason: String,
+    /// A check has failed `fall` times in a row.
+    pub is_at_limit: bool,
 }
 
 impl Notice {
@@ -44,7 +48,11 @@ impl Notice {
             }
             (None, None) => format!("The failures of check {id} on {node} are cleared"),
         };
-        Some(Notice { is_of_alert: alert_id.is_some(), id: id.to_owned(), node: node.to_owned(), text })
+        let value = value.unwrap_or_default();
+        let (count, reason) = value.split_once(' ').filter(|_| alert_id.is_none()).unwrap_or(("", value));
+        let is_at_limit = count.split_once('/').is_some_and(|(failures, limit)| failures == limit);
+        let (id, node, reason) = (id.to_owned(), node.to_owned(), reason.to_owned());
+        Some(Notice { is_of_alert: alert_id.is_some(), id, node, text, reason, is_at_limit })
     }
 
     /// The notices about configured checks and alerts. An alert has at most one for each node, even if it fails in

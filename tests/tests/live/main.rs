@@ -26,6 +26,7 @@ mod plans;
 mod power_check;
 mod readiness;
 mod redis;
+mod reported_services;
 mod rest;
 mod rolling;
 mod secrets;

@@ -6,6 +6,7 @@
 //! A cause that arises during a failover is a part of it. A failover ends with the transition that completes it. If
 //! there is none, it ends when the cluster has stopped working on it.
 
+mod failing_checks;
 mod open;
 mod relapse;
 #[cfg(test)]
@@ -36,6 +37,12 @@ pub struct Failover {
     pub threshold: Option<String>,
     /// Milliseconds since 1970: the lost node's last message, or when the failure was noticed.
     pub started_ms: u64,
+    /// When the health check that caused it began to fail, if that was before `started_ms`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub first_failed_check_ms: Option<u64>,
+    /// The words of the agent or the check that failed. They may have secrets, so the API leaves them out.
+    #[serde(skip)]
+    pub failure_reason: Option<String>,
     /// Null while it is in progress.
     pub duration_ms: Option<u64>,
     /// How the loss of the node was detected: `timeout`, `power_off` or `new_boot`.
@@ -78,6 +85,8 @@ impl Failover {
             resource: None,
             threshold: None,
             started_ms: event.wall_ms,
+            first_failed_check_ms: None,
+            failure_reason: None,
             duration_ms: None,
             detected_by: None,
             phases: Vec::new(),

@@ -231,3 +231,21 @@ fn a_failed_resource_that_is_only_stopped_was_not_recovered() {
     ]);
     assert_eq!(Vec::from_iter(&ended[0].not_recovered), ["web"]);
 }
+
+#[test]
+fn a_failover_knows_the_first_failure_in_a_row_of_its_check() {
+    let notice = |value: Option<&str>| EventData::Attribute {
+        node: "n1".into(),
+        name: "#check-failing-c".into(),
+        value: value.map(Into::into),
+        threshold: None,
+    };
+    let first_failure = |notices: &[(u64, Option<&str>)]| {
+        let notices = notices.iter().map(|(time_ms, value)| (*time_ms, notice(*value)));
+        let (tracker, _) = track(notices.chain([(90, failed("c", "monitor", "n1"))]));
+        tracker.current().unwrap().first_failed_check_ms
+    };
+    assert_eq!(first_failure(&[(10, Some("1/3 a")), (20, Some("2/3 b"))]), Some(10));
+    assert_eq!(first_failure(&[(10, Some("2/3 a")), (20, Some("1/3 b"))]), Some(20));
+    assert_eq!(first_failure(&[(10, Some("1/3 a")), (20, None)]), None);
+}

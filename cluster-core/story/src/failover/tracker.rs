@@ -1,5 +1,6 @@
 //! Decides when a failover begins and ends.
 
+use super::failing_checks::FailingChecks;
 use super::open::OpenFailover;
 use super::{Failover, FailoverCause};
 use rhapsody_protocol::{Detection, Event, EventData};
@@ -21,6 +22,7 @@ pub struct Tracker {
     /// A failover for a crossed threshold. It begins only if a transition follows, which is not the case on a node
     /// that runs nothing.
     crossed: Option<Failover>,
+    failing_checks: FailingChecks,
 }
 
 #[derive(Debug)]
@@ -43,6 +45,7 @@ impl Tracker {
     pub fn observe(&mut self, event: &Event) -> Vec<Failover> {
         let (data, now_ms) = (event.data(), event.wall_ms);
         let mut ended_or_begun = Vec::from_iter(self.expire(now_ms));
+        self.failing_checks.observe(&data, now_ms);
         let cause = self.track_cause(event, &data);
         // Once the cluster has stopped working on a failover, the transitions that follow a new cause or a change of the
         // configuration are not part of it. It is ended here, so that their starts do not count as its recovery.
@@ -107,15 +110,31 @@ impl Tracker {
                 self.forget_departures(before, anew.as_deref().unwrap_or_default());
                 return failover;
             }
-            EventData::OperationDone { node, resource, interval_ms: Some(1..), failed: true, .. }
-                if !data.is_degraded() && !data.is_restarted_in_place() =>
-            {
+            EventData::OperationDone {
+                node, resource, interval_ms: Some(1..), failed: true, reason, ..
+            } if !data.is_degraded() && !data.is_restarted_in_place() => {
                 let failover = Failover::new(event, FailoverCause::ResourceFailed, node);
-                return Some(Failover { resource: Some(resource.clone()), ..failover });
+                return Some(Failover {
+                    resource: Some(resource.clone()),
+                    first_failed_check_ms: self
+                        .failing_checks
+                        .get(node, resource)
+                        .map(|streak| streak.since_ms),
+                    failure_reason: reason.clone().filter(|reason| !reason.is_empty()),
+                    ..failover
+                });
             }
-            EventData::Attribute { node, threshold: threshold @ Some(_), .. } => {
+            EventData::Attribute { node, name, threshold: threshold @ Some(_), .. } => {
                 let failover = Failover::new(event, FailoverCause::ThresholdCrossed, node);
-                self.crossed = Some(Failover { threshold: threshold.clone(), ..failover });
+                // A NodeCheck publishes its result in the attribute `passes-ID`.
+                let streak =
+                    name.strip_prefix("passes-").and_then(|check| self.failing_checks.get(node, check));
+                self.crossed = Some(Failover {
+                    threshold: threshold.clone(),
+                    first_failed_check_ms: streak.map(|streak| streak.since_ms),
+                    failure_reason: streak.map(|streak| streak.reason.clone()),
+                    ..failover
+                });
             }
             EventData::TransitionStarted { .. } => {
                 let is_recent = |crossed: &Failover| {

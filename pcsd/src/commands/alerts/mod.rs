@@ -1,6 +1,9 @@
-//! pcsd's additions to the engine's alerts: `alert test`, a summary of each failover, and checks of the alert programs.
+//! pcsd's additions to the engine's alerts: `alert test`, messages about failovers and outages, and checks of the alert programs.
 
+mod outages;
+mod outbox;
 mod programs;
+mod services;
 mod summaries;
 pub mod watch;
 
@@ -57,7 +60,7 @@ pub async fn test_locally(ctx: &Ctx, request: Document) -> Done<Document> {
     let cluster = cluster_files::cluster_name(app).unwrap_or_default();
     let node = cluster_files::own_name(app);
     let text = format!("Cluster {cluster}: this is a test from {node}.");
-    let message = Message { kind: "test", text, details: json!({"cluster": cluster}) };
+    let message = Message::new("test", text, json!({"cluster": cluster}));
     let targets = programs::enabled_targets(&cib, request.json.as_str());
     let deliveries = programs::send(app, &cib, targets, &message).await;
     programs::inspect(app, &cib).await;

@@ -2,9 +2,10 @@
 
 use crate::app::{App, agent_surroundings};
 use crate::cluster_files;
+use futures_util::future::join_all;
 use rhapsody_agents_run::alerts::{self, Kind, Target};
-use rhapsody_agents_run::exec::{self, Command, End};
-use rhapsody_cib::{Cib, secrets};
+use rhapsody_agents_run::exec::{self, Command, End, Finished};
+use rhapsody_cib::Cib;
 use rhapsody_engine::{AttributeUpdate, node_state};
 use rhapsody_story::notice::{ALERT_FAILED, ALERT_UNSENT, ALERT_UNUSABLE};
 use serde::{Deserialize, Serialize};
@@ -12,21 +13,25 @@ use serde_json::Value;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-/// The longest reason for a failure that is published as a node attribute.
-const REASON_CHARS_MAX: usize = 200;
-const BUILT_IN_DIRECTORY: &str = "/usr/lib/rhapsody/alerts";
-const BUILT_IN_PROGRAMS: [&str; 2] = ["webhook", "mail"];
-
 /// Node attributes, by name.
 type Attributes = BTreeMap<String, String>;
 
 /// A message for the alert programs.
+#[derive(Clone)]
 pub struct Message {
     /// The value of `CRM_alert_kind`.
     pub kind: &'static str,
     pub text: String,
     /// The same facts for machines.
     pub details: Value,
+    /// It is the same in every attempt, so that a receiver can recognise a duplicate.
+    time: jiff::Zoned,
+}
+
+impl Message {
+    pub fn new(kind: &'static str, text: String, details: Value) -> Message {
+        Message { kind, text, details, time: jiff::Zoned::now() }
+    }
 }
 
 /// The result of sending a message to one recipient.
@@ -45,61 +50,44 @@ pub fn enabled_targets(cib: &Cib, alert: Option<&str>) -> Vec<Target> {
     targets
 }
 
-/// Whether the target is one of Rhapsody's alert programs. Only those get summaries, because others might act on an
-/// unknown kind of alert.
-pub fn is_built_in(target: &Target) -> bool {
-    BUILT_IN_PROGRAMS.iter().any(|name| Path::new(&target.path) == Path::new(BUILT_IN_DIRECTORY).join(name))
+/// Runs the targets' programs once, in parallel, and publishes or clears their failures.
+pub async fn send(app: &App, cib: &Cib, targets: Vec<Target>, message: &Message) -> Vec<Delivery> {
+    let send = |target: Target| async move {
+        Some(publish_result(app, cib, &target, &run(app, &target, message).await?).await)
+    };
+    join_all(targets.into_iter().map(send)).await.into_iter().flatten().collect()
 }
 
-/// Runs the targets' programs in parallel, and publishes or clears their failures.
-pub async fn send(app: &App, cib: &Cib, targets: Vec<Target>, message: &Message) -> Vec<Delivery> {
-    let variables = alert_variables(app, message);
-    let paths = app.paths.clone();
-    let run_all = move || {
-        let surroundings = agent_surroundings(&paths);
-        let run = |target: &Target| run_program(target, &target.command(&surroundings, variables.clone()));
-        std::thread::scope(|scope| {
-            let running: Vec<_> = targets.iter().map(|target| scope.spawn(|| run(target))).collect();
-            running.into_iter().filter_map(|thread| thread.join().ok()).collect()
-        })
-    };
-    let deliveries: Vec<Delivery> = tokio::task::spawn_blocking(run_all).await.unwrap_or_default();
+/// Runs one alert program. The result is `None` if pcsd is shutting down.
+pub async fn run(app: &App, target: &Target, message: &Message) -> Option<Finished> {
+    let (paths, target, variables) = (app.paths.clone(), target.clone(), alert_variables(app, message));
+    let run = move || exec::run(&target.command(&agent_surroundings(&paths), variables));
+    tokio::task::spawn_blocking(run).await.ok()
+}
+
+/// Publishes the failure of a run, or clears earlier ones.
+pub async fn publish_result(app: &App, cib: &Cib, target: &Target, run: &Finished) -> Delivery {
+    let (id, failure) = (alerts::subject(&target.id).to_owned(), target.stated_failure(run));
     let published = local_attributes(app, cib);
-    for Delivery { id, failure } in &deliveries {
-        publish(app, &published, format!("{ALERT_UNSENT}{id}"), failure.clone()).await;
-        match failure {
-            Some(reason) => tracing::warn!("alert {id}: {reason}"),
-            // The program works, so an earlier failure with one of the engine's alerts is cleared too.
-            None => publish(app, &published, format!("{ALERT_FAILED}{id}"), None).await,
-        }
+    publish(app, &published, format!("{ALERT_UNSENT}{id}"), failure.clone()).await;
+    match &failure {
+        Some(reason) => tracing::warn!("alert {id}: {reason}"),
+        // The program works, so an earlier failure with one of the engine's alerts is cleared too.
+        None => publish(app, &published, format!("{ALERT_FAILED}{id}"), None).await,
     }
-    deliveries
+    Delivery { id, failure }
 }
 
 /// The `CRM_alert_*` variables for a message, without that prefix.
 fn alert_variables(app: &App, message: &Message) -> Vec<(&'static str, String)> {
-    let now = jiff::Zoned::now();
     vec![
         ("kind", message.kind.to_owned()),
         ("node", cluster_files::own_name(app)),
         ("desc", message.text.clone()),
         ("details", message.details.to_string()),
-        ("timestamp", now.strftime("%H:%M:%S.%6f").to_string()),
-        ("timestamp_epoch", now.timestamp().as_second().to_string()),
+        ("timestamp", message.time.strftime("%H:%M:%S.%6f").to_string()),
+        ("timestamp_epoch", message.time.timestamp().as_second().to_string()),
     ]
-}
-
-/// Runs one alert program. Every reader of the CIB sees the reason for a failure, so stderr is used only from
-/// Rhapsody's programs, which print no secrets.
-fn run_program(target: &Target, command: &Command) -> Delivery {
-    let finished = exec::run(command);
-    let has_stated_reason = is_built_in(target) && finished.end == End::Exited(1);
-    let last_line = finished.stderr.lines().next_back().filter(|_| has_stated_reason);
-    let stated_reason = last_line.map(|line| secrets::scrub_given(line.to_owned(), &target.options));
-    let reason = stated_reason.or_else(|| alerts::failure(&finished.end));
-    let failure =
-        reason.map(|text| text.chars().filter(|c| !c.is_control()).take(REASON_CHARS_MAX).collect());
-    Delivery { id: alerts::subject(&target.id).to_owned(), failure }
 }
 
 /// Publishes which programs cannot be executed here, and clears the failures of alerts that are gone or disabled.

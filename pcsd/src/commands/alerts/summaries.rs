@@ -1,8 +1,10 @@
 //! Decides which messages are due. Every node keeps this state, so that a new DC continues where the old one ended.
 
+use super::outages::{News, Outages};
 use super::programs::Message;
+use super::services::Services;
 use rhapsody_story::failover::{Failover, STAY_UP_MS};
-use serde_json::json;
+use serde_json::{Value, json};
 use std::collections::VecDeque;
 
 /// A failover that takes this long may be stuck, for example at fencing, and is reported before its end.
@@ -20,7 +22,7 @@ pub struct ReadinessVerdict {
     pub text: String,
 }
 
-/// Turns failovers and changes of readiness into messages, at a limited rate.
+/// Turns failovers, outages and changes of readiness into messages, at a limited rate.
 #[derive(Default)]
 pub struct Summaries {
     cluster: String,
@@ -28,6 +30,7 @@ pub struct Summaries {
     since_ms: u64,
     /// The failover that was already reported as overdue.
     overdue_id: Option<String>,
+    outages: Outages,
     /// The readiness that the recipients last received.
     announced_ready: Option<bool>,
     /// Since when the readiness has differed from `announced_ready`.
@@ -66,25 +69,100 @@ impl Summaries {
         }
     }
 
-    /// Queues the message for a failover. It includes the readiness, because a lost node usually changes that.
-    pub fn handle_failover(&mut self, failover: &Failover, verdict: Option<ReadinessVerdict>) {
-        let mut text = format!("Cluster {}: {}.", self.cluster, failover.reason());
+    /// Records the current state of the services.
+    pub fn observe(&mut self, services: Services, now_ms: u64) {
+        self.outages.observe(services, now_ms);
+    }
+
+    /// Whether an outage or a return needs a message of its own. It needs none if the message of the `pending` failover
+    /// is still to come.
+    pub fn has_service_news(&self, pending: Option<&Failover>, now_ms: u64) -> bool {
+        let is_stuck = |failover: &Failover| {
+            failover.duration_ms.is_none() && self.overdue_id.as_ref() == Some(&failover.id)
+        };
+        pending.is_none_or(is_stuck) && self.outages.has_news(now_ms)
+    }
+
+    /// Queues the message for an outage or a return.
+    pub fn handle_services(&mut self, verdict: Option<ReadinessVerdict>, now_ms: u64) {
+        let news = self.outages.announce(false, now_ms);
+        let (outlook, ready) = self.announce_readiness(verdict, &news);
+        self.enqueue("service", news, Vec::from_iter(outlook), json!({"ready": ready}));
+    }
+
+    /// Queues the message for a failover, unless it is one more vain attempt to recover a service.
+    pub fn handle_failover(&mut self, failover: &Failover, verdict: Option<ReadinessVerdict>, now_ms: u64) {
         match failover.duration_ms {
-            Some(duration_ms) => {
-                self.since_ms = failover.started_ms + 1;
-                text += &describe_outcome(failover, duration_ms);
-            }
-            None => {
-                self.overdue_id = Some(failover.id.clone());
-                text += " The failover is not complete after a minute; see 'rhapsody status'.";
-            }
+            Some(_) => self.since_ms = failover.started_ms + 1,
+            None => self.overdue_id = Some(failover.id.clone()),
         }
+        if failover.resource.as_ref().is_some_and(|resource| self.outages.is_known_down(resource)) {
+            return;
+        }
+        let began_ms = failover.first_failed_check_ms.unwrap_or(failover.started_ms);
+        let service = failover
+            .resource
+            .as_ref()
+            .and_then(|resource| self.outages.services().owners.get(resource))
+            .cloned();
+        self.outages.backdate(began_ms, |id| service.as_ref().is_none_or(|service| service == id));
+        let news = self.outages.announce(true, now_ms);
+        let reason = failover
+            .failure_reason
+            .as_ref()
+            .map(|reason| format!(" ({})", self.outages.services().quote(reason)));
+        let mut sentences = vec![format!("{}{}", failover.reason(), reason.unwrap_or_default())];
+        if !news.sentences.is_empty() {
+            sentences[0].insert_str(0, "Failover: ");
+        }
+        match failover.ended_ms() {
+            Some(ended_ms) => {
+                sentences.extend(self.describe_outcome(failover, ended_ms.saturating_sub(began_ms), &news))
+            }
+            None => sentences
+                .push("The failover is not complete after a minute; see 'rhapsody status'".to_owned()),
+        }
+        let (outlook, ready) = self.announce_readiness(verdict, &news);
+        sentences.extend(outlook);
+        self.enqueue("failover", news, sentences, json!({"ready": ready, "failover": failover}));
+    }
+
+    /// The sentences about those resources of a finished failover of which `news` says nothing.
+    fn describe_outcome(&self, failover: &Failover, outage_ms: u64, news: &News) -> Vec<String> {
+        let mut rest = failover.clone();
+        rest.recovered.retain(|resource, _| !self.outages.is_covered(resource, news));
+        rest.not_recovered
+            .retain(|resource| !self.outages.is_covered(resource, news) && !self.outages.is_up(resource));
+        let mut sentences = Vec::new();
+        if !rest.not_recovered.is_empty() {
+            sentences
+                .push(format!("Not recovered: {}", Vec::from_iter(rest.not_recovered.clone()).join(", ")));
+        }
+        if !rest.recovered.is_empty() {
+            sentences.push(format!(
+                "Running again after {:.1} s: {}",
+                outage_ms as f64 / 1000.0,
+                rest.places()
+            ));
+        }
+        if failover.recovered.is_empty() && failover.not_recovered.is_empty() {
+            sentences.push("No resource was started".to_owned());
+        }
+        sentences
+    }
+
+    /// Counts the readiness as announced, because a failure usually changes it. Returns its sentence and its value. There
+    /// is no sentence about the next failure while this one is not over.
+    fn announce_readiness(
+        &mut self,
+        verdict: Option<ReadinessVerdict>,
+        news: &News,
+    ) -> (Option<String>, Option<bool>) {
         let ready = verdict.as_ref().map(|verdict| verdict.is_ready);
-        text.extend(verdict.map(|verdict| format!(" Next failure: {}", verdict.text)));
         self.announced_ready = ready.or(self.announced_ready);
         self.differs_since_ms = None;
-        let details = json!({"cluster": self.cluster, "ready": ready, "failover": failover});
-        self.enqueue(Message { kind: "failover", text, details });
+        let outlook = verdict.filter(|_| news.down.is_empty());
+        (outlook.map(|verdict| format!("Next failure: {}", verdict.text)), ready)
     }
 
     /// Queues a message once the readiness has differed from the announced one for [`STEADY_MS`].
@@ -101,30 +179,48 @@ impl Summaries {
         }
         self.announced_ready = Some(verdict.is_ready);
         self.differs_since_ms = None;
-        let text = format!("Cluster {}: its readiness has changed. {}", self.cluster, verdict.text);
-        let details = json!({"cluster": self.cluster, "ready": verdict.is_ready});
-        self.enqueue(Message { kind: "readiness", text, details });
+        let news = self.outages.announce(false, now_ms);
+        let change =
+            if news.sentences.is_empty() { "its readiness has changed" } else { "The readiness has changed" };
+        self.enqueue(
+            "readiness",
+            news,
+            vec![change.to_owned(), verdict.text],
+            json!({"ready": verdict.is_ready}),
+        );
     }
 
     /// Queues a message if a maintenance has become overdue. `overdue` describes all that are. Those that already were
     /// when this pcsd began have had their message.
-    pub fn handle_maintenance(&mut self, overdue: Vec<String>) {
+    pub fn handle_maintenance(&mut self, overdue: Vec<String>, now_ms: u64) {
         let handled = self.overdue_maintenance.replace(overdue.clone());
         if handled.is_some_and(|handled| overdue.iter().any(|text| !handled.contains(text))) {
-            let text = format!("Cluster {}: {}.", self.cluster, overdue.join(". "));
-            self.enqueue(Message { kind: "maintenance", text, details: json!({"cluster": self.cluster}) });
+            let news = self.outages.announce(false, now_ms);
+            self.enqueue("maintenance", news, overdue, json!({}));
         }
     }
 
-    fn enqueue(&mut self, message: Message) {
+    /// Queues a message that begins with `news`.
+    fn enqueue(&mut self, kind: &'static str, news: News, sentences: Vec<String>, mut details: Value) {
+        let sentences: Vec<&str> =
+            news.sentences.iter().chain(&sentences).map(|text| text.trim_end_matches('.')).collect();
+        let text = format!("Cluster {}: {}.", self.cluster, sentences.join(". "));
+        (details["cluster"], details["down"], details["back"]) =
+            (json!(self.cluster), json!(news.down), json!(news.back));
         let replaced = self.queued.as_ref().map_or(0, |queued| queued.replaced + 1);
-        self.queued = Some(Queued { message, replaced });
+        self.queued = Some(Queued { message: Message::new(kind, text, details), replaced });
+    }
+
+    /// Whether [`next_message`](Self::next_message) has one.
+    pub fn has_message(&self, now_ms: u64) -> bool {
+        let recent = self.sent_ms.iter().filter(|sent_ms| now_ms.abs_diff(**sent_ms) < BURST_WINDOW_MS);
+        self.queued.is_some() && recent.count() < BURST_MAX
     }
 
     /// Takes the queued message, unless the rate limit holds it back.
     pub fn next_message(&mut self, now_ms: u64) -> Option<Message> {
         self.sent_ms.retain(|sent_ms| now_ms.abs_diff(*sent_ms) < BURST_WINDOW_MS);
-        let is_allowed = self.sent_ms.len() < BURST_MAX;
+        let is_allowed = self.has_message(now_ms);
         let Queued { mut message, replaced } = self.queued.take_if(|_| is_allowed)?;
         if replaced > 0 {
             message.text += &format!(" Earlier messages that were left out: {replaced}; see 'rhapsody log'.");
@@ -134,20 +230,9 @@ impl Summaries {
     }
 }
 
-/// The sentences about the resources of a finished failover, each with a leading space.
-fn describe_outcome(failover: &Failover, duration_ms: u64) -> String {
-    let mut text = String::new();
-    if !failover.not_recovered.is_empty() {
-        text += &format!(" Not recovered: {}.", Vec::from_iter(failover.not_recovered.clone()).join(", "));
-    }
-    if !failover.recovered.is_empty() {
-        text += &format!(" Running again after {:.1} s: {}.", duration_ms as f64 / 1000.0, failover.places());
-    }
-    if text.is_empty() { " No resource was started.".to_owned() } else { text }
-}
-
 #[cfg(test)]
 mod tests {
+    use super::super::outages::tests::{down, shop, up};
     use super::*;
     use rhapsody_api::core::{Event, EventData};
     use rhapsody_story::failover::Tracker;
@@ -173,7 +258,7 @@ mod tests {
         failovers[0].recovered.insert("vip".to_owned(), "n1".to_owned());
         let failover = summaries.pending(&failovers).unwrap();
         assert!(!summaries.is_due(failover, 4000) && summaries.is_due(failover, 9000));
-        summaries.handle_failover(failover, Some(verdict(false)));
+        summaries.handle_failover(failover, Some(verdict(false)), 9000);
         assert_eq!(
             summaries.next_message(9000).unwrap().text,
             "Cluster web: node n2 is lost. Running again after 2.5 s: vip on n1. Next failure: Ready: false."
@@ -203,7 +288,7 @@ mod tests {
     fn an_overdue_maintenance_is_sent_once() {
         let mut summaries = Summaries::new("web".to_owned(), 0);
         let mut sends = |overdue: &[&str]| {
-            summaries.handle_maintenance(overdue.iter().map(|text| text.to_string()).collect());
+            summaries.handle_maintenance(overdue.iter().map(|text| text.to_string()).collect(), 0);
             summaries.next_message(0).map(|message| message.text)
         };
         assert_eq!(sends(&[]), None);
@@ -216,10 +301,54 @@ mod tests {
     fn a_flood_is_cut_short_and_its_last_message_follows() {
         let mut summaries = Summaries::default();
         let mut sends = |now_ms| {
-            summaries.handle_failover(&lost_node(now_ms), None);
+            summaries.handle_failover(&lost_node(now_ms), None, now_ms);
             summaries.next_message(now_ms).is_some()
         };
         assert_eq!((0..15).filter(|now_ms| sends(*now_ms)).count(), 10);
         assert!(summaries.next_message(700_000).unwrap().text.contains("left out: 4;"));
+    }
+
+    /// A failover from 30 s to 32 s that has started these resources. The check has failed since 10 s.
+    fn failed_check(recovered: &[&str], not_recovered: &[&str]) -> Failover {
+        let mut failover = lost_node(30_000);
+        (failover.resource, failover.failure_reason) =
+            (Some("check".to_owned()), Some("no answer".to_owned()));
+        (failover.first_failed_check_ms, failover.duration_ms) = (Some(10_000), Some(2000));
+        failover.recovered.extend(recovered.iter().map(|id| (id.to_string(), "n1".to_owned())));
+        failover.not_recovered.extend(not_recovered.iter().map(|id| id.to_string()));
+        failover
+    }
+
+    #[test]
+    fn a_recovery_has_the_reason_and_the_time_since_the_first_failed_check() {
+        let mut summaries = Summaries::new("web".to_owned(), 0);
+        summaries.observe(shop(up()), 38_000);
+        summaries.handle_failover(&failed_check(&["unit"], &[]), None, 38_000);
+        assert_eq!(
+            summaries.next_message(38_000).unwrap().text,
+            "Cluster web: resource check has failed on n2 (no answer). Running again after 22.0 s: unit on n1."
+        );
+    }
+
+    #[test]
+    fn a_service_that_stays_down_comes_first_and_its_return_follows() {
+        let mut summaries = Summaries::new("web".to_owned(), 0);
+        let failover = failed_check(&["address"], &["check", "unit"]);
+        summaries.observe(shop(up()), 0);
+        summaries.observe(shop(down("it does not start")), 12_000);
+        assert!(!summaries.has_service_news(Some(&failover), 38_000));
+        summaries.handle_failover(&failover, Some(verdict(false)), 38_000);
+        assert_eq!(
+            summaries.next_message(38_000).unwrap().text,
+            "Cluster web: shop is down for 28 s: it does not start. Failover: resource check has failed on n2 (no answer)."
+        );
+        summaries.handle_failover(&failover, None, 50_000);
+        assert!(!summaries.has_message(50_000), "a further vain attempt");
+        summaries.observe(shop(up()), 70_000);
+        assert!(summaries.has_service_news(None, 76_000));
+        summaries.handle_services(Some(verdict(true)), 76_000);
+        let message = summaries.next_message(76_000).unwrap();
+        assert_eq!(message.text, "Cluster web: shop is back on n1 after 60 s. Next failure: Ready: true.");
+        assert_eq!(message.details["back"], json!([{"service": "shop", "duration_ms": 60_000}]));
     }
 }

@@ -1,12 +1,15 @@
 //! The task that inspects the alert programs, and sends the summaries from the DC.
 
-use super::programs::{self, is_built_in};
+use super::outbox::Outbox;
+use super::programs;
+use super::services::Services;
 use super::summaries::{ReadinessVerdict, Summaries};
 use crate::app::App;
 use crate::cluster_files;
 use crate::commands::readiness;
 use crate::commands::rolling::records;
 use crate::http::v1::events::Hub;
+use rhapsody_agents_run::alerts::Target;
 use rhapsody_cib::Cib;
 use rhapsody_engine::{VersionKey, node_state};
 use rhapsody_readiness::{Scope, text};
@@ -15,12 +18,21 @@ use std::time::{Duration, Instant};
 
 const TICK: Duration = Duration::from_secs(2);
 const READINESS_INTERVAL: Duration = Duration::from_secs(8);
+/// After it has read the state of the services, the task leaves it for this many times as long as that took.
+const REST_FACTOR: u32 = 20;
 /// The time between inspections of an unchanged configuration. It is shorter while a program cannot be executed.
 const INSPECTION_INTERVAL: Duration = Duration::from_secs(60);
 const INSPECTION_INTERVAL_WITH_PROBLEMS: Duration = Duration::from_secs(10);
 
 pub async fn run(app: Arc<App>) {
-    let mut watch = Watch { last_inspection: None, summaries: None, readiness_due: Instant::now() };
+    let mut watch = Watch {
+        last_inspection: None,
+        summaries: None,
+        outbox: Outbox::default(),
+        readiness_due: Instant::now(),
+        observed: None,
+        observation_due: Instant::now(),
+    };
     loop {
         // Take the time before the sleep. If an alert is configured during the sleep, its summaries then cover a
         // failover that begins before the tick notices the alert.
@@ -37,6 +49,10 @@ struct Watch {
     summaries: Option<Summaries>,
     /// When to check the readiness next.
     readiness_due: Instant,
+    /// The state of the CIB from which `summaries` has its services.
+    observed: Option<VersionKey>,
+    observation_due: Instant,
+    outbox: Outbox,
 }
 
 /// The version of the configuration. Unlike that of the whole CIB, it does not change with the status.
@@ -69,11 +85,53 @@ impl Watch {
             self.last_inspection = Some(inspect(app, cib.as_ref(), epochs).await);
             self.start_or_stop_summaries(app, cib.as_ref(), tick_start_ms);
             if let Some((summaries, cib)) = self.summaries.as_mut().zip(cib) {
-                summaries.handle_maintenance(records::overdue(&cib));
+                summaries.handle_maintenance(records::overdue(&cib), now_ms());
             }
         }
-        if let Some(summaries) = &mut self.summaries {
-            summarize(app, summaries, &mut self.readiness_due).await;
+        self.summarize(app, version).await;
+        self.send(app).await;
+    }
+
+    /// Queues a message for a failover that is due. If none is about to be, it does so for an outage or a return, or else
+    /// for a change of readiness.
+    async fn summarize(&mut self, app: &Arc<App>, version: Option<VersionKey>) {
+        let Some(summaries) = &mut self.summaries else { return };
+        let failovers = Hub::get(app).await.failovers();
+        let pending = summaries.pending(&failovers);
+        let due = pending.filter(|failover| summaries.is_due(failover, now_ms()));
+        let has_news = |summaries: &Summaries| summaries.has_service_news(pending, now_ms());
+        let began = Instant::now();
+        let has_changed = version.is_none() || version != self.observed;
+        if due.is_some() || has_news(summaries) || (has_changed && began >= self.observation_due) {
+            let Some(services) = current_services(app).await else { return };
+            // The results of fencing are not in the CIB, so they come without a new version.
+            self.observed = version.filter(|_| !services.awaits_fencing);
+            self.observation_due = began + (began.elapsed() * REST_FACTOR).min(READINESS_INTERVAL);
+            summaries.observe(services, now_ms());
+        }
+        if let Some(failover) = due {
+            summaries.handle_failover(failover, current_verdict(app).await, now_ms());
+        } else if has_news(summaries) {
+            summaries.handle_services(current_verdict(app).await, now_ms());
+        } else if pending.is_none() && Instant::now() >= self.readiness_due {
+            self.readiness_due = Instant::now() + READINESS_INTERVAL;
+            if let Some(verdict) = current_verdict(app).await {
+                summaries.handle_readiness(verdict, now_ms());
+            }
+        }
+    }
+
+    /// Takes the next message that the rate limit allows. Only the DC sends it; the other nodes discard it.
+    async fn send(&mut self, app: &Arc<App>) {
+        if let Some(summaries) = self.summaries.as_mut().filter(|summaries| summaries.has_message(now_ms()))
+            && let Some(cib) = current_cib(app).await
+            && let Some(dc) = node_state::dc(&cib)
+            && let Some(message) = summaries.next_message(now_ms())
+            && dc == cluster_files::own_name(app)
+        {
+            // Other programs might act on an unknown kind of alert.
+            let targets = programs::enabled_targets(&cib, None).into_iter().filter(Target::is_built_in);
+            self.outbox.post(app, targets.collect(), &message);
         }
     }
 
@@ -86,11 +144,12 @@ impl Watch {
     /// Keeps summaries only while a built-in alert program is configured. New ones cover the failovers from `since_ms`
     /// on.
     fn start_or_stop_summaries(&mut self, app: &App, cib: Option<&Cib>, since_ms: u64) {
-        if !cib.is_some_and(|cib| programs::enabled_targets(cib, None).iter().any(is_built_in)) {
+        if !cib.is_some_and(|cib| programs::enabled_targets(cib, None).iter().any(Target::is_built_in)) {
             self.summaries = None;
         } else if self.summaries.is_none() {
             let cluster = cluster_files::cluster_name(app).unwrap_or_default();
             self.summaries = Some(Summaries::new(cluster, since_ms));
+            self.observed = None;
         }
     }
 }
@@ -126,41 +185,19 @@ async fn parse(text: Arc<str>) -> Option<Cib> {
     tokio::task::spawn_blocking(move || Cib::parse(&text).ok()).await.ok()?
 }
 
-async fn current_cib(app: &App) -> Option<Cib> {
+pub(super) async fn current_cib(app: &App) -> Option<Cib> {
     parse(app.engine().snapshot().await.ok()?.cib).await
 }
 
-/// Whether there is a DC. Only the DC sends summaries, so one that is due during an election would be lost.
-async fn has_dc(app: &App) -> bool {
-    current_cib(app).await.is_some_and(|cib| node_state::dc(&cib).is_some())
+/// `None` without a DC. Only the DC sends messages, so one that is due during an election would be lost.
+async fn current_services(app: &App) -> Option<Services> {
+    let cib = current_cib(app).await.filter(|cib| node_state::dc(cib).is_some())?;
+    let fencing = app.engine().fence_history().await.unwrap_or_default();
+    let here = cluster_files::own_name(app);
+    tokio::task::spawn_blocking(move || Services::read(cib, &fencing, &here, now_ms())).await.ok()
 }
 
 async fn current_verdict(app: &App) -> Option<ReadinessVerdict> {
     let readiness = readiness::latest(app, Scope::All).await?;
     Some(ReadinessVerdict { is_ready: readiness.ready, text: text::verdict(&readiness) })
-}
-
-/// Queues a message for a failover that is due or, if none is pending, for a change of readiness. Then takes the next
-/// message that the rate limit allows. Only the DC sends it; the other nodes discard it.
-async fn summarize(app: &Arc<App>, summaries: &mut Summaries, readiness_due: &mut Instant) {
-    let failovers = Hub::get(app).await.failovers();
-    match summaries.pending(&failovers) {
-        Some(failover) if summaries.is_due(failover, now_ms()) && has_dc(app).await => {
-            summaries.handle_failover(failover, current_verdict(app).await);
-        }
-        None if Instant::now() >= *readiness_due => {
-            *readiness_due = Instant::now() + READINESS_INTERVAL;
-            if let Some(verdict) = current_verdict(app).await {
-                summaries.handle_readiness(verdict, now_ms());
-            }
-        }
-        _ => {}
-    }
-    if let Some(message) = summaries.next_message(now_ms())
-        && let Some(cib) = current_cib(app).await
-        && node_state::dc(&cib) == Some(&cluster_files::own_name(app))
-    {
-        let targets = programs::enabled_targets(&cib, None).into_iter().filter(is_built_in).collect();
-        programs::send(app, &cib, targets, &message).await;
-    }
 }
