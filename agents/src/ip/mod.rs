@@ -30,6 +30,11 @@ use packet::Announcer;
 use params::{AddressLocation, Params};
 use raw::Mac;
 
+/// Whether an interface of this node has the address.
+pub fn is_assigned(ip: IpAddr) -> io::Result<bool> {
+    Ok(!Netlink::open()?.find_address(ip)?.is_empty())
+}
+
 pub fn run(action: &str, env: &Env) -> Outcome {
     match action {
         "meta-data" => {
