@@ -63,3 +63,39 @@ fn a_running_pair_keeps_one_holder_of_its_address() {
     c.ok("n1", "touch /srv/shop/health");
     holds(&c, "n1");
 }
+
+#[test]
+#[ignore = "takes minutes; run by 'make services'"]
+fn a_backup_is_demoted_at_its_start_and_an_adopted_master_is_not() {
+    for engine in ["embedded", "pacemaker"] {
+        let Some(c) = cluster("backup", engine) else { continue };
+        let configuration = |priority: u8| {
+            format!(
+                "vrrp_instance db {{\n state BACKUP\n nopreempt\n interface eth0\n priority {priority}\n \
+                 virtual_ipaddress {{\n {VIP}/24\n }}\n notify_master \"/etc/become primary\"\n \
+                 notify_backup \"/etc/become replica\"\n notify \"/etc/become told\"\n}}\n"
+            )
+        };
+        for (node, priority) in [("n1", 110), ("n2", 100)] {
+            c.write(node, "/etc/become", "#!/bin/sh\necho $1 $4 >> /etc/roles\n");
+            c.ok(node, "chmod +x /etc/become");
+            c.write("n1", &format!("/root/{node}.conf"), configuration(priority));
+        }
+        let has_roles =
+            |node: &str, roles: &str| c.shows(node, "echo [$(cat /etc/roles)]", &[&format!("[{roles}]")]);
+        c.ok("n1", &format!("ip address add {VIP}/24 dev eth0"));
+        c.ok("n1", "cd /root && rhapsody config import-keepalived n1=n1.conf n2=n2.conf > site.toml");
+        c.ok("n1", "rhapsody stonith delete fence && rhapsody property set stonith-enabled=false");
+        c.ok("n1", "rhapsody apply /root/site.toml --wait=120");
+        has_roles("n1", "primary told MASTER");
+        has_roles("n2", "replica told BACKUP");
+
+        c.must(&["crash", "n1"]);
+        c.see("n2", "the address has moved", 120, |v| v.running("ip-10-77-0-100") == ["n2"]);
+        c.must(&["boot", "n1"]);
+        c.shows("n1", "rm -f /etc/roles; rhapsody cluster start --wait=120 && echo started", &["started"]);
+        c.ok("n2", "rhapsody status wait 120");
+        has_roles("n1", "replica told BACKUP");
+        has_roles("n2", "replica told BACKUP primary told MASTER");
+    }
+}

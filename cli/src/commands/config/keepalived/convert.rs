@@ -11,6 +11,7 @@ use serde_json::{Map, Value, json};
 use std::collections::{BTreeSet, HashSet};
 use std::net::IpAddr;
 
+const HOOK: &str = "ocf:rhapsody:Hook";
 /// A stickiness above any sum of priorities and weights, so that only a ban moves the addresses.
 const NO_PREEMPTION: i64 = 100_000;
 
@@ -124,8 +125,40 @@ impl<'a> Builder<'a> {
         let stickiness = if preferred.preempts { 0 } else { NO_PREEMPTION };
         let group = json!({"members": members, "meta": {"resource-stickiness": stickiness}});
         self.groups.insert(id.clone(), group);
-        self.confine(&id, &peers.iter().map(|peer| peer.node).collect());
+        let nodes = peers.iter().map(|peer| peer.node).collect();
+        self.confine(&id, &nodes);
         self.add_scores(&id, peers);
+        self.add_backup_hooks(&id, preferred, &nodes);
+    }
+
+    /// Adds a clone that runs the backup's scripts when the cluster starts on a node.
+    fn add_backup_hooks(&mut self, group_id: &str, group: &Group, nodes: &BTreeSet<&str>) {
+        let addresses: Vec<String> = group.addresses.iter().map(|address| address.ip.to_string()).collect();
+        let mut members = Vec::new();
+        for mut parameters in group.backup_hooks.clone() {
+            parameters.insert("addresses", addresses.join(" "));
+            let id = self.reserve_id(&format!("{group_id}-backup"));
+            // A former master must be demoted even while it has no quorum.
+            let meta = json!({"requires": "nothing"});
+            self.resources.insert(id.clone(), json!({"agent": HOOK, "parameters": parameters, "meta": meta}));
+            members.push(id);
+        }
+        let cloned = match &members[..] {
+            [] => return,
+            [only] => only.clone(),
+            _ => {
+                let id = self.reserve_id(&format!("{group_id}-backups"));
+                self.groups.insert(id.clone(), json!({"members": members}));
+                id
+            }
+        };
+        let clone_id = self.reserve_id(&format!("{cloned}-clone"));
+        self.clones.insert(clone_id.clone(), json!({"resource": cloned}));
+        self.confine(&clone_id, nodes);
+        // A node is a backup before it becomes the master. The order is optional, so that the clone restarts nothing.
+        let options = json!({"kind": "Optional", "symmetrical": false});
+        self.constraints
+            .push(json!({"type": "order", "first": clone_id, "then": group_id, "options": options}));
     }
 
     /// Adds the resource for `address`, and returns its id.
@@ -159,7 +192,7 @@ impl<'a> Builder<'a> {
     /// Adds the resource for a `notify` script, and returns its id.
     fn add_hook(&mut self, group_id: &str, parameters: &Parameters) -> String {
         let id = self.reserve_id(&format!("{group_id}-notify"));
-        self.resources.insert(id.clone(), json!({"agent": "ocf:rhapsody:Hook", "parameters": parameters}));
+        self.resources.insert(id.clone(), json!({"agent": HOOK, "parameters": parameters}));
         id
     }
 

@@ -3,10 +3,13 @@
 
 mod convert;
 mod files;
+mod keywords;
 mod model;
 mod node;
 mod notify;
+mod scripts;
 mod syntax;
+mod templates;
 #[cfg(test)]
 mod tests;
 
@@ -17,10 +20,20 @@ use crate::failure::Failure;
 use indexmap::IndexMap;
 use rhapsody_text::printable;
 use std::collections::BTreeSet;
-use std::path::Path;
+use std::path::PathBuf;
 
 /// The parsed keepalived.conf of each node, by the node's name.
-type NodeFiles = IndexMap<String, Vec<syntax::Item>>;
+type NodeFiles = IndexMap<String, NodeFile>;
+
+struct NodeFile {
+    path: PathBuf,
+    items: Vec<syntax::Item>,
+}
+
+/// The import does not know the cluster, so it tells what a new one would do.
+const TWO_NODES_WARNING: &str = "In a cluster of two nodes, one that boots while the other is off takes no address, \
+    because of wait_for_all. keepalived would take it. See 'Move from keepalived' in the manual.";
+const MORE_NODES_WARNING: &str = "The addresses are up only while the cluster has quorum, which needs more than half of its nodes. keepalived needs one.";
 
 /// The settings that are not carried over to the cluster file.
 #[derive(Default)]
@@ -34,6 +47,15 @@ struct Omissions {
 }
 
 impl Omissions {
+    /// Fails if a setting is refused, unless `force` is set.
+    fn check(&self, force: bool) -> Result<(), String> {
+        if force || self.refused.is_empty() {
+            return Ok(());
+        }
+        let list = indented_list(&self.refused);
+        Err(format!("these settings cannot be imported; use --force to leave them out:{list}"))
+    }
+
     /// Returns the comment at the top of the cluster file.
     fn to_comment(&self) -> String {
         let mut lines = vec!["Imported from keepalived.".to_owned()];
@@ -51,8 +73,11 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     if words.is_empty() {
         return Err(usage());
     }
-    let node_files = read_arguments(words).map_err(Failure::Message)?;
-    let (text, omissions) = import(&node_files, context.options.force()).map_err(Failure::Message)?;
+    let files = files::Files::default();
+    let node_files = read_arguments(words, &files).map_err(Failure::Message)?;
+    let omissions = Omissions { warnings: files.into_warnings(), ..Omissions::default() };
+    let (text, omissions) =
+        import(node_files, omissions, context.options.force()).map_err(Failure::Message)?;
     for line in omissions.refused.iter().chain(&omissions.warnings) {
         eprintln!("Warning: {}", printable::line(line));
     }
@@ -61,7 +86,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
 }
 
 /// Reads the file of each `NODE=FILE`.
-fn read_arguments(words: &[String]) -> Result<NodeFiles, String> {
+fn read_arguments(words: &[String], files: &files::Files) -> Result<NodeFiles, String> {
     let mut node_files = NodeFiles::new();
     for word in words {
         let pair = word.split_once('=').filter(|(node, path)| !node.is_empty() && !path.is_empty());
@@ -69,23 +94,36 @@ fn read_arguments(words: &[String]) -> Result<NodeFiles, String> {
         if node_files.contains_key(node) {
             return Err(format!("the node '{node}' is given twice"));
         }
-        node_files.insert(node.to_owned(), files::read(Path::new(path))?);
+        node_files.insert(node.to_owned(), NodeFile { items: files.read(path.as_ref())?, path: path.into() });
     }
     Ok(node_files)
 }
 
 /// Returns the text of the cluster file, and the settings that it lacks. A refused setting is an error without `force`.
-fn import(node_files: &NodeFiles, force: bool) -> Result<(String, Omissions), String> {
-    let mut omissions = Omissions::default();
-    let nodes: Vec<_> =
-        node_files.iter().map(|(name, items)| node::read(name, items, &mut omissions)).collect();
+fn import(
+    mut node_files: NodeFiles,
+    mut omissions: Omissions,
+    force: bool,
+) -> Result<(String, Omissions), String> {
+    omissions.refused.extend(node_files.values_mut().flat_map(|file| templates::remove(&mut file.items)));
+    // Without those lines, the rest may seem to have faults that it does not have.
+    omissions.check(force)?;
+    let mut nodes = Vec::new();
+    for (name, file) in &node_files {
+        let node = node::read(name, &file.items, &mut omissions);
+        omissions.warnings.extend(scripts::warnings(&node, &file.path));
+        nodes.push(node);
+    }
     let content = convert::cluster_file(&nodes, &mut omissions)?;
-    if !force && !omissions.refused.is_empty() {
-        let list = indented_list(&omissions.refused);
-        return Err(format!("these settings cannot be imported; use --force to leave them out:{list}"));
+    omissions.check(force)?;
+    match nodes.len() {
+        1 => {}
+        2 => _ = omissions.warnings.insert(TWO_NODES_WARNING.to_owned()),
+        _ => _ = omissions.warnings.insert(MORE_NODES_WARNING.to_owned()),
     }
     if content["groups"].as_object().is_none_or(|groups| groups.is_empty()) {
-        return Err("the files have no vrrp_instance with an address".to_owned());
+        let causes = indented_list(&omissions.refused);
+        return Err(format!("the files have no vrrp_instance with an address{causes}"));
     }
     Ok((omissions.to_comment() + &rhapsody_ops::plan::to_toml(content), omissions))
 }

@@ -31,6 +31,8 @@ pub struct Group {
     pub tracked: Vec<Tracked>,
     /// The parameters of each `ocf:rhapsody:Hook`, in the order in which the hooks start.
     pub hooks: Vec<Parameters>,
+    /// Likewise for the hooks that run when a node starts as a backup.
+    pub backup_hooks: Vec<Parameters>,
 }
 
 pub struct Address {

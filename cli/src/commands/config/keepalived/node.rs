@@ -1,11 +1,11 @@
 //! Interprets one node's keepalived.conf. Every keyword is used, listed as not needed, or refused.
 
-use super::Omissions;
 use super::model::{
     Address, BAN_WEIGHT, Check, Group, IPV4_HOST_PREFIX, IPV6_HOST_PREFIX, Node, Parameters, Tracked,
 };
 use super::notify::{self, Script, Scripts, SectionKind};
 use super::syntax::Item;
+use super::{Omissions, keywords};
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::ops::RangeInclusive;
@@ -13,52 +13,13 @@ use std::ops::RangeInclusive;
 /// The top-level sections that are converted.
 const SECTIONS: &[&str] = &["global_defs", "vrrp_script", "vrrp_instance", "vrrp_sync_group"];
 
-/// Keywords that only concern the VRRP protocol or the keepalived daemon.
-const UNNEEDED_KEYWORDS: &[&str] = &[
-    "accept",
-    "advert_int",
-    "authentication",
-    "debug",
-    "dynamic_interfaces",
-    "enable_script_security",
-    "global_tracking",
-    "init_fail",
-    "lvs_id",
-    "max_auto_priority",
-    "mcast_src_ip",
-    "no_email_faults",
-    "preempt",
-    "process_names",
-    "router_id",
-    "unicast_peer",
-    "unicast_src_ip",
-    "version",
-    "virtual_router_id",
-    "vrrp_check_unicast_src",
-    "vrrp_gna_interval",
-    "vrrp_iptables",
-    "vrrp_mcast_group4",
-    "vrrp_mcast_group6",
-    "vrrp_no_swap",
-    "vrrp_priority",
-    "vrrp_skip_check_adv_addr",
-    "vrrp_startup_delay",
-    "vrrp_strict",
-    "vrrp_version",
-];
-
-/// Keywords for the mail that keepalived sends. An alert replaces them.
-const MAIL_KEYWORDS: &[&str] = &[
-    "notification_email",
-    "notification_email_from",
-    "smtp_alert",
-    "smtp_connect_timeout",
-    "smtp_helo_name",
-    "smtp_server",
-];
+/// The quotes that word processors and web pages put in place of `"` and `'`.
+const TYPOGRAPHIC_QUOTES: [char; 6] = ['“', '”', '„', '‘', '’', '«'];
 
 /// keepalived's priority for an instance that sets none.
 const DEFAULT_PRIORITY: i64 = 100;
+/// Likewise for one with `state MASTER`.
+const DEFAULT_MASTER_PRIORITY: i64 = 255;
 const PRIORITIES: RangeInclusive<i64> = 1..=255;
 const WEIGHTS: RangeInclusive<i64> = -254..=254;
 /// The valid values of a script's `interval` and `timeout` in seconds, and of its `fall` and `rise`.
@@ -147,7 +108,9 @@ impl Reader<'_> {
                 "rise" => _ = parameters.insert("rise", number().to_string()),
                 "weight" => weight = self.parse_weight(item, &item.values),
                 "user" => parameters.extend(self.parse_user(item, &item.values).map(|user| ("user", user))),
-                "script" if item.values.len() > 1 => self.refuse(item, "has arguments outside its quotes"),
+                "script" if item.values.len() > 1 && !first_value(item).starts_with(TYPOGRAPHIC_QUOTES) => {
+                    self.refuse(item, "has arguments outside its quotes")
+                }
                 "script" => _ = parameters.insert("command", self.parse_command(item)),
                 _ => self.record_unused(item),
             }
@@ -165,7 +128,7 @@ impl Reader<'_> {
         let mut group = Group {
             name: first_value(section),
             location: section.location.clone(),
-            priority: DEFAULT_PRIORITY,
+            priority: if begins_as_master { DEFAULT_MASTER_PRIORITY } else { DEFAULT_PRIORITY },
             preempts: begins_as_master || last_setting(section, "nopreempt").is_none(),
             ..Group::default()
         };
@@ -225,6 +188,7 @@ impl Reader<'_> {
         group.addresses.extend(member.addresses);
         group.tracked.extend(member.tracked);
         group.hooks.extend(member.hooks);
+        group.backup_hooks.extend(member.backup_hooks);
     }
 
     /// Reads the keywords that instances and sync groups have in common.
@@ -240,6 +204,7 @@ impl Reader<'_> {
             }
         }
         group.hooks.extend(notify::hooks(&scripts, kind, &group.name, self.omissions));
+        group.backup_hooks.extend(notify::backup_hooks(&scripts, kind, &group.name));
     }
 
     /// Reads a `track_script` or `track_interface` block, whose lines are `NAME [weight WEIGHT]`.
@@ -298,6 +263,9 @@ impl Reader<'_> {
         let needs_shell =
             |word: &String| word.starts_with(['|', '&', '<', '>', ';']) || word.starts_with("2>");
         match shlex::split(&text).filter(|words| !words.is_empty()) {
+            _ if text.starts_with(TYPOGRAPHIC_QUOTES) => {
+                self.refuse(item, "has typographic quotes; write \" instead")
+            }
             None => self.refuse(item, "has no command, or one with an unclosed quote"),
             Some(words) if words.iter().any(needs_shell) => {
                 self.refuse(item, "needs a shell; write it as \"/bin/sh -c '...'\"")
@@ -342,10 +310,9 @@ impl Reader<'_> {
     /// Records a keyword that is not converted: as unneeded, in a warning, or as refused.
     fn record_unused(&mut self, item: &Item) {
         let keyword = item.keyword.as_str();
-        let is_gratuitous_arp = keyword.trim_start_matches("vrrp_").starts_with("garp_");
-        if is_gratuitous_arp || UNNEEDED_KEYWORDS.contains(&keyword) {
+        if keywords::is_unneeded(keyword) {
             self.omissions.unneeded.insert(keyword.to_owned());
-        } else if MAIL_KEYWORDS.contains(&keyword) {
+        } else if keywords::MAIL.contains(&keyword) {
             self.warn(
                 "The settings for mail are left out. \
                  Create an alert with the program /usr/lib/rhapsody/alerts/mail.",

@@ -37,6 +37,11 @@ pub fn hooks(
 ) -> Vec<Parameters> {
     let leaving = leaving_script(scripts, name, omissions);
     let notify = scripts.get("notify");
+    if notify.is_some() {
+        omissions.warnings.insert(format!(
+            "{name}: notify gets BACKUP whenever the addresses leave a node, and never FAULT or STOP."
+        ));
+    }
     // The `notify` script must run after the more specific scripts, both on start and on stop. A group starts its members
     // in order and stops them in reverse, so `notify` gets two hooks: the first for the stop, and the last for the start.
     let hooks = [
@@ -48,11 +53,26 @@ pub fn hooks(
     hooks.into_iter().flatten().collect()
 }
 
+/// Returns the hooks for a node that starts as a backup, in the order in which they start. Sites demote a former master's
+/// database with these scripts.
+pub fn backup_hooks(scripts: &Scripts<'_>, kind: SectionKind, name: &str) -> Vec<Parameters> {
+    let hooks = [
+        scripts.get("notify_backup").map(|script| script.hook("on_backup", "")),
+        scripts.get("notify").map(|script| script.hook("on_backup", &notify_arguments(kind, name, "BACKUP"))),
+    ];
+    hooks.into_iter().flatten().collect()
+}
+
 /// Selects the script that runs when the addresses leave a node, and warns of each different one that is dropped.
 fn leaving_script<'a>(scripts: &'a Scripts<'_>, name: &str, omissions: &mut Omissions) -> Option<&'a Script> {
     let mut candidates =
         LEAVING_KEYWORDS.into_iter().filter_map(|keyword| Some((keyword, scripts.get(keyword)?)));
     let (used, script) = candidates.next()?;
+    if used != "notify_backup" {
+        omissions
+            .warnings
+            .insert(format!("{name}: {used} runs whenever the addresses leave a node, and only then."));
+    }
     for (unused, _) in candidates.filter(|(_, other)| *other != script) {
         let warning = format!("{name}: {used} runs whenever the addresses leave a node, and {unused} never.");
         omissions.warnings.insert(warning);
@@ -70,7 +90,7 @@ fn notify_arguments(kind: SectionKind, name: &str, state: &str) -> String {
 }
 
 impl Script {
-    /// Returns a hook that runs this script on `event`, which is the parameter `on_start` or `on_stop`.
+    /// Returns a hook that runs this script on `event`, which is the parameter `on_start`, `on_stop` or `on_backup`.
     fn hook(&self, event: &'static str, arguments: &str) -> Parameters {
         let mut parameters = Parameters::from([(event, format!("{}{arguments}", self.command))]);
         parameters.extend(self.user.clone().map(|user| ("user", user)));

@@ -1,5 +1,6 @@
 //! The syntax of keepalived.conf(5): lines of words, blocks in braces, comments, quotes and includes.
 
+use super::templates::variables;
 use std::path::{Path, PathBuf};
 use std::str::Chars;
 
@@ -63,9 +64,18 @@ impl Reader<'_> {
         if depth > DEPTH_MAX || self.files_read > FILES_MAX {
             return Err(format!("{}: too many includes; does a file include itself?", path.display()));
         }
-        for (index, line) in source.text.lines().enumerate() {
+        let mut lines = source.text.lines().enumerate();
+        while let Some((index, line)) = lines.next() {
             let location = format!("{}:{}", path.display(), index + 1);
             let located = |problem: &str| format!("{location}: {problem}");
+            if let Some(name) = defined_variable(line) {
+                // The value may be any text, and go on over further lines.
+                std::iter::once(line)
+                    .chain(lines.by_ref().map(|(_, line)| line))
+                    .find(|line| !line.trim_end().ends_with('\\'));
+                self.add_token(Token::Words(vec![format!("${name}=")]), &location).map_err(located)?;
+                continue;
+            }
             let tokens = tokenize(line).ok_or_else(|| located("a quote is not closed"))?;
             let has_braces = tokens.contains(&Token::Open);
             for token in tokens {
@@ -73,6 +83,11 @@ impl Reader<'_> {
                     Token::Words(words) if INCLUDES.contains(&words[0].as_str()) => {
                         if words.len() != 2 || has_braces {
                             return Err(located("an include must have one file or pattern, without braces"));
+                        }
+                        if let Some(name) = variables(&words[1]).next() {
+                            return Err(located(&format!(
+                                "the variable ${name} is not expanded in an include"
+                            )));
                         }
                         for included in
                             (self.include)(path, &words[1]).map_err(|problem| located(&problem))?
@@ -110,6 +125,17 @@ impl Reader<'_> {
     }
 }
 
+pub fn is_name_character(c: char) -> bool {
+    c.is_ascii_alphanumeric() || c == '_'
+}
+
+/// The name in a line `[@CONDITION] $NAME=VALUE`.
+pub fn defined_variable(line: &str) -> Option<&str> {
+    let word = line.split_whitespace().find(|word| !word.starts_with('@'))?;
+    let (name, _) = word.strip_prefix('$')?.split_once('=')?;
+    (!name.is_empty() && name.chars().all(is_name_character)).then_some(name)
+}
+
 /// Splits a line into tokens. `#` and `!` begin a comment. Returns `None` if a quote is not closed.
 fn tokenize(line: &str) -> Option<Vec<Token>> {
     let mut tokens = Vec::new();
@@ -120,6 +146,11 @@ fn tokenize(line: &str) -> Option<Vec<Token>> {
         match c {
             '#' | '!' => break,
             '"' | '\'' => read_quoted(&mut chars, c, word.get_or_insert_default())?,
+            // The braces of `${NAME}` are no block.
+            '$' if chars.as_str().starts_with('{') && chars.as_str().contains('}') => {
+                let name: String = chars.by_ref().take_while(|c| *c != '}').collect();
+                word.get_or_insert_default().push_str(&format!("${name}}}"));
+            }
             '{' | '}' => {
                 end_word(&mut word, &mut tokens);
                 tokens.push(if c == '{' { Token::Open } else { Token::Close });
