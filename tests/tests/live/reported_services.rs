@@ -36,8 +36,8 @@ fn an_outage_and_its_end_are_reported(engine: &str) {
     std::thread::sleep(std::time::Duration::from_secs(5));
 
     c.on_each(|node| drop(c.on(node, "systemctl is-active shop && systemctl kill --signal=STOP shop")));
-    c.shows("client", &format!("grep refused {file}"), &["monitor of shop-check"]);
-    c.shows("client", &format!("grep ^/events {file}"), &["monitor of shop-check"]);
+    c.shows("client", &format!("grep refused {file}"), &["monitor of shop-check", ": error"]);
+    c.shows("client", &format!("grep ^/events {file}"), &["monitor of shop-check", ": error"]);
     c.see("n1", "the service is recovered", 180, |_| c.on("client", &to_room).code == 0);
     let message = c.ok("client", &to_room);
     assert!(message.contains("no answer within 2s") && message.lines().count() == 1, "{message}");

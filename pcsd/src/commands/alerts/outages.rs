@@ -26,8 +26,8 @@ pub struct Outages {
 struct Outage {
     /// `None` if it began before the first observation.
     since_ms: Option<u64>,
-    /// The latest cause. It is kept while the cluster tries again, when the status shows none.
-    cause: Option<String>,
+    /// The latest cause. The service's own is kept while the cluster tries again, when the status shows none.
+    cause: Option<Cause>,
     /// Since when it has had a cause.
     caused_ms: u64,
     /// The recipients know of it, and so must hear of its end.
@@ -62,7 +62,7 @@ impl Outages {
             Some(State::Doubtful | State::Down { .. }) => true,
         });
         for (id, state) in &services.states {
-            if matches!(state, State::Up { .. } | State::Doubtful) {
+            if matches!(state, State::Up { .. } | State::Doubtful) || services.stranded.contains(id) {
                 have_worked.insert(id.clone());
             }
             if matches!(state, State::Doubtful | State::Down { .. }) {
@@ -71,8 +71,8 @@ impl Outages {
             }
             let Some(outage) = self.outages.get_mut(id) else { continue };
             outage.back_ms = matches!(state, State::Up { .. }).then(|| outage.back_ms.unwrap_or(now_ms));
-            if let State::Down { cause: Some(cause), .. } = state {
-                outage.note_cause(cause, have_worked.contains(id), now_ms);
+            if let State::Down { cause, .. } = state {
+                outage.note_cause(cause.as_ref(), have_worked.contains(id), now_ms);
                 // An earlier pcsd has reported what was down before this one began.
                 outage.is_announced |= is_first && outage.cause.is_some();
             }
@@ -150,8 +150,11 @@ impl Outages {
                 Some(State::Down { is_running, .. })
                     if outage.is_announced || outage.cause.is_some() || (after_failover && has_worked) =>
                 {
-                    let cause =
-                        outage.cause.clone().unwrap_or_else(|| format!("see 'rhapsody resource why {id}'"));
+                    let cause = outage
+                        .cause
+                        .as_ref()
+                        .map(|cause| cause.text.clone())
+                        .unwrap_or_else(|| format!("see 'rhapsody resource why {id}'"));
                     let state = if *is_running { "running but failing" } else { "down" };
                     down.push(format!("{id} is {state}{}: {cause}", time("for")));
                     news.down.push(json!({"service": id, "duration_ms": duration_ms, "reason": cause}));
@@ -175,17 +178,18 @@ impl Outages {
 }
 
 impl Outage {
-    fn note_cause(&mut self, cause: &Cause, has_worked: bool, now_ms: u64) {
-        let is_old = cause
-            .failed_at_ms
-            .zip(self.since_ms)
-            .is_some_and(|(at, since)| at.saturating_add(FAILURE_LEAD_MS) < since);
-        if is_old || (cause.is_normal_at_start && !has_worked) {
-            return;
-        }
-        if self.cause.replace(cause.text.clone()).is_none() {
+    fn note_cause(&mut self, cause: Option<&Cause>, has_worked: bool, now_ms: u64) {
+        let is_old = |cause: &Cause| {
+            cause
+                .failed_at_ms
+                .zip(self.since_ms)
+                .is_some_and(|(at, since)| at.saturating_add(FAILURE_LEAD_MS) < since)
+        };
+        let cause = cause.filter(|cause| !is_old(cause) && (has_worked || !cause.is_of_cluster)).cloned();
+        if self.cause.is_none() {
             self.caused_ms = now_ms;
         }
+        self.cause = cause.or(self.cause.take().filter(|earlier| !earlier.is_of_cluster));
     }
 }
 
@@ -262,9 +266,9 @@ pub mod tests {
 
     #[test]
     fn planned_work_and_short_faults_are_no_news() {
-        let cause = |failed_at_ms, is_normal_at_start| State::Down {
+        let cause = |failed_at_ms, is_of_cluster| State::Down {
             is_running: false,
-            cause: Some(Cause { text: "old".to_owned(), failed_at_ms, is_normal_at_start }),
+            cause: Some(Cause { text: "old".to_owned(), failed_at_ms, is_of_cluster }),
         };
         let repeated =
             |first, state: &dyn Fn() -> State| messages([first, state(), state(), state(), up(), up()]);
@@ -292,5 +296,18 @@ pub mod tests {
         assert!(outages.has_news(1));
         assert_eq!(outages.announce(false, 1).sentences, ["Recovery is blocked: fencing of n3 has failed"]);
         assert!(!outages.has_news(99_000));
+    }
+
+    #[test]
+    fn fencing_that_is_over_is_no_longer_the_cause() {
+        let mut outages = Outages::default();
+        let fencing = Cause { is_of_cluster: true, ..Cause::new("fencing".to_owned()) };
+        for state in [up(), State::Down { is_running: false, cause: Some(fencing) }, down("")] {
+            outages.observe(shop(state), 0);
+        }
+        assert_eq!(
+            outages.announce(true, 0).sentences,
+            ["shop is down for 0 s: see 'rhapsody resource why shop'"]
+        );
     }
 }

@@ -22,6 +22,8 @@ pub struct Services {
     pub owners: BTreeMap<String, String>,
     /// A clause for each node that has to be fenced, and whose fencing has failed.
     pub failed_fencing: BTreeMap<String, String>,
+    /// The services that are active on a node that has to be fenced.
+    pub stranded: BTreeSet<String>,
     /// Some node has to be fenced.
     pub awaits_fencing: bool,
     /// The secrets of the configuration, which no message may quote.
@@ -45,13 +47,13 @@ pub struct Cause {
     pub text: String,
     /// Set if the cause is a failed operation, which stays in the status long after it has been repaired.
     pub failed_at_ms: Option<u64>,
-    /// A cluster that is starting has this cause too.
-    pub is_normal_at_start: bool,
+    /// The cause is quorum or fencing. It is no fault of a service that has never run, as in a cluster that is starting.
+    pub is_of_cluster: bool,
 }
 
 impl Cause {
     pub fn new(text: String) -> Cause {
-        Cause { text, failed_at_ms: None, is_normal_at_start: false }
+        Cause { text, failed_at_ms: None, is_of_cluster: false }
     }
 }
 
@@ -71,6 +73,9 @@ impl Services {
             }
         }
         let mut parts = services.assign_parts(&cib, &status);
+        services.stranded.extend(
+            parts.iter().filter(|(_, parts)| parts.iter().any(|part| part.unclean)).map(|(id, _)| id.clone()),
+        );
         let notices = Notice::all(&cib).into_iter().filter(|notice| !notice.is_of_alert).collect();
         let is_stopping = status.summary.stop_all_resources
             || status.nodes.iter().any(|node| node.name == here && node.shutdown);
@@ -188,14 +193,14 @@ impl Reader<'_> {
                 nodes.iter().filter(|node| node.online).map(|node| node.name.as_str()).collect();
             let text =
                 format!("the partition of {} has no quorum, though another may have it", online.join(", "));
-            return Some(Cause { is_normal_at_start: true, ..Cause::new(text) });
+            return Some(Cause { is_of_cluster: true, ..Cause::new(text) });
         }
         if let Some(text) = self.services.failed_fencing.values().next() {
-            return Some(Cause::new(text.clone()));
+            return Some(Cause { is_of_cluster: true, ..Cause::new(text.clone()) });
         }
         if let Some(node) = nodes.iter().find(|node| node.unclean && summary.stonith_enabled) {
             let text = format!("it waits for the fencing of {}", node.name);
-            return Some(Cause { is_normal_at_start: true, ..Cause::new(text) });
+            return Some(Cause { is_of_cluster: true, ..Cause::new(text) });
         }
         let own_failures =
             failures.iter().filter(|failure| parts.iter().any(|part| part.id == failure.resource()));
