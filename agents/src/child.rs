@@ -1,5 +1,6 @@
 //! Runs another program for a limited time.
 
+use crate::account::Account;
 use crate::ocf::{Env, Failure};
 use rustix::process::{Pid, Signal, kill_process_group};
 use std::io::Write;
@@ -15,7 +16,7 @@ const SHELL_OPERATORS: [&str; 5] = ["|", "||", "&&", ">", "<"];
 pub struct CommandLine {
     /// The program and its arguments; never empty.
     words: Vec<String>,
-    /// The local user who runs the command, instead of the agent's own.
+    /// The user who runs the command, instead of the agent's own.
     user: Option<String>,
 }
 
@@ -46,21 +47,10 @@ impl CommandLine {
         let mut command = Command::new(&self.words[0]);
         command.args(&self.words[1..]).stdout(Stdio::null());
         if let Some(user) = &self.user {
-            let passwd = std::fs::read_to_string(rhapsody_host::system::PASSWD).unwrap_or_default();
-            let (uid, gid) =
-                uid_and_gid(&passwd, user).ok_or_else(|| format!("there is no local user {user}"))?;
-            command.uid(uid).gid(gid);
+            Account::find(user, timeout)?.apply_to(&mut command);
         }
         run(&mut command, "", timeout).map(drop)
     }
-}
-
-/// Looks up `user` in the text of /etc/passwd.
-fn uid_and_gid(passwd: &str, user: &str) -> Option<(u32, u32)> {
-    passwd.lines().find_map(|line| match line.split(':').collect::<Vec<_>>()[..] {
-        [name, _, uid, gid, ..] if name == user => uid.parse().ok().zip(gid.parse().ok()),
-        _ => None,
-    })
 }
 
 /// Runs `command` with `input` on its stdin, and returns its stdout if that is piped. At the timeout, the command's

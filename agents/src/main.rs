@@ -7,6 +7,7 @@
 //!
 //! Start reading at `AGENTS`. `ocf` has the conventions that resource agents share, and `dummy` is the simplest one.
 
+mod account;
 mod alert;
 mod check;
 mod child;

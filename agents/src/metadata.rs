@@ -4,8 +4,7 @@
 
 pub const SHELL: Parameter =
     Parameter::boolean("shell", "Run the command with /bin/sh. Otherwise it is only split into words.");
-pub const USER: Parameter =
-    Parameter::string("user", "The local user who runs the command, instead of root.");
+pub const USER: Parameter = Parameter::string("user", "The user who runs the command, instead of root.");
 
 pub struct Metadata<'a> {
     pub name: &'a str,
