@@ -66,7 +66,7 @@ fn parse_excerpt(entries: &str, began_s: i64) -> Excerpt {
         if excerpt.exit.is_none() {
             excerpt.exit = exit_in(&entry);
         }
-        if let Some(message) = entry["MESSAGE"].as_str() {
+        if let Some(message) = message_of(&entry) {
             excerpt.lines.push(message.chars().take(LINE_CHARS_MAX).collect());
         }
         // Stop at the start of the failed run. A later start may belong to the recovery.
@@ -77,6 +77,28 @@ fn parse_excerpt(entries: &str, began_s: i64) -> Excerpt {
     excerpt.lines.truncate(LINES_MAX);
     excerpt.lines.reverse();
     excerpt
+}
+
+/// journalctl gives a line with control characters as an array of bytes. Its colours are removed.
+fn message_of(entry: &Value) -> Option<String> {
+    if let Some(text) = entry["MESSAGE"].as_str() {
+        return Some(text.to_owned());
+    }
+    let text = String::from_utf8(Vec::<u8>::deserialize(&entry["MESSAGE"]).ok()?).ok()?;
+    let mut parts = text.split("\x1b[");
+    let first = parts.next();
+    // An escape sequence ends with its first letter.
+    let rest =
+        parts.map(|part| part.split_once(|c: char| c.is_ascii_alphabetic()).map_or("", |(_, text)| text));
+    Some(
+        first
+            .into_iter()
+            .chain(rest)
+            .collect::<String>()
+            .replace(char::is_control, " ")
+            .trim_end()
+            .to_owned(),
+    )
 }
 
 fn exit_in(entry: &Value) -> Option<String> {
@@ -115,6 +137,12 @@ mod tests {
             excerpt_of(&[(1, STARTED), (8, r#""MESSAGE":"no file""#), (9, EXITED), (10, STARTED)], 10);
         assert_eq!(excerpt.exit.as_deref(), Some("exited with status 3"));
         assert_eq!(excerpt.lines, ["Started", "no file", "Exited", "Started"]);
+    }
+
+    #[test]
+    fn a_coloured_line_is_kept_without_its_colours() {
+        let message = format!("\"MESSAGE\":{:?}", "\x1b[1;31mERROR\x1b[0m no file\r".as_bytes());
+        assert_eq!(excerpt_of(&[(1, &message)], 0).lines, ["ERROR no file"]);
     }
 
     #[test]
