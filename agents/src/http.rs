@@ -23,9 +23,9 @@ impl Trust {
         if insecure { Trust::Any } else { ca_file.map_or(Trust::System, |file| Trust::File(file.to_owned())) }
     }
 
-    #[allow(deprecated, reason = "rustls deprecates its ring provider for lacking post-quantum algorithms")]
-    fn tls_config(&self) -> Result<TlsConfig, String> {
-        let certificates = match self {
+    /// The trusted certificates.
+    pub fn certificates(&self) -> Result<Vec<rustls::pki_types::CertificateDer<'static>>, String> {
+        Ok(match self {
             Trust::System => rustls_native_certs::load_native_certs().certs,
             Trust::File(file) => {
                 let loaded = rustls_native_certs::load_certs_from_paths(Some(file.as_ref()), None);
@@ -35,7 +35,12 @@ impl Trust {
                 loaded.certs
             }
             Trust::Any => Vec::new(),
-        };
+        })
+    }
+
+    #[allow(deprecated, reason = "rustls deprecates its ring provider for lacking post-quantum algorithms")]
+    fn tls_config(&self) -> Result<TlsConfig, String> {
+        let certificates = self.certificates()?;
         let roots: Vec<_> = certificates.iter().map(|der| Certificate::from_der(der).to_owned()).collect();
         Ok(TlsConfig::builder()
             .unversioned_rustls_crypto_provider(Arc::new(rustls::crypto::ring::default_provider()))

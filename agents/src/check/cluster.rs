@@ -2,16 +2,93 @@
 
 use crate::child;
 use crate::ocf::is_true;
+use rhapsody_cib::{Cib, Element, nvpair};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-/// A monitor makes at most four calls, and they must fit into its timeout.
+/// A monitor makes several calls, and they must fit into its timeout.
 const TOOL_TIMEOUT: Duration = Duration::from_secs(3);
 /// The spellings of false in the CIB.
 const FALSE_VALUES: [&str; 5] = ["false", "no", "n", "off", "0"];
 
-fn run_tool(name: &str, args: &[&str]) -> Result<String, String> {
-    child::run(Command::new(name).args(args).stdout(Stdio::piped()).stderr(Stdio::null()), "", TOOL_TIMEOUT)
+pub fn run_tool(name: &str, args: &[&str]) -> Result<String, String> {
+    run_with_input(name, args, "")
+}
+
+fn run_with_input(name: &str, args: &[&str], input: &str) -> Result<String, String> {
+    child::run(
+        Command::new(name).args(args).stdout(Stdio::piped()).stderr(Stdio::null()),
+        input,
+        TOOL_TIMEOUT,
+    )
+}
+
+/// Prints the reason of a failure for the log.
+fn logged<T>(result: Result<T, String>) -> Option<T> {
+    result.inspect_err(|reason| eprintln!("{reason}")).ok()
+}
+
+/// The node attribute with a NodeCheck's result, 1 or 0.
+pub fn result_attribute(check: &str) -> String {
+    format!("passes-{check}")
+}
+
+/// The node attribute with a check's failures in a row, and their reason.
+pub fn notice_attribute(check: &str) -> String {
+    format!("#check-failing-{check}")
+}
+
+pub fn read_cib() -> Option<Cib> {
+    logged(run_tool("cibadmin", &["--query"]).and_then(|text| Cib::parse(&text).map_err(|e| e.to_string())))
+}
+
+/// The output of the scheduler for a CIB.
+pub fn simulate(cib: &Cib) -> Option<String> {
+    logged(run_with_input("crm_simulate", &["--xml-pipe", "--run"], &cib.to_xml()))
+}
+
+pub fn resource(cib: &Cib, id: &str) -> Option<Element> {
+    cib.descendants(cib.resources()?).find(|element| cib.attr(*element, "id") == Some(id))
+}
+
+/// A transient attribute of a node.
+pub fn attribute_in<'a>(cib: &'a Cib, node: &str, name: &str) -> Option<&'a str> {
+    let attributes = cib.child(cib.node_state(node)?, "transient_attributes")?;
+    nvpair::value(cib, attributes, "instance_attributes", name).filter(|value| !value.is_empty())
+}
+
+/// Clears the failures of a resource on a node. Returns whether that worked.
+pub fn clean_up(resource: &str, node: &str) -> bool {
+    logged(run_tool("crm_resource", &["--cleanup", "--resource", resource, "--node", node])).is_some()
+}
+
+/// The nodes and values in the output of `attrd_updater --query`, which escapes nothing.
+fn parse_attributes(output: &str) -> impl Iterator<Item = (&str, &str)> {
+    let pairs = output
+        .lines()
+        .filter_map(|line| line.split_once(" host=\"")?.1.strip_suffix('"')?.split_once("\" value=\""));
+    pairs.filter(|(_, value)| !value.is_empty())
+}
+
+pub fn own_attribute(name: &str) -> Option<String> {
+    let output = run_tool("attrd_updater", &["--query", "--name", name]).ok()?;
+    parse_attributes(&output).next().map(|(_, value)| value.to_owned())
+}
+
+/// Each node that has the attribute, with its value.
+pub fn all_values(name: &str) -> Vec<(String, String)> {
+    let output = run_tool("attrd_updater", &["--query", "--all", "--name", name]).unwrap_or_default();
+    parse_attributes(&output).map(|(node, value)| (node.to_owned(), value.to_owned())).collect()
+}
+
+/// Returns whether that worked.
+pub fn delete_attribute_on(node: &str, name: &str) -> bool {
+    logged(run_tool("attrd_updater", &["--name", name, "--node", node, "--delete"])).is_some()
+}
+
+/// Sets an attribute of this node that stays out of the CIB. Returns whether that worked.
+pub fn set_private_attribute(name: &str, value: &str) -> bool {
+    logged(run_tool("attrd_updater", &["--private", "--name", name, "--update", value])).is_some()
 }
 
 /// Sets a transient attribute of this node; `None` deletes it. Returns whether that worked.
@@ -20,7 +97,7 @@ pub fn set_attribute(name: &str, value: Option<&str>) -> bool {
         Some(value) => vec!["--name", name, "--update", value],
         None => vec!["--name", name, "--delete"],
     };
-    run_tool("attrd_updater", &args).inspect_err(|reason| eprintln!("{reason}")).is_ok()
+    logged(run_tool("attrd_updater", &args)).is_some()
 }
 
 /// The resource's fail count on this node; `None` if the query fails.

@@ -12,7 +12,14 @@ const PARAMETERS: &[Parameter] = &[
     Parameter::string("status", "The HTTP statuses that pass, separated by commas. Default: 200 to 399."),
     Parameter::string("text", "A text that the first MiB of the answer must contain."),
     Parameter::string("host_header", "The Host header, instead of the host of the URL."),
-    Parameter::string("ca_file", "A PEM file with the certificate authorities, instead of the system's."),
+    Parameter::string(
+        "server_name",
+        "The name that the certificate must have. Default: the host of the URL, or that of host_header.",
+    ),
+    Parameter::string(
+        "ca_file",
+        "A PEM file with the certificate authorities, instead of the system's. It may be the service's own.",
+    ),
     Parameter::boolean("insecure", "Accept any certificate."),
     Parameter::integer("port", "A TCP port that must accept a connection."),
     Parameter::string("host", "The host of the port.").with_default(DEFAULT_HOST),
@@ -26,6 +33,11 @@ const PARAMETERS: &[Parameter] = &[
     )
     .with_default("5s"),
     Parameter::integer("fall", "The failures in a row after which the check has failed.").with_default("3"),
+    Parameter::boolean(
+        "fail_open",
+        "Keep the resource running if the check fails on every node that could run it. \
+         Do not set it for a check that identifies a primary.",
+    ),
 ];
 /// Only a NodeCheck has this parameter.
 const RISE: Parameter =

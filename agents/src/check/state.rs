@@ -41,15 +41,29 @@ impl State {
         format!("{} {} {} {}", self.is_down, self.streak, self.is_published, self.notice)
     }
 
+    /// The state after `fall` failures.
+    pub fn down(reason: &str, fall: u32) -> State {
+        State { is_down: true, notice: format!("{fall}/{fall} {reason}"), ..State::default() }
+    }
+
+    /// Whether a published notice counts `fall` failures.
+    pub fn is_notice_of_down(notice: &str) -> bool {
+        let count = notice.split(' ').next().and_then(|count| count.split_once('/'));
+        count.is_some_and(|(failures, fall)| failures == fall)
+    }
+
+    /// Whether one more failure makes it `fall` in a row.
+    pub fn is_one_from(&self, fall: u32) -> bool {
+        !self.is_down && self.streak == fall - 1
+    }
+
     /// The state after one more result.
     pub fn after(&self, result: &Result<(), String>, Limits { fall, rise }: Limits) -> State {
         let streak = self.streak.saturating_add(1);
         let mut next = match result {
             // Keep the first reason, because each change of the attribute would start the scheduler.
             Err(_) if self.is_down => State { streak: 0, ..self.clone() },
-            Err(reason) if streak >= fall => {
-                State { is_down: true, notice: format!("{fall}/{fall} {reason}"), ..State::default() }
-            }
+            Err(reason) if streak >= fall => State::down(reason, fall),
             Err(reason) => State { streak, notice: format!("{streak}/{fall} {reason}"), ..State::default() },
             Ok(()) if self.is_down && streak < rise => State { streak, ..self.clone() },
             Ok(()) => State::default(),

@@ -1,8 +1,10 @@
 //! The targets that a check can examine, and how each is tested.
 
+use super::tls::{NOT_SOON, Tls};
 use crate::child::{self, CommandLine};
 use crate::http::{self, Trust};
 use crate::ocf::{Env, Failure};
+use std::cell::Cell;
 use std::io::Read;
 use std::net::TcpStream;
 use std::ops::Range;
@@ -30,7 +32,7 @@ struct TargetKind {
 const KINDS: &[TargetKind] = &[
     TargetKind {
         parameter: "url",
-        options: &["status", "text", "host_header", "ca_file", "insecure"],
+        options: &["status", "text", "host_header", "server_name", "ca_file", "insecure"],
         read: read_url,
     },
     TargetKind { parameter: "port", options: &["host"], read: read_port },
@@ -78,6 +80,14 @@ impl Target {
             },
         }
     }
+
+    /// The expiry of the certificate that an attempt has seen, in seconds since 1970. It may be [`NOT_SOON`].
+    pub fn certificate_expiry_s(&self) -> Option<u64> {
+        match self {
+            Target::Url(request) => request.expiry_s.get(),
+            _ => None,
+        }
+    }
 }
 
 fn read_url(env: &Env, url: &str) -> Result<Target, Failure> {
@@ -122,18 +132,22 @@ pub struct Request {
     /// A text that the body must contain.
     text: Option<String>,
     host_header: Option<String>,
-    trust: Trust,
+    tls: Tls,
+    expiry_s: Cell<Option<u64>>,
 }
 
 impl Request {
     fn read(env: &Env, url: &str) -> Result<Request, String> {
         let statuses = env.get("status").into_iter().flat_map(|list| list.split(','));
+        let (url, host_header) = (http::parse_url(url)?, env.get("host_header"));
+        let trust = Trust::new(env.get("ca_file"), env.flag("insecure", false));
         Ok(Request {
-            url: http::parse_url(url)?,
             statuses: statuses.map(parse_status).collect::<Result<_, _>>()?,
             text: env.get("text").map(str::to_owned),
-            host_header: env.get("host_header").map(str::to_owned),
-            trust: Trust::new(env.get("ca_file"), env.flag("insecure", false)),
+            host_header: host_header.map(str::to_owned),
+            tls: Tls::new(trust, &url, host_header, env.get("server_name"))?,
+            expiry_s: Cell::default(),
+            url,
         })
     }
 
@@ -147,11 +161,16 @@ impl Request {
 
     fn send(&self, timeout: Duration) -> Result<(), String> {
         // Ignore any proxy in the environment, which would test the service from another host, and the proxy with it.
-        let mut request = http::client(&self.url, &self.trust, None, timeout)?.get(&self.url);
+        let plain = http::client(&self.url, &Trust::Any, None, timeout)?;
+        let is_https = self.url.scheme_str() == Some("https");
+        let (client, expiry) = if is_https { self.tls.client(&plain)? } else { (plain, Default::default()) };
+        let mut request = client.get(&self.url);
         if let Some(host) = &self.host_header {
             request = request.header("Host", host);
         }
-        let mut response = request.call().map_err(|error| http::describe_error(error, timeout))?;
+        let response = request.call();
+        self.expiry_s.set(expiry.get().map(|expiry_s| expiry_s.unwrap_or(NOT_SOON)));
+        let mut response = response.map_err(|error| http::describe_error(error, timeout))?;
         let status = response.status().as_u16();
         if !self.accepts(status) {
             return Err(format!("HTTP status {status}"));
@@ -232,6 +251,7 @@ mod tests {
             (&[("url", "http://a/"), ("port", "80")], "exactly one"),
             (&[("url", "localhost:80")], "http://HOST"),
             (&[("url", "http://a/"), ("status", "ok")], "'ok' is not an HTTP status"),
+            (&[("url", "https://a/"), ("server_name", "a b")], "not the name of a host"),
             (&[("port", "0")], "1 to 65535"),
             (&[("port", "80"), ("text", "x")], "text applies only"),
             (&[("interface", "../x")], "name of an interface"),
