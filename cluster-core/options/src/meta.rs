@@ -49,6 +49,12 @@ pub const PRIMITIVE_META: &[Setting] = &[
     ),
     Setting::new("failure-timeout", "duration", "0", "Time after which a failure expires; 0 disables expiry"),
     Setting::new(
+        "retry-start",
+        "boolean",
+        "false",
+        "Whether pcsd tries again to start a primitive or group whose start has failed on every node",
+    ),
+    Setting::new(
         "early-monitor",
         "boolean",
         "true",

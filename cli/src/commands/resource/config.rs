@@ -17,10 +17,11 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     let device_ids = selection::top_level_fence_devices(&resources);
     let mut selected = resources.clone();
     selected.primitives.retain(|primitive| !device_ids.contains(&primitive.id));
-    if !words.is_empty() {
-        selected = selection::select(&selected, words, "resource")?;
+    let ids = selection::with_checks(&selected, words);
+    if !ids.is_empty() {
+        selected = selection::select(&selected, &ids, "resource")?;
     }
-    print(context, format, &selected, &resources, words)
+    print(context, format, &selected, &resources, &ids)
 }
 
 /// Prints `selected` in the given format. [`text`] explains `resources` and `requested_ids`.

@@ -2,7 +2,8 @@
 
 use super::configured;
 use crate::failure::Failure;
-use rhapsody_ops::dto::resources::Resources;
+use rhapsody_ops::dto::resources::{Primitive, Resources};
+use rhapsody_ops::resource::check::SERVICE_CHECK;
 
 /// Returns the ids of the fence devices that are in no group, clone or bundle.
 pub fn top_level_fence_devices(resources: &Resources) -> Vec<String> {
@@ -21,6 +22,19 @@ pub fn member_ids(resources: &Resources) -> Vec<String> {
     let in_clones = resources.clones.iter().map(|clone| &clone.member_id);
     let in_bundles = resources.bundles.iter().filter_map(|bundle| bundle.member_id.as_ref());
     in_groups.chain(in_clones).chain(in_bundles).cloned().collect()
+}
+
+/// Returns the ids, and after them those of the health checks of these resources and their members.
+pub fn with_checks(resources: &Resources, requested_ids: &[String]) -> Vec<String> {
+    let mut services = Vec::new();
+    requested_ids.iter().for_each(|id| add_with_members(resources, id, &mut services));
+    let belongs = |primitive: &&Primitive| {
+        let service = primitive.meta_attributes.iter().find_map(|set| set.get("container"));
+        primitive.agent_name.to_string() == SERVICE_CHECK
+            && service.is_some_and(|service| services.iter().any(|id| id == service))
+    };
+    let checks = resources.primitives.iter().filter(belongs).map(|check| &check.id);
+    requested_ids.iter().chain(checks).cloned().collect()
 }
 
 /// Returns the requested resources with their members. Warns of unknown ids, and fails if all are unknown. The

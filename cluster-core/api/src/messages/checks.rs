@@ -13,7 +13,7 @@ pub fn check_not_possible(id: &str, reason: &str) -> Message {
 /// Each entry of `results` names a node and the reason why the check failed there.
 pub fn check_fails_now(id: &str, results: &[String]) -> Message {
     let text = format!(
-        "the check '{id}' would stop a running resource, because it fails now ({})",
+        "the check '{id}' would interrupt a running resource, because it fails now ({})",
         results.join("; ")
     );
     Message::new(code::CHECK_FAILS_NOW, text).with("resource_id", id).with("results", results.to_vec())
@@ -32,4 +32,18 @@ pub fn check_not_awaited(id: &str, dependent: &str) -> Message {
          rhapsody constraint order {id} then {dependent} kind=Optional symmetrical=false"
     );
     Message::new(code::CHECK_NOT_AWAITED, text).with("resource_id", id).with("dependent", dependent)
+}
+
+pub fn check_already_exists(id: &str, resource_id: &str) -> Message {
+    Message::new(code::CHECK_ALREADY_EXISTS, format!("'{resource_id}' already has this check, as '{id}'"))
+        .with("resource_id", resource_id)
+        .with("check_id", id)
+}
+
+pub fn check_command_has_shell_syntax(character: char) -> Message {
+    let text = format!(
+        "the check's command has {character:?}, but no shell runs it, so the program gets that as an argument; \
+         add shell=true, or quote it"
+    );
+    Message::new(code::CHECK_COMMAND_HAS_SHELL_SYNTAX, text).with("character", character.to_string())
 }

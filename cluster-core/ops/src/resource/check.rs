@@ -12,6 +12,8 @@
 
 mod lookup;
 mod service;
+mod shell;
+mod update;
 
 use super::create::{self, Attributes};
 use super::{create_as_clone, tree};
@@ -19,30 +21,39 @@ use crate::constraint::{order, rule};
 use crate::ids;
 use crate::work::{ForceFlags, Stop, Work};
 pub(crate) use lookup::owned_elements;
-pub use lookup::{not_awaited, of_service, service_of};
-use rhapsody_api::messages;
+pub use lookup::{not_awaited, of_service, service_of, within};
+use rhapsody_api::{Report, messages};
 use rhapsody_cib::duration;
 use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 pub use service::create_service;
+pub(super) use shell::warn_of_shell_syntax;
 use std::ops::Range;
+pub(super) use update::update_service;
 
 /// The agent that checks a service on the node where it runs.
 pub const SERVICE_CHECK: &str = "ocf:rhapsody:ServiceCheck";
 /// The agent that runs a check on every node, and publishes the result as a node attribute.
 pub const NODE_CHECK: &str = "ocf:rhapsody:NodeCheck";
+/// The parameter by which a check leaves its resource running if it fails on every node. The agents' default is false,
+/// because a check that an older version has stored may identify a primary.
+pub const FAIL_OPEN: &str = "fail_open";
+/// The meta attribute by which pcsd repeats a start that has failed on every node.
+pub const RETRY_START: &str = "retry-start";
 /// The score of a node that passes a NodeCheck without a `weight`. Such a check bans the nodes that fail, but not a node
 /// that has no result yet. The score is high so that a passing node wins over that one, even against an ordinary
 /// location preference.
 pub const PASSING_SCORE: i64 = 10_000;
+const BAN_SCORE: &str = "-INFINITY";
 /// The valid values of the option `weight`: the positive scores below `INFINITY`.
 const WEIGHTS: Range<i32> = 1..1_000_000;
-/// The `failure-timeout` of a ServiceCheck. A check can fail on every node for an outside cause, and the service must
-/// come back when that is over.
+/// The `failure-timeout` of a ServiceCheck. The cause of a failure may pass, and the node must then be usable again.
 const FAILURE_TIMEOUT: &str = "5min";
 const SERVICE_INTERVAL_DEFAULT: &str = "10s";
 const SERVICE_START_TIMEOUT_DEFAULT: &str = "60s";
+/// The agent ends its start this long before the operation's timeout.
+const START_MARGIN_S: u64 = 2;
 const NODE_INTERVAL_DEFAULT: &str = "2s";
 /// The timeout of one attempt, for a check without a `timeout` option.
 const ATTEMPT_TIMEOUT_DEFAULT_S: u64 = 5;
@@ -67,6 +78,37 @@ impl CheckRequest {
 
     fn take_option(&mut self, name: &str) -> Option<String> {
         self.options.shift_remove(name)
+    }
+
+    /// Whether `check` is what this request would create. Options with a default need to match only if they are given,
+    /// since an older version had other defaults.
+    fn describes(&self, doc: &Document, check: Element) -> bool {
+        let mut wanted = self.options.clone();
+        let mut stored = lookup::parameters(doc, check);
+        if !wanted.contains_key(FAIL_OPEN) {
+            stored.shift_remove(FAIL_OPEN);
+        }
+        // How much longer the stored time is than the wanted one.
+        let mut excess_ms = |option: &str, operation: &str, attribute: &str| {
+            let Some(wanted) = wanted.shift_remove(option) else { return Some(0) };
+            let stored = doc.attr(lookup::operation(doc, check, operation)?, attribute)?;
+            duration::parse_ms(stored)?.checked_sub(duration::parse_ms(&wanted)?)
+        };
+        excess_ms("interval", "monitor", "interval") == Some(0)
+            && excess_ms("start_timeout", "start", "timeout")
+                .is_some_and(|ms| ms <= (START_MARGIN_S + 1) * 1000)
+            && wanted.shift_remove("id").is_none_or(|id| id == tree::id(doc, check))
+            && wanted == stored
+    }
+
+    /// Reports one of `checks` that the request [describes](Self::describes), and returns whether there is one.
+    fn is_fulfilled_by(&self, work: &mut Work<'_>, checks: Vec<Element>) -> bool {
+        let Some(check) = checks.into_iter().find(|check| self.describes(&work.cib, *check)) else {
+            return false;
+        };
+        let id = tree::id(&work.cib, check);
+        work.report(Report::info(messages::check_already_exists(&id, &self.resource_id)));
+        true
     }
 
     /// Builds the request for the check's primitive. `id` and `interval` are taken out of the options, and the rest
@@ -110,6 +152,15 @@ pub fn monitor_timeout(attempt: Option<&str>) -> String {
     format!("{}s", attempt_s.saturating_mul(2).saturating_add(PUBLISH_MARGIN_S))
 }
 
+/// The timeout of a ServiceCheck's start operation that gives the service the whole `start_timeout`.
+fn start_operation_timeout(work: &mut Work<'_>, start_timeout: Option<&str>) -> Result<String, Stop> {
+    let text = start_timeout.unwrap_or(SERVICE_START_TIMEOUT_DEFAULT);
+    match duration::parse_exact_ms(text).filter(|ms| *ms > 0) {
+        Some(ms) => Ok(format!("{}s", ms.div_ceil(1000) + START_MARGIN_S)),
+        None => work.stop(messages::invalid_option_value("start_timeout", text, "a time such as 90s")),
+    }
+}
+
 /// The node attribute that the NodeCheck with this id sets to 1 if it passes, and to 0 if it fails.
 pub fn attribute(check: &str) -> String {
     format!("passes-{check}")
@@ -129,10 +180,14 @@ pub fn add(work: &mut Work<'_>, mut request: CheckRequest) -> Result<(), Stop> {
     if let Some(reason) = why_not_checkable(&work.cib, service) {
         return work.stop(messages::check_not_possible(&service_id, reason));
     }
-    let start_timeout = request.take_option("start_timeout");
-    let start_timeout = start_timeout.as_deref().unwrap_or(SERVICE_START_TIMEOUT_DEFAULT);
+    let existing = of_service(&work.cib, &service_id);
+    if request.is_fulfilled_by(work, existing) {
+        return Ok(());
+    }
+    let start_timeout = start_operation_timeout(work, request.take_option("start_timeout").as_deref())?;
+    request.options.entry(FAIL_OPEN.to_owned()).or_insert("true".to_owned());
     let mut check =
-        request.into_primitive(&work.cib, SERVICE_CHECK, SERVICE_INTERVAL_DEFAULT, Some(start_timeout));
+        request.into_primitive(&work.cib, SERVICE_CHECK, SERVICE_INTERVAL_DEFAULT, Some(&start_timeout));
     check.meta_attributes = attributes([("container", &service_id), ("failure-timeout", FAILURE_TIMEOUT)]);
     let check_id = check.resource_id.clone();
     create::run(work, check)?;
@@ -172,14 +227,19 @@ pub fn steer(work: &mut Work<'_>, mut request: CheckRequest) -> Result<(), Stop>
     {
         return work.stop(messages::invalid_option_value("weight", text, "a number from 1 to 999999"));
     }
+    let score = weight.clone().unwrap_or_else(|| PASSING_SCORE.to_string());
+    let scores = if weight.is_none() { vec![BAN_SCORE, &score] } else { vec![score.as_str()] };
+    let existing = lookup::steering_with_scores(&work.cib, &steered_id, &scores);
+    if request.is_fulfilled_by(work, existing) {
+        return Ok(());
+    }
     let primitive = request.into_primitive(&work.cib, NODE_CHECK, NODE_INTERVAL_DEFAULT, None);
     let check_id = primitive.resource_id.clone();
     create_as_clone::run(work, create_as_clone::Request { primitive, ..Default::default() })?;
     if weight.is_none() {
-        let ban = SteeringRule { id_suffix: "ban", passes: false, score: "-INFINITY" };
+        let ban = SteeringRule { id_suffix: "ban", passes: false, score: BAN_SCORE };
         ban.create(work, &check_id, &steered_id)?;
     }
-    let score = weight.unwrap_or_else(|| PASSING_SCORE.to_string());
     let bonus = SteeringRule { id_suffix: "bonus", passes: true, score: &score };
     bonus.create(work, &check_id, &steered_id)
 }

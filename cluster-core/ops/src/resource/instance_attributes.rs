@@ -1,5 +1,6 @@
 //! Checks the instance attributes of a new or updated primitive against its agent.
 
+use super::check::warn_of_shell_syntax;
 use super::create::{self, Attributes, Kind, pairs};
 use super::validation::Validator;
 use super::{agent, tree, update};
@@ -27,6 +28,7 @@ pub(super) fn check_new(
     check_single_lines(work, name, &request.instance_attributes);
     let Some(metadata) = metadata else { return };
     let mut given = pairs(&request.instance_attributes);
+    warn_of_shell_syntax(work, &name.to_string(), &given);
     let without_server;
     let metadata = if kind == Kind::Remote {
         given.retain(|(option, _)| option != "server");
@@ -65,6 +67,7 @@ pub(super) fn check_update(work: &mut Work<'_>, primitive: Element, request: &up
     let subject = subject(kind, force);
     let fencing = work.env.agents.described(Described::FencingDevice);
     let change = Change::new(&work.cib, primitive, &request.instance_attributes);
+    warn_of_shell_syntax(work, &name.to_string(), &change.updated);
 
     // Only added options must be known to the agent. An existing one may be changed or removed even if it is not.
     work.report_all(check::known_only(subject, &metadata, extra_parameters(kind, &fencing), &change.added));

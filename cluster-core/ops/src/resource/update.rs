@@ -3,7 +3,7 @@
 use super::create::{Attributes, pairs};
 use super::meta_attributes::{self, NewSet};
 use super::operations::OperationOptions;
-use super::{clone, instance_attributes, op, tree};
+use super::{check, clone, instance_attributes, op, tree};
 use crate::nvset;
 use crate::work::{ForceFlags, Stop, Work};
 use rhapsody_api::messages;
@@ -25,11 +25,14 @@ pub struct Request {
     pub force: bool,
 }
 
-/// Updates a primitive or a clone.
+/// Updates a primitive, a clone, or a group with a check.
 pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     match tree::find(&work.cib, &request.resource_id) {
         Some(resource) if tree::is_clone(&work.cib, resource) => update_clone(work, resource, &request),
         Some(resource) if work.cib.name(resource) == "primitive" => update_primitive(work, resource, request),
+        Some(resource) if work.cib.name(resource) == "group" => {
+            check::update_service(work, resource, request)
+        }
         _ => work.stop(messages::id_not_found_to_update(&request.resource_id)),
     }
 }

@@ -1,6 +1,7 @@
 //! Finds the health checks in a CIB, and the resources and constraints that belong to them.
 
 use super::{NODE_CHECK, SERVICE_CHECK, attribute};
+use crate::resource::create::Attributes;
 use crate::resource::tree;
 use crate::{nvset, sections};
 use rhapsody_xml::{Document, Element};
@@ -20,6 +21,31 @@ pub fn service_of(doc: &Document, check: Element) -> Option<&str> {
 pub fn of_service(doc: &Document, id: &str) -> Vec<Element> {
     let Some(section) = sections::get(doc, "resources") else { return Vec::new() };
     doc.with_attr(section, "type", SERVICE_CHECK_TYPE, |check| service_of(doc, check) == Some(id)).collect()
+}
+
+/// The ServiceChecks of a primitive, or of the members of a group.
+pub fn within(doc: &Document, resource: Element) -> Vec<Element> {
+    let services = tree::primitives_in(doc, resource).into_iter();
+    services.flat_map(|service| of_service(doc, &tree::id(doc, service))).collect()
+}
+
+pub(super) fn parameters(doc: &Document, check: Element) -> Attributes {
+    doc.children_named(check, "instance_attributes").flat_map(|block| nvset::pairs(doc, block)).collect()
+}
+
+pub(super) fn operation(doc: &Document, primitive: Element, name: &str) -> Option<Element> {
+    tree::op_elements(doc, primitive).into_iter().find(|op| doc.attr(*op, "name") == Some(name))
+}
+
+/// The NodeChecks that steer a resource by rules with exactly these scores.
+pub(super) fn steering_with_scores(doc: &Document, resource_id: &str, scores: &[&str]) -> Vec<Element> {
+    let has_scores = |check: &Element| {
+        let locations = steering_locations(doc, &tree::id(doc, *check)).into_iter();
+        let own = locations.filter(|location| doc.attr(*location, "rsc") == Some(resource_id));
+        own.filter_map(|location| doc.attr(doc.child(location, "rule")?, "score")).eq(scores.iter().copied())
+    };
+    let checks = tree::primitives(doc).into_iter().filter(|check| tree::agent_of(doc, *check) == NODE_CHECK);
+    checks.filter(has_scores).collect()
 }
 
 /// Finds the resources that start after a service, but do not wait for its check. Returns the id of the check and the

@@ -1,11 +1,13 @@
 //! `resource create-service`: a group of an address and a systemd unit, and the unit's check.
 
-use super::{CheckRequest, add, attributes, find_resource};
+use super::update::changed_operation;
+use super::{CheckRequest, RETRY_START, add, attributes, find_resource, lookup};
 use crate::resource::create::{self, Attributes};
-use crate::resource::{group, tree};
+use crate::resource::{group, op, tree};
 use crate::work::{Stop, Work};
 use crate::{nvset, sections};
 use rhapsody_api::messages;
+use rhapsody_cib::duration;
 use rhapsody_xml::{Document, Element};
 
 const ADDRESS_AGENT: &str = "ocf:heartbeat:IPaddr2";
@@ -30,10 +32,15 @@ pub fn create_service(work: &mut Work<'_>, mut request: CheckRequest) -> Result<
     }
     service.create_member(work, "unit", &format!("systemd:{unit}"), Attributes::new())?;
     if !has_default_stickiness(&work.cib) {
-        service.make_sticky(work)?;
+        service.set_meta(work, STICKINESS, GROUP_STICKINESS)?;
     }
+    service.set_meta(work, RETRY_START, "true")?;
     if request.options.is_empty() {
         return Ok(());
+    }
+    if let Some(start_timeout) = request.options.get("start_timeout") {
+        let unit = find_resource(work, &service.part_id("unit"))?;
+        extend_start_of_unit(work, unit, start_timeout)?;
     }
     request.options.entry("id".to_owned()).or_insert(service.part_id("check"));
     add(work, CheckRequest { resource_id: service.part_id("unit"), ..request })
@@ -77,12 +84,29 @@ impl Service {
         )
     }
 
-    fn make_sticky(&self, work: &mut Work<'_>) -> Result<(), Stop> {
+    fn set_meta(&self, work: &mut Work<'_>, name: &str, value: &str) -> Result<(), Stop> {
         let group = find_resource(work, &self.id)?;
-        let stickiness = [(STICKINESS.to_owned(), GROUP_STICKINESS.to_owned())];
-        nvset::update(&mut work.cib, group, "meta_attributes", &stickiness);
+        nvset::update(&mut work.cib, group, "meta_attributes", &[(name.to_owned(), value.to_owned())]);
         Ok(())
     }
+}
+
+/// Raises the timeout of a unit's start to `start_timeout`, because a unit with `Type=notify` spends that time in its
+/// own start. Other resources are left alone.
+pub(super) fn extend_start_of_unit(
+    work: &mut Work<'_>,
+    unit: Element,
+    start_timeout: &str,
+) -> Result<(), Stop> {
+    let doc = &work.cib;
+    let present =
+        lookup::operation(doc, unit, "start").and_then(|op| duration::parse_ms(doc.attr(op, "timeout")?));
+    let is_shorter = present.zip(duration::parse_exact_ms(start_timeout)).is_some_and(|(old, new)| old < new);
+    if doc.attr(unit, "class") != Some("systemd") || !is_shorter {
+        return Ok(());
+    }
+    let start = changed_operation(doc, unit, "start", attributes([("timeout", start_timeout)]));
+    op::update(work, unit, start, false)
 }
 
 /// The parameters of IPaddr2 for `IP` or `IP/PREFIX`.

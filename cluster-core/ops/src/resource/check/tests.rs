@@ -1,6 +1,6 @@
 //! Tests of the operations that create health checks.
 
-use super::lookup::ordered_after;
+use super::lookup::{operation, ordered_after};
 use super::service::STICKINESS;
 use super::{not_awaited, of_service};
 use crate::resource::tree;
@@ -11,7 +11,7 @@ use rhapsody_cib::Cib;
 use serde_json::{Value, json};
 use std::sync::Arc;
 
-/// A catalog in which every agent exists, with the parameters `port` and `ip`.
+/// A catalog in which every agent exists, with the parameters `port`, `fail_open` and `ip`.
 struct AnyAgent;
 
 impl Agents for AnyAgent {
@@ -26,8 +26,9 @@ impl Agents for AnyAgent {
     fn metadata(&self, name: &AgentName) -> Result<Arc<Metadata>, AgentUnavailable> {
         let text = "<resource-agent name='a'><parameters>\
                     <parameter name='port'><content type='string'/></parameter>\
+                    <parameter name='fail_open'><content type='boolean'/></parameter>\
                     <parameter name='ip'><content type='string'/></parameter></parameters>\
-                    <actions><action name='start'/><action name='monitor'/></actions></resource-agent>";
+                    <actions><action name='start' timeout='100s'/><action name='monitor'/></actions></resource-agent>";
         Ok(Arc::new(Metadata::parse(name, text).unwrap()))
     }
 
@@ -127,4 +128,70 @@ fn a_service_is_sticky_unless_the_cluster_has_a_default() {
 fn a_unit_that_has_a_resource_gets_no_second_one() {
     let error = run_verb(&mut cib(), "create_service", "other", json!({"unit": "mail.service"})).unwrap();
     assert!(error.contains("'mail'"), "{error}");
+}
+
+fn value(cib: &Cib, id: &str, kind: &str, name: &str) -> Option<String> {
+    nvset::value(cib, tree::find(cib, id).unwrap(), kind, name).map(str::to_owned)
+}
+
+fn operation_option(cib: &Cib, id: &str, name: &str, option: &str) -> String {
+    cib.attr(operation(cib, tree::find(cib, id).unwrap(), name).unwrap(), option).unwrap().to_owned()
+}
+
+#[test]
+fn a_new_service_fails_open_and_is_retried_but_steering_does_not_change() {
+    let mut cib = cib();
+    assert_eq!(run_verb(&mut cib, "create_service", "shop", json!({"unit": "shop", "port": "80"})), None);
+    assert_eq!(run_verb(&mut cib, "check_add", "web", json!({"port": "80", "fail_open": "false"})), None);
+    assert_eq!(run_verb(&mut cib, "check_steer", "mail", json!({"port": "80"})), None);
+    let fail_open = ["shop-check", "web-check", "mail-check"]
+        .map(|id| value(&cib, id, "instance_attributes", "fail_open"));
+    assert_eq!(fail_open, [Some("true".to_owned()), Some("false".to_owned()), None]);
+    assert_eq!(value(&cib, "shop", "meta_attributes", "retry-start").unwrap(), "true");
+    assert_eq!(operation_option(&cib, "shop-check", "start", "timeout"), "62s");
+}
+
+#[test]
+fn the_same_check_is_added_once_and_another_one_beside_it() {
+    for (verb, first, other) in [
+        ("check_add", json!({"port": "80", "start_timeout": "90s"}), json!({"port": "81"})),
+        ("check_add", json!({"port": "80", "id": "x"}), json!({"port": "80", "interval": "1s"})),
+        ("check_steer", json!({"port": "80"}), json!({"port": "80", "weight": "5"})),
+        ("check_steer", json!({"port": "80", "weight": "5"}), json!({"port": "80"})),
+    ] {
+        let mut cib = cib();
+        assert_eq!(run_verb(&mut cib, verb, "web", first.clone()), None);
+        let once = cib.to_xml();
+        assert_eq!(run_verb(&mut cib, verb, "web", first), None);
+        assert_eq!(cib.to_xml(), once);
+        assert_eq!(run_verb(&mut cib, verb, "web", other), None);
+        assert_eq!(cib.to_xml().matches("Check\"").count(), 2);
+    }
+}
+
+#[test]
+fn an_update_of_a_service_changes_its_check() {
+    let mut cib = cib();
+    let update = |cib: &mut Cib, id: &str, options: Value| {
+        run(cib, "rhapsody.resource.update", json!({"resource_id": id, "instance_attributes": options}))
+    };
+    assert_eq!(run_verb(&mut cib, "create_service", "shop", json!({"unit": "shop", "port": "80"})), None);
+    assert_eq!(
+        update(&mut cib, "shop", json!({"port": "81", "interval": "3s", "start_timeout": "5min"})),
+        None
+    );
+    assert_eq!(value(&cib, "shop-check", "instance_attributes", "port").unwrap(), "81");
+    assert_eq!(operation_option(&cib, "shop-check", "monitor", "interval"), "3s");
+    assert_eq!(operation_option(&cib, "shop-check", "monitor", "timeout"), "30s");
+    assert_eq!(operation_option(&cib, "shop-check", "start", "timeout"), "302s");
+    assert_eq!(operation_option(&cib, "shop-unit", "start", "timeout"), "5min");
+
+    assert!(update(&mut cib, "shop", json!({"start_timeout": "soon"})).unwrap().contains("start_timeout"));
+    assert!(update(&mut cib, "g", json!({"port": "81"})).is_some());
+    assert_eq!(run_verb(&mut cib, "check_add", "shop-unit", json!({"port": "82"})), None);
+    assert!(
+        update(&mut cib, "shop", json!({"port": "83"}))
+            .unwrap()
+            .contains("name one of shop-unit, shop-check")
+    );
 }
