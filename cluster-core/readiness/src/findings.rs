@@ -45,6 +45,7 @@ pub fn all(base: &Baseline) -> Vec<Finding> {
         monitors::findings(base),
         replication::findings(base),
         addresses::findings(base),
+        crate::checks::findings(&base.cib, base.site.now),
         alerts::findings(&base.cib),
         base.durations.findings.clone(),
     ];

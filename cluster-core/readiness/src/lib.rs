@@ -14,6 +14,7 @@ mod baseline;
 mod budget;
 mod candidates;
 mod causes;
+pub mod checks;
 mod components;
 mod connected;
 mod consequences;

@@ -1,0 +1,188 @@
+//! The state of health checks, and the findings about it. A check that fails open stays started, so only its node
+//! attribute tells that it fails.
+
+use crate::findings::warning;
+use rhapsody_api::readiness::Finding;
+use rhapsody_cib::{Cib, Element, boolean, nvpair, time};
+use rhapsody_story::notice::Notice;
+
+/// The `op-status` of an operation that has not finished.
+const PENDING: &str = "-1";
+
+/// A running ServiceCheck whose last attempt has failed.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct FailingCheck {
+    pub id: String,
+    pub node: String,
+    /// Whether it has failed `fall` times in a row, or has not passed since its start.
+    pub is_down: bool,
+    /// A phrase with the check, the node and the reason.
+    pub text: String,
+}
+
+/// The ServiceChecks that have finished their start, and are failing.
+pub fn failing(cib: &Cib) -> Vec<FailingCheck> {
+    let read = |Notice { id, node, .. }| {
+        let is_service_check =
+            checks(cib).any(|(other, check)| other == id && service_of(cib, check).is_some());
+        let state =
+            cib.node_state(&node).filter(|state| is_service_check && has_started(cib, *state, &id))?;
+        let (count, reason) = attribute(cib, state, &format!("#check-failing-{id}"))?.split_once(' ')?;
+        let is_down = count.split_once('/').is_some_and(|(failures, fall)| failures == fall);
+        Some(FailingCheck { text: format!("the check {id} fails on {node}: {reason}"), id, node, is_down })
+    };
+    Notice::all(cib).into_iter().filter(|notice| !notice.is_of_alert).filter_map(read).collect()
+}
+
+pub(crate) fn findings(cib: &Cib, now: i64) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for FailingCheck { id, node, text, .. } in failing(cib).into_iter().filter(|check| check.is_down) {
+        let fix = format!("look at the service on {node}, and at what it depends on");
+        findings.push(Finding { error: true, ..warning(format!("check-fails@{id}"), text, fix) });
+    }
+    for (id, check) in checks(cib) {
+        findings.extend(certificate(cib, id, check, now));
+        if let Some(service) = service_of(cib, check).filter(|_| parameter(cib, check, "fail_open").is_none())
+        {
+            findings.push(warning(
+                format!("check-fails-closed@{id}"),
+                format!("{id} stops {service} on all nodes if it fails on all, as when a backend is away"),
+                format!(
+                    "rhapsody resource update {id} fail_open=true    # =false if it identifies a primary"
+                ),
+            ));
+        }
+    }
+    findings.extend(services_without_retry(cib));
+    findings
+}
+
+/// The agent sets its attribute only for a certificate that expires within 30 days.
+fn certificate(cib: &Cib, id: &str, check: Element, now: i64) -> Option<Finding> {
+    // The attribute stays behind if the URL is changed.
+    parameter(cib, check, "url").filter(|url| !url.to_ascii_lowercase().starts_with("http:"))?;
+    let states = cib.children_named(cib.status()?, "node_state").filter(|state| has_started(cib, *state, id));
+    let expiry_on = |state| {
+        let expiry: i64 = attribute(cib, state, &format!("#check-certificate-{id}"))?.parse().ok()?;
+        Some((expiry, cib.attr(state, "uname")?))
+    };
+    let (expiry, node) = states.filter_map(expiry_on).min()?;
+    let (verb, date) = (if expiry < now { "has expired" } else { "expires" }, time::format_utc(expiry));
+    Some(warning(
+        format!("check-certificate@{id}"),
+        format!("the certificate that {id} sees on {node} {verb} at {date}"),
+        "renew it on every node, and reload the service",
+    ))
+}
+
+/// The groups that the `create-service` of version 0.3.0 has made.
+fn services_without_retry(cib: &Cib) -> Vec<Finding> {
+    let finding = |group: Element| {
+        let id = cib.attr(group, "id")?;
+        let unit = format!("{id}-unit");
+        let is_its_unit =
+            |member| cib.attr(member, "id") == Some(&unit) && cib.attr(member, "class") == Some("systemd");
+        let is_decided = nvpair::value(cib, group, "meta_attributes", "retry-start").and_then(boolean::parse);
+        (is_decided.is_none() && cib.children(group).any(is_its_unit)).then(|| {
+            warning(
+                format!("start-not-retried@{id}"),
+                format!("{id} stays stopped until a cleanup if its start fails on all nodes"),
+                format!("rhapsody resource meta {id} retry-start=true"),
+            )
+        })
+    };
+    cib.resources()
+        .into_iter()
+        .flat_map(|section| cib.children_named(section, "group"))
+        .filter_map(finding)
+        .collect()
+}
+
+/// The checks of both kinds, with their ids.
+fn checks(cib: &Cib) -> impl Iterator<Item = (&str, Element)> {
+    let is_check = |element: &Element| {
+        cib.attr(*element, "provider") == Some("rhapsody")
+            && matches!(cib.attr(*element, "type"), Some("ServiceCheck" | "NodeCheck"))
+    };
+    let elements = cib.resources().into_iter().flat_map(|section| cib.descendants(section));
+    elements.filter(is_check).filter_map(|check| Some((cib.attr(check, "id")?, check)))
+}
+
+fn service_of(cib: &Cib, check: Element) -> Option<&str> {
+    nvpair::value(cib, check, "meta_attributes", "container")
+}
+
+fn parameter<'a>(cib: &'a Cib, check: Element, name: &str) -> Option<&'a str> {
+    nvpair::value(cib, check, "instance_attributes", name)
+}
+
+fn attribute<'a>(cib: &'a Cib, node_state: Element, name: &str) -> Option<&'a str> {
+    nvpair::value(cib, cib.child(node_state, "transient_attributes")?, "instance_attributes", name)
+}
+
+/// Until a start has ended, the attributes are those of the run before.
+fn has_started(cib: &Cib, node_state: Element, check: &str) -> bool {
+    let last_id = format!("{check}_last_0");
+    cib.descendants(node_state).any(|op| {
+        cib.attr(op, "id") == Some(&last_id)
+            && cib.attr(op, "operation") != Some("stop")
+            && cib.attr(op, "op-status") != Some(PENDING)
+            && cib.attr(op, "rc-code") == Some("0")
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const STARTED: &str = "operation='start' op-status='0' rc-code='0'";
+    const FAILS_OPEN: &str = "<nvpair name='fail_open' value='true'/>";
+
+    /// The group `shop`, whose check `c` has this last operation and this attribute on n1.
+    fn cib(group_meta: &str, parameters: &str, last: &str, (name, value): (&str, &str)) -> Cib {
+        Cib::parse(&format!(
+            "<cib><configuration><resources><group id='shop'><primitive id='shop-unit' class='systemd'/>\
+             <meta_attributes>{group_meta}</meta_attributes></group>\
+             <primitive id='c' provider='rhapsody' type='ServiceCheck'>\
+             <meta_attributes><nvpair name='container' value='shop-unit'/></meta_attributes>\
+             <instance_attributes><nvpair name='url' value='https://a/'/>{parameters}</instance_attributes>\
+             </primitive></resources></configuration><status><node_state uname='n1'>\
+             <lrm><lrm_rsc_op id='c_last_0' {last}/></lrm><transient_attributes><instance_attributes>\
+             <nvpair name='{name}' value='{value}'/></instance_attributes></transient_attributes>\
+             </node_state></status></cib>"
+        ))
+        .unwrap()
+    }
+
+    fn texts(last: &str, attribute: (&str, &str)) -> Vec<String> {
+        let cib = cib("<nvpair name='retry-start' value='false'/>", FAILS_OPEN, last, attribute);
+        findings(&cib, 100).into_iter().map(|finding| finding.text).collect()
+    }
+
+    #[test]
+    fn only_a_started_check_that_is_down_is_a_finding() {
+        let down = ("#check-failing-c", "3/3 HTTP status 503");
+        assert_eq!(texts(STARTED, down), ["the check c fails on n1: HTTP status 503"]);
+        assert!(texts(STARTED, ("#check-failing-c", "2/3 HTTP status 503")).is_empty());
+        assert!(texts("operation='start' op-status='-1' rc-code='193'", down).is_empty());
+        assert!(texts("operation='stop' op-status='0' rc-code='0'", down).is_empty());
+    }
+
+    #[test]
+    fn a_certificate_is_reported_before_and_after_its_expiry() {
+        assert!(texts(STARTED, ("#check-certificate-c", "101"))[0].contains("on n1 expires at 1970-01-01"));
+        assert!(
+            texts(STARTED, ("#check-certificate-c", "99"))[0].contains("on n1 has expired at 1970-01-01")
+        );
+    }
+
+    #[test]
+    fn a_service_of_an_older_version_gets_its_commands() {
+        let fixes =
+            findings(&cib("", "", STARTED, ("a", "b")), 0).into_iter().filter_map(|finding| finding.fix);
+        let fixes: Vec<String> = fixes.collect();
+        assert!(fixes[0].starts_with("rhapsody resource update c fail_open=true"));
+        assert_eq!(fixes[1..], ["rhapsody resource meta shop retry-start=true"]);
+    }
+}
