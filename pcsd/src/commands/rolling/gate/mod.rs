@@ -112,6 +112,10 @@ pub fn decide(step: &Step, seen: &Observed) -> Decision {
     if let Some(reason) = lost_node.clone().filter(|_| !step.force) {
         return Decision::Refuse(Refusal::forceable(reason));
     }
+    // A check that fails open has started without passing, so this counts even if the watch is turned off.
+    if let Some(reason) = step.watch.as_ref().and_then(|watch| watch.failing_check(view)) {
+        return Decision::Refuse(Refusal { reason, kind: Kind::ServiceFailed });
+    }
     if let Some(watch) = step.watch.as_ref().filter(|watch| !watch.time().is_zero()) {
         let is_over = seen.up_for >= watch.time();
         let restless = (!is_over && seen.has_waited).then(|| watch.describe_unrest());

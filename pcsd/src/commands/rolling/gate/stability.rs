@@ -3,6 +3,7 @@
 use crate::commands::rolling::comma_list;
 use crate::commands::rolling::view::{Failure, View};
 use rhapsody_api::core::CRASHED;
+use rhapsody_readiness::checks;
 use rhapsody_rest::rolling::WATCH_MAX_S;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -50,10 +51,16 @@ impl Watch {
     /// `before` is the cluster before the work. `seconds` replaces the default time.
     pub fn new(
         before: &View,
-        services: BTreeSet<String>,
+        mut services: BTreeSet<String>,
         except: Option<&str>,
         seconds: Option<u64>,
     ) -> Watch {
+        // A check that is down on the node to be left is not expected to pass on the next.
+        for check in checks::failing(&before.cib) {
+            if check.is_down && except == Some(&check.node) {
+                services.remove(&check.id);
+            }
+        }
         let seconds =
             if services.is_empty() { 0 } else { seconds.unwrap_or_else(|| default_s(before, &services)) };
         let mut watch =
@@ -88,6 +95,12 @@ impl Watch {
             Incident::Counted(failure) => view.describe_failure(&failure),
             Incident::Crash { id, node, .. } => format!("{id} has crashed on {node}"),
         })
+    }
+
+    /// Describes a watched health check that is down, and has left its service running.
+    pub fn failing_check(&self, view: &View) -> Option<String> {
+        let mut down = checks::failing(&view.cib).into_iter().filter(|check| check.is_down);
+        down.find(|check| self.services.contains(&check.id)).map(|check| check.text)
     }
 
     /// Where the services run, and in which role. It is `None` while one of them is down.

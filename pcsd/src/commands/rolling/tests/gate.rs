@@ -127,6 +127,23 @@ fn a_drain_succeeds_only_after_its_watch() {
 }
 
 #[test]
+fn a_check_that_is_down_fails_a_drain_unless_it_was_down_before() {
+    let check = "<primitive id='c' class='ocf' provider='rhapsody' type='ServiceCheck'><meta_attributes id='cm'>\
+                 <nvpair id='cc' name='container' value='web'/></meta_attributes></primitive>";
+    let failing = |view: &View| {
+        let node = view.instances().find(|instance| instance.id == "c").unwrap().node;
+        edited(view, |cib| set_transient(cib, node, "#check-failing-c", "3/3 HTTP status 503"))
+    };
+    let healthy = cluster(&format!("{WEB}{check}"), &location("web", "n1", "50"));
+    let view = drained(&healthy, "n1", FORCED);
+    let (kind, reason) = refusal(judge(&end_of_drain(&view), &failing(&view)));
+    assert_eq!((kind, reason.as_str()), (Kind::ServiceFailed, "the check c fails on n2: HTTP status 503"));
+
+    let view = drained(&failing(&healthy), "n1", FORCED);
+    assert!(matches!(judge(&end_of_drain(&view), &failing(&view)), Decision::Proceed(_)));
+}
+
+#[test]
 fn a_watch_lasts_two_intervals_of_the_most_frequent_monitor() {
     let seconds = |intervals: &[&str], option| {
         let monitors: String = intervals
