@@ -13,7 +13,7 @@ use rhapsody_api::{Message, Report, messages};
 use rhapsody_cib::{Cib, Element};
 use rhapsody_engine::{AttributeUpdate, node_state};
 use rhapsody_ops::nvset;
-use rhapsody_ops::resource::check::{self, NODE_CHECK, SERVICE_CHECK};
+use rhapsody_ops::resource::check::{self, FAIL_OPEN, NODE_CHECK, SERVICE_CHECK};
 use rhapsody_ops::resource::tree;
 use rhapsody_rest::CHECK_PART;
 use rhapsody_rest::readiness::Document;
@@ -102,7 +102,11 @@ fn parameters(cib: &Cib, id: &str) -> Option<Vec<(String, String)>> {
 fn plan_trial(old: &Cib, new: &Cib, check: Element, nodes: &[String]) -> Option<Trial> {
     let (id, agent) = (tree::id(new, check), tree::agent_of(new, check));
     let is_unchanged = |id: &str| parameters(old, id) == parameters(new, id);
-    if is_unchanged(&id) {
+    // `fail_open` changes no result, and is most needed while the check fails.
+    let tested = |cib| {
+        parameters(cib, &id).map(|all| Vec::from_iter(all.into_iter().filter(|(name, _)| name != FAIL_OPEN)))
+    };
+    if tested(old) == tested(new) {
         return None;
     }
     let runs_on = match check::service_of(new, check) {

@@ -77,12 +77,19 @@ impl Expectation {
         }
     }
 
-    /// The expectation of a restart. It covers only the members of `id` that ran in `old`.
+    /// The expectation of a restart. `wish` applies to the members of `id` that ran in `old`, and the other enabled
+    /// ones must run now.
     pub fn of_restart(id: &str, wish: Wish, old: &Cib) -> Expectation {
         let before = Placement::new(old);
-        let running =
-            before.primitives(id).into_iter().filter(|id| !before.active(id, Roles::Any).is_empty());
-        let resources = running.map(|resource| Awaited { resource, wish: wish.clone() }).collect();
+        let awaited = |resource: String| {
+            let wish = match before.active(&resource, Roles::Any).is_empty() {
+                false => wish.clone(),
+                true if before.should_run(&resource) => Wish::Running,
+                true => return None,
+            };
+            Some(Awaited { resource, wish })
+        };
+        let resources = before.primitives(id).into_iter().filter_map(awaited).collect();
         Expectation { old: old.clone(), resources, are_named: true }
     }
 

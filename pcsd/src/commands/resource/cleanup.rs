@@ -1,5 +1,6 @@
 //! `resource cleanup` and `resource refresh`.
 
+use super::active_nodes;
 use super::awaited::Expectation;
 use crate::commands::cluster::{check_acls, refused};
 use crate::commands::engine::guard;
@@ -7,7 +8,7 @@ use crate::commands::preview::Scenario;
 use crate::commands::{Ctx, Done, cib};
 use rhapsody_api::{Message, messages};
 use rhapsody_cib::{Cib, Element, duration};
-use rhapsody_engine::Scope;
+use rhapsody_engine::{AttributeUpdate, Scope, node_state};
 use rhapsody_ops::awaited::Wish;
 use rhapsody_ops::objects::Kind;
 use rhapsody_ops::resource::{check, tree};
@@ -25,10 +26,10 @@ pub async fn cleanup(ctx: &Ctx, params: Cleanup) -> Done<Cleaned> {
     }
     let nodes = affected_nodes(ctx, node.as_deref()).await;
     let message = messages::resource_cleanup_done(resource.as_deref(), &nodes);
-    let checks = match resource.as_deref().filter(|_| !strict) {
-        Some(id) => checks_within(&cib::current(ctx).await?, id),
-        None => Vec::new(),
-    };
+    let cib = cib::whole(ctx).await?;
+    let checks =
+        resource.as_deref().filter(|_| !strict).map(|id| checks_within(&cib, id)).unwrap_or_default();
+    remove_marks(ctx, &cib, resource.as_deref(), &checks, node.as_deref()).await;
     for resource in [resource].into_iter().chain(checks.into_iter().map(Some)) {
         let scope = Scope { resource, node: node.clone(), strict };
         let cleaned = ctx.app.engine().cleanup(scope, operation.clone(), interval_ms).await;
@@ -57,13 +58,33 @@ fn report_success(ctx: &Ctx, message: Message) -> Cleaned {
 
 /// Returns the health checks of a resource. Their failures count against the service, so they are cleaned up with it.
 fn checks_within(cib: &Cib, id: &str) -> Vec<String> {
-    let services = tree::find(cib, id)
-        .into_iter()
-        .flat_map(|resource| tree::primitives_in(cib, tree::top(cib, resource)));
-    services
-        .flat_map(|service| check::of_service(cib, &tree::id(cib, service)))
-        .map(|health_check| tree::id(cib, health_check))
-        .collect()
+    let checks =
+        tree::find(cib, id).into_iter().flat_map(|resource| check::within(cib, tree::top(cib, resource)));
+    checks.map(|health_check| tree::id(cib, health_check)).collect()
+}
+
+/// Deletes the notices that the covered checks have left on nodes where they no longer run. A check that fails open
+/// does not send its service to a node with such a mark.
+async fn remove_marks(
+    ctx: &Ctx,
+    cib: &Cib,
+    resource: Option<&str>,
+    checks: &[String],
+    only_node: Option<&str>,
+) {
+    for (node, state) in node_state::all(cib).filter(|(node, _)| only_node.is_none_or(|only| only == *node)) {
+        for (name, _) in node_state::attributes(cib, state) {
+            let Some(id) = name.strip_prefix("#check-failing-") else { continue };
+            let is_covered =
+                resource.is_none_or(|resource| resource == id) || checks.iter().any(|check| check == id);
+            if is_covered && !active_nodes(cib, id).contains(node) {
+                let (node, name) = (Some(node.to_owned()), name.to_owned());
+                let update = AttributeUpdate { node, name, value: None, dampen_ms: None };
+                // The next pass of the check deletes it too.
+                let _ = ctx.app.engine().set_attribute(update).await;
+            }
+        }
+    }
 }
 
 /// The nodes that a cleanup or refresh affects. The list is empty if it affects all.
@@ -122,7 +143,7 @@ fn interval_ms(ctx: &Ctx, params: &Cleanup) -> Done<Option<u64>> {
 }
 
 /// Removes the fail counts and failure records that a cleanup covers.
-fn forget_failures(cib: &mut Cib, cleanup: &Cleanup, interval_ms: Option<u64>) {
+pub(super) fn forget_failures(cib: &mut Cib, cleanup: &Cleanup, interval_ms: Option<u64>) {
     let ids = match cleanup.resource.as_deref() {
         Some(orphan) if tree::find(cib, orphan).is_none() => vec![orphan.to_owned()],
         resource => covered_primitives(cib, resource, cleanup.strict),

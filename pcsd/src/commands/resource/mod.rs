@@ -10,6 +10,7 @@ pub mod moving;
 pub mod relocate;
 pub mod remove;
 pub mod restart;
+pub mod retry;
 pub mod safely;
 mod stopping;
 pub mod undo_log;
@@ -21,7 +22,7 @@ use crate::acl_filter;
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
 use rhapsody_host::unix_seconds;
-use rhapsody_ops::resource::tree;
+use rhapsody_ops::resource::{check, tree};
 use rhapsody_ops::{Call, constraint, table};
 use rhapsody_status::Status;
 use rhapsody_status::effects::{self, Effects, Touch};
@@ -147,7 +148,7 @@ fn constraint_ids(cib: &Cib) -> Vec<String> {
     constraints.filter_map(|constraint| cib.attr(constraint, "id")).map(str::to_owned).collect()
 }
 
-/// Returns the ids of the primitives in these resources or tags. A primitive yields itself.
+/// Returns the ids of the primitives in these resources or tags, with their health checks. A primitive yields itself.
 fn primitives_of(cib: &Cib, ids: &[String]) -> BTreeSet<String> {
     let mut primitives = BTreeSet::new();
     for id in ids {
@@ -158,8 +159,8 @@ fn primitives_of(cib: &Cib, ids: &[String]) -> BTreeSet<String> {
             _ => vec![id.clone()],
         };
         for resource in members.iter().filter_map(|member| tree::find(cib, member)) {
-            primitives
-                .extend(tree::primitives_in(cib, resource).into_iter().map(|inner| tree::id(cib, inner)));
+            let parts = tree::primitives_in(cib, resource).into_iter().chain(check::within(cib, resource));
+            primitives.extend(parts.map(|part| tree::id(cib, part)));
         }
     }
     primitives

@@ -3,7 +3,6 @@
 use super::placement::Placement;
 use super::shortfall::Shortfall;
 use rhapsody_cib::Score;
-use rhapsody_ops::resource::{check, tree};
 use rhapsody_scheduler::explain::explain;
 use rhapsody_status::{Failure, Status};
 
@@ -19,6 +18,9 @@ pub(super) fn reason(
     may_schedule: bool,
 ) -> String {
     let id = shortfall.primitive();
+    if let (Shortfall::Failing(_), Some(check)) = (shortfall, placement.failing_check(id)) {
+        return check.text.clone();
+    }
     let failures = failed_operations(placement, id);
     if !failures.is_empty() {
         return failures.join("; ");
@@ -34,9 +36,8 @@ pub(super) fn reason(
 
 /// Describes the failures of a primitive and of its health checks.
 fn failed_operations(placement: &Placement, id: &str) -> Vec<String> {
-    let checks = check::of_service(placement.cib, id).into_iter().map(|check| tree::id(placement.cib, check));
     let mut descriptions = Vec::new();
-    for id in std::iter::once(id.to_owned()).chain(checks) {
+    for id in std::iter::once(id.to_owned()).chain(placement.checks(id)) {
         descriptions.extend(placement.failures(&id).into_iter().map(|failure| describe(&id, failure)));
     }
     descriptions
@@ -57,6 +58,7 @@ fn symptom(placement: &Placement, shortfall: &Shortfall, resource: &str) -> Opti
         _ if shortfall.primitive() == resource => None,
         Shortfall::Stopped(id) => Some(format!("'{id}' is stopped")),
         Shortfall::Active(id) => Some(format!("'{id}' is still active")),
+        Shortfall::Failing(id) => Some(format!("'{id}' does not pass")),
     }
 }
 

@@ -4,21 +4,23 @@ use crate::commands::resource::Roles;
 use rhapsody_api::{Message, messages};
 use rhapsody_cib::{Cib, Element, Role, duration, nvpair};
 use rhapsody_host::unix_seconds;
-use rhapsody_ops::resource::tree;
+use rhapsody_ops::resource::{check, tree};
+use rhapsody_readiness::checks::{self, FailingCheck};
 use rhapsody_status::{Entry, Failure, Resource, Status};
 use std::collections::{BTreeSet, HashMap};
 use std::time::Duration;
 
 pub type Nodes = BTreeSet<String>;
 
-/// A promotion score is expected within this many monitor intervals.
-const PROMOTION_MONITORS: u32 = 2;
+/// A promotion score, or the pass of a check, is expected within this many monitor intervals.
+const MONITORS: u32 = 2;
 
 /// The status of one CIB, indexed by resource id.
 pub(super) struct Placement<'a> {
     pub cib: &'a Cib,
     pub status: Status,
     index: HashMap<&'a str, IndexedResource>,
+    failing_checks: Vec<FailingCheck>,
 }
 
 struct IndexedResource {
@@ -39,7 +41,7 @@ impl<'a> Placement<'a> {
                 Some((cib.attr(element, "id")?, IndexedResource { element, entry }))
             })
             .collect();
-        Placement { cib, status, index }
+        Placement { cib, status, index, failing_checks: checks::failing(cib) }
     }
 
     pub fn exists(&self, id: &str) -> bool {
@@ -126,6 +128,20 @@ impl<'a> Placement<'a> {
         self.instances(id).iter().all(|instance| instance.managed || is_blocked(instance))
     }
 
+    pub fn should_run(&self, id: &str) -> bool {
+        !self.is_disabled(id) && self.is_managed(id)
+    }
+
+    /// The ids of a primitive's health checks.
+    pub fn checks(&self, id: &str) -> Vec<String> {
+        check::of_service(self.cib, id).into_iter().map(|check| tree::id(self.cib, check)).collect()
+    }
+
+    /// The state of a health check that runs, and does not pass.
+    pub fn failing_check(&self, id: &str) -> Option<&FailingCheck> {
+        self.failing_checks.iter().find(|check| check.id == id)
+    }
+
     /// Whether the resource should have a promoted instance here. With a ticket, that instance may be at another site.
     pub fn is_promotable(&self, id: &str) -> bool {
         let Some(Entry::Clone(clone)) = self.entry(id) else { return false };
@@ -147,13 +163,13 @@ impl<'a> Placement<'a> {
         tickets.any(|ticket| names_resource(ticket) || cib.descendants(ticket).any(names_resource))
     }
 
-    /// The time that the resource's agent may need to set a promotion score.
-    pub fn promotion_time(&self, id: &str) -> Duration {
+    /// The time that the resource's agent may need to set a promotion score, or a check to pass again.
+    pub fn monitoring_time(&self, id: &str) -> Duration {
         let operations = self.element(id).into_iter().flat_map(|element| self.cib.descendants(element));
         let monitors = operations.filter(|op| self.cib.attr(*op, "name") == Some("monitor"));
         let longest = monitors.filter_map(|op| duration::parse_ms(self.cib.attr(op, "interval")?)).max();
         // The cap keeps an absurd interval from overflowing a deadline.
-        Duration::from_millis(longest.unwrap_or(0).min(u32::MAX.into())) * PROMOTION_MONITORS
+        Duration::from_millis(longest.unwrap_or(0).min(u32::MAX.into())) * MONITORS
     }
 
     /// The resource's failures from which it has not recovered on that node. After a failed promotion, only a promotion

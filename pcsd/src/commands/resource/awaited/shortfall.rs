@@ -14,17 +14,44 @@ pub(super) enum Shortfall {
     Active(String),
     /// No instance of the primitive is promoted, or the wrong one is.
     Unpromoted(String),
+    /// The primitive is a health check that runs, and does not pass.
+    Failing(String),
 }
 
 impl Shortfall {
-    /// Returns the shortfall of the resource's first primitive that has one.
+    /// Returns the shortfall of the resource's first primitive that has one, or else that of a health check.
     pub fn find(awaited: &Awaited, before: &Placement, after: &Placement) -> Option<Shortfall> {
+        Shortfall::of_members(awaited, before, after).or_else(|| Shortfall::of_checks(awaited, after))
+    }
+
+    fn of_checks(awaited: &Awaited, after: &Placement) -> Option<Shortfall> {
+        let members = after.primitives(&awaited.resource).into_iter();
+        let serving =
+            members.filter(|id| awaited.wish != Wish::Stopped && after.should_run(id) && after.runs(id));
+        // The awaited resource may be a check itself.
+        let checks = serving.flat_map(|id| after.checks(&id).into_iter().chain([id]));
+        checks.filter(|id| after.should_run(id)).find_map(|id| match after.failing_check(&id) {
+            Some(_) => Some(Shortfall::Failing(id)),
+            None => (!after.runs(&id)).then_some(Shortfall::Stopped(id)),
+        })
+    }
+
+    fn of_members(awaited: &Awaited, before: &Placement, after: &Placement) -> Option<Shortfall> {
         after.primitives(&awaited.resource).into_iter().find_map(|id| match &awaited.wish {
             Wish::Stopped => still_active(id, after),
             // A disabled member may stay stopped, unless nothing that was requested runs.
             Wish::Running if after.is_disabled(&id) && after.runs(&awaited.resource) => None,
             Wish::Running => not_running(&id, after).or_else(|| not_promoted(id, after)),
             Wish::Any => after_update(id, before, after),
+            // A member that did not run before must not be left behind in silence.
+            Wish::Moved { promoted: false, .. }
+                if before.runs(&awaited.resource)
+                    && !before.runs(&id)
+                    && after.should_run(&id)
+                    && !after.runs(&id) =>
+            {
+                Some(Shortfall::Stopped(id))
+            }
             Wish::Moved { to, promoted } => {
                 let goal = to.as_ref().map_or(Goal::Elsewhere, Goal::On);
                 after_move(id, goal, Roles::of_move(*promoted), before, after)
@@ -37,14 +64,21 @@ impl Shortfall {
     }
 
     pub fn primitive(&self) -> &str {
-        let (Shortfall::Stopped(id) | Shortfall::Active(id) | Shortfall::Unpromoted(id)) = self;
+        let (Shortfall::Stopped(id)
+        | Shortfall::Active(id)
+        | Shortfall::Unpromoted(id)
+        | Shortfall::Failing(id)) = self;
         id
     }
 
-    /// How long an idle cluster may need to end the shortfall by itself. Only a promotion can still come.
+    /// How long an idle cluster may need to end the shortfall by itself. A promotion can still come, and a
+    /// check that is not down yet can pass.
     pub fn grace(&self, placement: &Placement) -> Duration {
         match self {
-            Shortfall::Unpromoted(id) if !placement.has_failed(id) => placement.promotion_time(id),
+            Shortfall::Unpromoted(id) if !placement.has_failed(id) => placement.monitoring_time(id),
+            Shortfall::Failing(id) if placement.failing_check(id).is_some_and(|check| !check.is_down) => {
+                placement.monitoring_time(id)
+            }
             _ => Duration::ZERO,
         }
     }

@@ -145,12 +145,42 @@ fn a_move_of_the_promoted_role_needs_a_promotion_on_its_target() {
 }
 
 #[test]
-fn a_move_needs_every_member_that_ran() {
+fn a_move_needs_every_enabled_member() {
     let on_n1 = [started("a", "n1"), started("b", "n1")];
     let to_n2 = || Wish::Moved { to: Some("n2".to_owned()), promoted: false };
     assert!(reason(to_n2(), &group(), &on_n1, &[started("a", "n2")]).is_some());
     assert_eq!(reason(to_n2(), &group(), &on_n1, &[started("a", "n2"), started("b", "n2")]), None);
-    assert_eq!(reason(to_n2(), &group(), &[started("a", "n1")], &[started("a", "n2")]), None);
+    assert!(reason(to_n2(), &group(), &[started("a", "n1")], &[started("a", "n2")]).is_some());
+}
+
+#[test]
+fn a_restart_needs_a_member_that_was_stopped_before() {
+    let half = cib(&group(), &[started("a", "n1")]);
+    let expectation = Expectation::of_restart("g", Wish::Any, &half);
+    assert!(first_reason(&expectation, &half).is_some());
+    assert_eq!(first_reason(&expectation, &cib(&group(), &[started("a", "n1"), started("b", "n1")])), None);
+}
+
+#[test]
+fn a_service_runs_only_if_its_check_passes() {
+    let container = meta("container", "b");
+    let resources = format!(
+        "{}<primitive id='c' class='ocf' provider='rhapsody' type='ServiceCheck'>{container}</primitive>",
+        group()
+    );
+    let history = [started("a", "n1"), started("b", "n1"), started("c", "n1")];
+    assert!(why_not_running(&resources, &history[..2]).unwrap().starts_with("'c' is stopped"));
+    assert_eq!(why_not_running(&resources, &history), None);
+
+    let notice = "<transient_attributes id='t'><instance_attributes id='i'>\
+                  <nvpair id='n' name='#check-failing-c' value='3/3 HTTP status 503'/>\
+                  </instance_attributes></transient_attributes></node_state>";
+    let failing =
+        Cib::parse(&cib(&resources, &history).to_xml().replacen("</node_state>", notice, 1)).unwrap();
+    for (id, wish) in [("g", Wish::Running), ("b", Wish::Any), ("c", Wish::Any)] {
+        let reason = first_reason(&Expectation::of_resource(id, wish, &failing), &failing);
+        assert_eq!(reason.unwrap(), "the check c fails on n1: HTTP status 503");
+    }
 }
 
 #[test]

@@ -1,0 +1,148 @@
+//! Decides which failures to clear. The scheduler is asked first, so nothing is cleared for a service that is disabled,
+//! unmanaged, blocked, or without quorum, nor if the try would interrupt another resource.
+
+use crate::commands::resource::cleanup::forget_failures;
+use rhapsody_cib::{Cib, Element, boolean, nvpair};
+use rhapsody_engine::node_state;
+use rhapsody_host::unix_seconds;
+use rhapsody_ops::resource::check::{self, FAIL_OPEN, RETRY_START};
+use rhapsody_ops::resource::tree;
+use rhapsody_rest::resource::Cleanup;
+use rhapsody_status::effects::{self, Touch};
+use std::collections::BTreeMap;
+
+/// The next try of one service.
+pub struct Retry {
+    /// The id of a top-level resource.
+    pub service: String,
+    /// Identifies the failures, with their times.
+    pub failures: Vec<String>,
+    pub clearings: Vec<Clearing>,
+}
+
+/// The failures of one primitive on one node.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Clearing {
+    pub resource: String,
+    pub node: String,
+    /// `None` stands for all operations.
+    pub operation: Option<&'static str>,
+}
+
+type Actions = BTreeMap<String, Touch>;
+
+struct Service {
+    members: Vec<String>,
+    checks: Vec<String>,
+}
+
+pub fn retries(cib: &Cib) -> Vec<Retry> {
+    let resources = cib.resources().into_iter().flat_map(|section| cib.children(section));
+    let services = resources.filter(|resource| matches!(cib.name(*resource), "group" | "primitive"));
+    services.filter_map(|resource| retry(cib, resource)).collect()
+}
+
+fn retry(cib: &Cib, resource: Element) -> Option<Retry> {
+    let is_set =
+        |owner, kind, name| nvpair::value(cib, owner, kind, name).and_then(boolean::parse) == Some(true);
+    let (members, checks) = (tree::primitives_in(cib, resource), check::within(cib, resource));
+    let open_checks = checks.iter().filter(|check| is_set(**check, "instance_attributes", FAIL_OPEN));
+    let of_checks: Vec<Clearing> = open_checks.flat_map(|check| failures(cib, *check, None)).collect();
+    let is_retried = |member: &&Element| {
+        [resource, **member].iter().any(|owner| is_set(*owner, "meta_attributes", RETRY_START))
+            && !has_own_response(cib, **member)
+    };
+    let of_starts =
+        members.iter().filter(is_retried).flat_map(|member| failures(cib, *member, Some("start")));
+    let of_all: Vec<Clearing> = of_starts.chain(of_checks.clone()).collect();
+    if of_all.is_empty() {
+        return None;
+    }
+
+    let ids = |elements: &[Element]| elements.iter().map(|element| tree::id(cib, *element)).collect();
+    let service = Service { members: ids(&members), checks: ids(&checks) };
+    let is_stopped = |member: &String| crate::commands::resource::active_nodes(cib, member).is_empty();
+    if !service.members.iter().any(is_stopped) {
+        return None;
+    }
+    let pending = actions(cib)?;
+    if service.members.iter().any(|member| pending.contains_key(member)) {
+        return None;
+    }
+    // A node where only the check has failed comes first. If the nodes that cannot start the service were cleared too,
+    // the check would take them for a way out, and send the service there again.
+    let mut choices =
+        [of_checks, of_all].into_iter().map(|clearings| service.useful(cib, &pending, clearings));
+    let clearings = choices.find(|clearings| !clearings.is_empty())?;
+    let failures = clearings.iter().map(|clearing| identify(cib, clearing)).collect();
+    Some(Retry { service: tree::id(cib, resource), failures, clearings })
+}
+
+impl Service {
+    /// Keeps the clearings of each node where the service would then start, without an interruption of anything else.
+    fn useful(&self, cib: &Cib, pending: &Actions, clearings: Vec<Clearing>) -> Vec<Clearing> {
+        let mut by_node: BTreeMap<String, Vec<Clearing>> = BTreeMap::new();
+        for clearing in clearings {
+            by_node.entry(clearing.node.clone()).or_default().push(clearing);
+        }
+        let is_useful = |clearings: &Vec<Clearing>| {
+            let Some(actions) = actions(&cleared(cib, clearings)) else { return false };
+            let starts = |id| actions.get(id).is_some_and(|touch| touch.starts > touch.stops);
+            let interrupts = |(id, touch): (&String, &Touch)| {
+                let is_part = self.members.contains(id) || self.checks.contains(id);
+                !is_part && touch.stops + touch.demotes > 0 && pending.get(id) != Some(touch)
+            };
+            self.members.iter().any(starts) && !actions.iter().any(interrupts)
+        };
+        by_node.into_values().filter(is_useful).flatten().collect()
+    }
+}
+
+fn actions(cib: &Cib) -> Option<Actions> {
+    effects::of(cib.document(), unix_seconds() as i64).ok().map(|effects| effects.touched)
+}
+
+fn cleared(cib: &Cib, clearings: &[Clearing]) -> Cib {
+    let mut copy = cib.clone();
+    for Clearing { resource, node, operation } in clearings.iter().cloned() {
+        let (resource, node, operation) = (Some(resource), Some(node), operation.map(str::to_owned));
+        forget_failures(
+            &mut copy,
+            &Cleanup { resource, node, operation, interval: None, strict: true },
+            None,
+        );
+    }
+    copy
+}
+
+/// Whether the administrator has chosen an `on-fail` for a failed start. A cleanup would undo or repeat it.
+fn has_own_response(cib: &Cib, primitive: Element) -> bool {
+    let start = cib.descendants(primitive).find(|op| cib.attr(*op, "name") == Some("start"));
+    let own = start.and_then(|op| cib.attr(op, "on-fail"));
+    let default = || nvpair::value(cib, cib.op_defaults()?, "meta_attributes", "on-fail");
+    own.or_else(default).is_some_and(|response| response != "restart")
+}
+
+/// One entry for each node on which the primitive has such a failure.
+fn failures(cib: &Cib, primitive: Element, operation: Option<&'static str>) -> Vec<Clearing> {
+    let resource = tree::id(cib, primitive);
+    let on_node =
+        |(node, _): (&str, _)| Clearing { resource: resource.clone(), node: node.to_owned(), operation };
+    node_state::all(cib)
+        .map(on_node)
+        .filter(|clearing| attributes(cib, clearing, "fail-count").next().is_some())
+        .collect()
+}
+
+fn identify(cib: &Cib, clearing: &Clearing) -> String {
+    let times: Vec<&str> = attributes(cib, clearing, "last-failure").collect();
+    format!("{}@{}@{}", clearing.resource, clearing.node, times.join(","))
+}
+
+/// The values of the node attributes `KIND-RESOURCE#OPERATION_INTERVAL` that a clearing covers.
+fn attributes<'a>(cib: &'a Cib, clearing: &Clearing, kind: &str) -> impl Iterator<Item = &'a str> + use<'a> {
+    let prefix = format!("{kind}-{}#{}", clearing.resource, clearing.operation.unwrap_or_default());
+    let all =
+        cib.node_state(&clearing.node).into_iter().flat_map(move |state| node_state::attributes(cib, state));
+    all.filter(move |(name, _)| name.starts_with(&prefix)).map(|(_, value)| value)
+}

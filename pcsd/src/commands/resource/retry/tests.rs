@@ -1,0 +1,85 @@
+//! Tests of which failures a retry clears, on a simulated cluster of two nodes.
+
+use super::*;
+use rhapsody_cib::nvpair;
+use rhapsody_readiness::{Site, outlook};
+
+const AGENT: &str = "class='ocf' provider='heartbeat' type='Dummy'";
+const RETRIED: &str = "<nvpair id='r' name='retry-start' value='true'/>";
+const UNIT_FAILED: [(&str, &str); 2] = [("unit#start_0", "n1"), ("unit#start_0", "n2")];
+
+/// The settled cluster of the group `shop`, its check and `db`, in which these operations have failed for good.
+fn cluster(meta: &str, constraints: &str, failures: &[(&str, &str)]) -> Cib {
+    let cib = Cib::parse(&format!(
+        "<cib validate-with='pacemaker-3.9' epoch='1' admin_epoch='0' num_updates='0'><configuration><crm_config>\
+         <cluster_property_set id='o'><nvpair id='f' name='stonith-enabled' value='false'/></cluster_property_set>\
+         </crm_config><nodes><node id='1' uname='n1'/><node id='2' uname='n2'/></nodes><resources>\
+         <primitive id='db' {AGENT}/><group id='shop'><meta_attributes id='m'>{meta}</meta_attributes>\
+         <primitive id='address' {AGENT}/><primitive id='unit' {AGENT}/></group>\
+         <primitive id='check' class='ocf' provider='rhapsody' type='ServiceCheck'>\
+         <instance_attributes id='p'><nvpair id='p1' name='fail_open' value='true'/></instance_attributes>\
+         <meta_attributes id='c'><nvpair id='c1' name='container' value='unit'/></meta_attributes></primitive>\
+         </resources><constraints>{constraints}</constraints></configuration><status/></cib>"
+    ));
+    let site = Site::new(rhapsody_host::unix_seconds() as i64, None);
+    let mut cib = outlook(&cib.unwrap(), &site).cib;
+    for (operation, node) in failures {
+        let state = cib.node_state(node).unwrap();
+        let attributes = cib
+            .child(state, "transient_attributes")
+            .unwrap_or_else(|| cib.append(state, "transient_attributes"));
+        let block = nvpair::block_mut(&mut cib, attributes, "instance_attributes");
+        nvpair::set(&mut cib, block, &format!("fail-count-{operation}"), "INFINITY");
+    }
+    let settled = rhapsody_status::effects::of(cib.document(), site.now).unwrap().after;
+    Cib::parse(&settled.to_xml()).unwrap()
+}
+
+fn cleared(cib: &Cib) -> Vec<String> {
+    let clearings = plan::retries(cib).into_iter().flat_map(|retry| retry.clearings);
+    clearings.map(|clearing| format!("{} on {}", clearing.resource, clearing.node)).collect()
+}
+
+#[test]
+fn a_start_is_retried_only_if_it_has_failed_everywhere() {
+    assert_eq!(cleared(&cluster(RETRIED, "", &UNIT_FAILED)), ["unit on n1", "unit on n2"]);
+    assert!(cleared(&cluster(RETRIED, "", &UNIT_FAILED[..1])).is_empty());
+}
+
+#[test]
+fn other_resources_and_other_failures_keep_their_bans() {
+    assert!(cleared(&cluster("", "", &UNIT_FAILED)).is_empty());
+    assert!(
+        cleared(&cluster(RETRIED, "", &[("unit#stop_0", "n1"), ("unit#monitor_10000", "n2")])).is_empty()
+    );
+}
+
+#[test]
+fn a_service_that_the_cluster_would_not_start_is_left_alone() {
+    for (name, value) in [("target-role", "Stopped"), ("is-managed", "false"), ("maintenance", "true")] {
+        let mut cib = cluster(RETRIED, "", &UNIT_FAILED);
+        let meta = rhapsody_ops::ids::find(&cib, "m").unwrap();
+        nvpair::set(&mut cib, meta, name, value);
+        assert!(cleared(&cib).is_empty(), "{name}");
+    }
+}
+
+#[test]
+fn the_ban_by_a_check_is_lifted_first_and_for_any_resource() {
+    for meta in [RETRIED, ""] {
+        assert_eq!(cleared(&cluster(meta, "", &[("check#start_0", "n1"), UNIT_FAILED[1]])), ["check on n1"]);
+    }
+}
+
+#[test]
+fn a_retry_does_not_move_another_resource() {
+    let with_db = "<rsc_colocation id='w' rsc='shop' with-rsc='db' score='INFINITY'/>";
+    let cib = cluster(RETRIED, with_db, &UNIT_FAILED);
+    let node = crate::commands::resource::active_nodes(&cib, "db").pop_first().unwrap();
+    assert_eq!(cleared(&cib), [format!("unit on {node}")]);
+}
+
+#[test]
+fn the_delay_grows_with_the_outage_and_stays_below_a_minute() {
+    assert_eq!([0, 100, 86_400].map(|seconds| delay(Duration::from_secs(seconds)).as_secs()), [10, 25, 45]);
+}
