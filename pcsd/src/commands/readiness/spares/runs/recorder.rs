@@ -11,7 +11,7 @@ use crate::commands::rolling::view::{Instance, View};
 use crate::commands::rolling::{background_ctx, default_watch_s};
 use crate::commands::{Ctx, Done};
 use rhapsody_api::core::CRASHED;
-use rhapsody_readiness::{Candidate, Layout};
+use rhapsody_readiness::{Candidate, Layout, checks};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -118,6 +118,9 @@ pub(super) fn follow(records: &mut Records, view: &View, here: &str) {
             record.failed_start = Some((failure.time, view.describe_failure(&failure)));
         }
     }
+    for id in failing_checks(view, here) {
+        records.get_mut(&id).into_iter().for_each(Record::end_proof);
+    }
     let running: BTreeMap<&str, i64> = view
         .instances()
         .filter(|instance| instance.node == here)
@@ -137,6 +140,12 @@ pub(super) fn follow(records: &mut Records, view: &View, here: &str) {
     }
 }
 
+/// A check that fails open stays started, although its service does not run well.
+fn failing_checks(view: &View, node: &str) -> BTreeSet<String> {
+    let failing = checks::failing(&view.cib).into_iter();
+    failing.filter(|check| check.is_down && check.node == node).map(|check| check.id).collect()
+}
+
 impl Record {
     fn end_proof(&mut self) {
         if let Some(run) = &mut self.run {
@@ -152,8 +161,10 @@ pub(super) fn pending(records: &Records, view: &View, here: &str) -> Vec<Pending
         recorded
             .is_none_or(|recorded| recorded.mark.as_ref() != Some(&run.mark) || recorded.proved_ms.is_none())
     };
+    let failing = failing_checks(view, here);
     let is_watched = |instance: &Instance| {
         instance.node == here
+            && !failing.contains(instance.id)
             && view.cluster.observed[instance.primitive].managed
             && view.is_monitored(instance)
     };

@@ -168,6 +168,16 @@ fn a_failed_start_stays_on_record_after_a_cleanup_until_the_service_starts_there
 }
 
 #[test]
+fn a_check_that_is_down_proves_nothing() {
+    let check = "<primitive id='c' class='ocf' provider='rhapsody' type='ServiceCheck'><meta_attributes id='cm'>\
+                 <nvpair id='cc' name='container' value='web'/></meta_attributes></primitive>";
+    let healthy = cluster(&format!("{WEB}{check}"), "");
+    let failing = edited(&healthy, |cib| set_transient(cib, "n1", "#check-failing-c", "3/3 HTTP status 503"));
+    let is_pending = |view| recorder::pending(&Records::new(), view, "n1").iter().any(|run| run.id == "c");
+    assert!(is_pending(&healthy) && !is_pending(&failing));
+}
+
+#[test]
 fn a_damaged_record_proves_nothing() {
     let (mut node, temp) = (Node::new(), tempfile::tempdir().unwrap());
     node.prove();
