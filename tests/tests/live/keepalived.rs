@@ -85,7 +85,7 @@ fn a_backup_is_demoted_at_its_start_and_an_adopted_master_is_not() {
             |node: &str, roles: &str| c.shows(node, "echo [$(cat /etc/roles)]", &[&format!("[{roles}]")]);
         c.ok("n1", &format!("ip address add {VIP}/24 dev eth0"));
         c.ok("n1", "cd /root && rhapsody config import-keepalived n1=n1.conf n2=n2.conf > site.toml");
-        c.ok("n1", "rhapsody stonith delete fence && rhapsody property set stonith-enabled=false");
+        c.ok("n1", "rhapsody property set stonith-enabled=false && rhapsody stonith delete fence");
         c.ok("n1", "rhapsody apply /root/site.toml --wait=120");
         has_roles("n1", "primary told MASTER");
         has_roles("n2", "replica told BACKUP");
