@@ -94,7 +94,7 @@ mod tests {
     #[test]
     fn only_the_options_of_our_programs_are_checked() {
         assert!(texts("/bin/pager", "x", "any", "x").is_empty());
-        assert!(texts(WEBHOOK, "https://h/k", "NO_PROXY", "h").is_empty());
+        assert!(texts(WEBHOOK, "https://h/k", "no_proxy", "h").is_empty());
         assert_eq!(
             texts(MAIL, "ops@example.com", "form", "x"),
             ["'form' in 'r' has no effect; its program takes events, from, sendmail"]

@@ -1,5 +1,6 @@
 //! Recognizes secrets, by the name of an option or by the form of its value.
 
+use super::HIDDEN;
 use std::ops::Range;
 
 /// An option whose lower-case name contains one of these holds a secret.
@@ -52,11 +53,15 @@ pub(super) fn secret_range(name: &str, value: &str) -> Option<Range<usize>> {
     if is_secret(name) {
         return Some(0..value.len());
     }
+    // A password and a path are hidden as one, together with the host between them.
+    if name.is_empty() && value.contains("://") && value.ends_with(&format!(":{HIDDEN}")) {
+        return Some(value.len() - HIDDEN.len()..value.len());
+    }
     let password = embedded_password(value);
     let Some(key) = webhook_key(value).filter(|_| name.is_empty()) else { return password };
     match password {
         // Release 0.3.0 hides only the password, and its placeholder must never be stored.
-        Some(password) if value[password.clone()] == *super::HIDDEN => Some(password),
+        Some(password) if value[password.clone()] == *HIDDEN => Some(password),
         Some(password) => Some(password.start.min(key.start)..key.end),
         None => Some(key),
     }
