@@ -21,7 +21,12 @@ pub(super) fn reason(
     if let (Shortfall::Failing(_), Some(check)) = (shortfall, placement.failing_check(id)) {
         return check.text.clone();
     }
-    let failures = failed_operations(placement, id);
+    let mut failures = failed_operations(placement, id);
+    if failures.is_empty() && matches!(shortfall, Shortfall::Active(_)) {
+        // A group comes back from a move if any of its members fails at the destination.
+        let members = placement.primitives(resource);
+        failures = members.iter().flat_map(|member| failed_operations(placement, member)).collect();
+    }
     if !failures.is_empty() {
         return failures.join("; ");
     }
