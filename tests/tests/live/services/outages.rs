@@ -163,8 +163,9 @@ fn a_service_stays_on_its_last_node(engine: &str) {
     let first = &holder(&c, "checked-unit");
     let second = &c.other_than(&[first]);
     let runs_on = |node: &str| drop(c.see("n1", node, 90, |v| v.running("checked-check") == [node]));
-    let fails_on =
-        |node: &str| c.shows("n1", "rhapsody cluster check", &[&format!("checked-check fails on {node}")]);
+    let fails_on = |node: &str| {
+        c.shows("n1", "rhapsody cluster check", &[&format!("the check checked-check fails on {node}")])
+    };
     let passes = || {
         c.shows("n1", "rhapsody status | grep -c 'Check checked-check'", &["0"]);
         rhapsody(&c, "resource enable checked --wait=60");
@@ -206,11 +207,13 @@ fn a_service_stays_on_its_last_node(engine: &str) {
 
     // The pass lifts the bans at once.
     rhapsody(&c, "resource meta checked-check failure-timeout=5min");
+    // The restart may have changed the node.
+    let banned = holder(&c, "checked-unit");
     everywhere(&c, "rm /srv/database");
-    fails_on(second);
+    fails_on(&c.other_than(&[&banned]));
     everywhere(&c, "touch /srv/database");
     passes();
-    rhapsody(&c, &format!("resource move checked {first}"));
+    rhapsody(&c, &format!("resource move checked {banned}"));
 
     // A check that identifies a primary stops it everywhere.
     rhapsody(&c, "resource update checked fail_open=false --wait=60");
