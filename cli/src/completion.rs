@@ -96,7 +96,7 @@ mod tests {
     /// Returns the path of the script for `shell`, after checking its syntax. Returns `None` if the shell is missing.
     fn checked_script(shell: &str) -> Option<String> {
         if Command::new(shell).arg("--version").output().is_err() {
-            eprintln!("no {shell} here: completion was not tried");
+            rhapsody_needs::missing(&format!("{shell} is not installed"));
             return None;
         }
         let path = format!("{}/src/completion/rhapsody.{shell}", env!("CARGO_MANIFEST_DIR"));
@@ -110,6 +110,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs zsh and fish: make test-system"]
     fn zsh_loads_the_script_and_asks_the_program() {
         let Some(path) = checked_script("zsh") else { return };
         let directory = fake_program();
@@ -125,6 +126,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs zsh and fish: make test-system"]
     fn fish_loads_the_script_and_asks_the_program() {
         let Some(path) = checked_script("fish") else { return };
         let directory = fake_program();

@@ -66,6 +66,7 @@ mod tests {
         "CRM_",
         "EXIT_",
         "JOB_",
+        "NO_PROXY",
         "VI_",
         "DATE_EXPRESSION",
         "HA_",
