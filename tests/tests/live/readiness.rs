@@ -96,7 +96,13 @@ fn only_a_run_proves_a_spare_and_a_change_or_a_failure_ends_the_proof() {
     c.refused("n1", "rhapsody cluster rehearse", &["pricing.py has changed", "may not come back"]);
     c.ok("n1", "rhapsody resource restart app");
     says(&["pricing.py has changed on n1 since it ran there", "Not proven"]);
-    let report = c.ok("n1", "rhapsody cluster rehearse --yes --watch 1s");
+    // Of two rehearsals that begin together, one is refused, and does not disturb the other.
+    let rehearse = |node| c.on(node, "rhapsody cluster rehearse --yes --watch 5s").all();
+    let report = std::thread::scope(|scope| {
+        let other = scope.spawn(|| rehearse("n2"));
+        rehearse("n1") + &other.join().unwrap()
+    });
+    assert!(report.contains("Result: passed") && !report.contains("does not run"), "{report}");
     assert!(report.contains("Tested from another node: http://10.77.0.100:8080/"), "{report}");
     says(&["Ready."]);
 

@@ -56,6 +56,8 @@ pub struct Entry {
     pub metadata: Metadata,
     /// The last change of the file, or of a link that leads to it, in milliseconds since 1970.
     pub changed_ms: i64,
+    /// The mode, owner and group of each directory on the way, and of the path itself if it is one.
+    pub access: Vec<[u32; 3]>,
 }
 
 struct Worker {
@@ -227,7 +229,7 @@ fn resolve(path: &Path, avoided: &[PathBuf], position: &Position) -> Result<Entr
     if !path.is_absolute() {
         return Err(Miss::Absent);
     }
-    let mut pending = reversed_names(path);
+    let (mut pending, mut access) = (reversed_names(path), Vec::new());
     let (mut resolved, mut links, mut linked_ms) = (PathBuf::from("/"), 0, 0);
     while let Some(name) = pending.pop() {
         if name == ".." {
@@ -252,6 +254,7 @@ fn resolve(path: &Path, avoided: &[PathBuf], position: &Position) -> Result<Entr
             }
         };
         if !metadata.is_symlink() {
+            access.extend(metadata.is_dir().then(|| [metadata.mode(), metadata.uid(), metadata.gid()]));
             resolved = next;
             continue;
         }
@@ -268,7 +271,7 @@ fn resolve(path: &Path, avoided: &[PathBuf], position: &Position) -> Result<Entr
     }
     let metadata = std::fs::symlink_metadata(&resolved)?;
     let target = resolved.into_os_string().into_string().map_err(|_| Miss::Failed)?;
-    Ok(Entry { target, changed_ms: linked_ms.max(changed_ms(&metadata)), metadata })
+    Ok(Entry { target, changed_ms: linked_ms.max(changed_ms(&metadata)), metadata, access })
 }
 
 fn reversed_names(path: &Path) -> Vec<OsString> {

@@ -46,13 +46,12 @@ pub fn decide(spare: &Spare, usage: &Usage, acknowledged: &BTreeMap<String, Stri
         .filter(counts)
         .find(|warning| warning.id.contains("-differs@") || warning.id.starts_with("path-"));
     match (proof, difference) {
-        // A replica does without the files that only the primary needs, such as its clients' accounts.
-        (Proof::Holds { is_only_replica: true, .. }, Some(warning)) => {
-            Some(Err(format!("it has not been promoted there, and see the warning [{}]", warning.id)))
+        (Proof::Holds { weakness: Some(weakness), .. }, Some(warning)) => {
+            Some(Err(format!("{weakness}, and see the warning [{}]", warning.id)))
         }
         (Proof::Holds { at, .. }, _) => Some(Ok(*at)),
         (Proof::Failed(description), _) => {
-            Some(Err(format!("{description}; run 'rhapsody cluster rehearse {id}' after the repair")))
+            Some(Err(format!("{description}; run 'rhapsody cluster rehearse' after the repair")))
         }
         (Proof::Ended(reason), _) if spare.has_process => Some(Err(reason.clone())),
         (_, Some(warning)) => {
@@ -67,7 +66,7 @@ mod tests {
     use super::*;
     use rhapsody_readiness::warning;
 
-    const HOLDS: Proof = Proof::Holds { at: 7, refutes_validation: false, is_only_replica: false };
+    const HOLDS: Proof = Proof::Holds { at: 7, refutes_validation: false, weakness: None };
 
     fn standing(comparison: &Comparison, usage: &Usage, acknowledged: &str) -> Option<Standing> {
         let spare =
@@ -84,7 +83,8 @@ mod tests {
         let warnings = vec![warning("path-missing@/a@n2", "", "")];
         let mut comparison = Comparison { warnings, proof: Some(Proof::Never), ..Comparison::default() };
         assert!(standing(&comparison, &usage(), "").unwrap().is_err());
-        comparison.proof = Some(Proof::Holds { at: 7, refutes_validation: false, is_only_replica: true });
+        comparison.proof =
+            Some(Proof::Holds { at: 7, refutes_validation: false, weakness: Some(String::new()) });
         assert!(standing(&comparison, &usage(), "").unwrap().is_err());
         comparison.proof = Some(HOLDS);
         assert_eq!(standing(&comparison, &usage(), ""), Some(Ok(7)));

@@ -52,6 +52,8 @@ pub struct Usage {
 pub struct LastChange {
     pub name: String,
     pub age_ms: i64,
+    /// The time since the first start with it, if that is known.
+    pub used_for_ms: Option<i64>,
 }
 
 /// The kind of object that a path refers to.

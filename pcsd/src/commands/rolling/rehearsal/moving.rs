@@ -12,7 +12,7 @@ use crate::commands::rolling::preferences::{self, OF_REHEARSAL, Terms};
 use crate::commands::rolling::records::{self, Reason, Rehearsal};
 use crate::commands::rolling::view::{Placement, View};
 use crate::commands::rolling::{now, own_name, survey};
-use crate::commands::{Ctx, Done};
+use crate::commands::{Ctx, Done, cluster_lock};
 use rhapsody_readiness::{Layout, findings};
 use rhapsody_rest::rolling::{MoveResult, RehearsedMove};
 use std::collections::BTreeSet;
@@ -154,6 +154,11 @@ async fn begin(
         mover.clients = examine_home(ctx, &view, &planned).await;
         mover.time_at_gate = Mover::client_timeout(&view, &planned.arrivals, watch_s)
             + 2 * (Mover::watch(&view, &planned.arrivals, watch_s).time() + gate::patience(&view));
+        // Two rehearsals that begin together would each replace the attribute that the other's constraints need.
+        let description = "the beginning of a rehearsal".to_owned();
+        let lock = cluster_lock::take(&ctx.app, description, &BTreeSet::new(), cluster_lock::TIMEOUT).await;
+        let Ok(_lock) = lock else { continue };
+        require_no_other_work(ctx, &*View::read(ctx).await?)?;
         mover.activate(&planned.preferences).await;
         let step =
             Step { change: Some(Change::Prefer(planned.preferences.clone())), force, ..Step::default() };

@@ -100,6 +100,11 @@ impl Inputs {
     }
 }
 
+/// When a path was last written, or its directory if it is gone.
+pub fn written_ms(reader: &Reader, path: &str) -> Option<i64> {
+    reader.entry(path).or_else(|_| reader.entry(parent(path))).ok().map(|entry| entry.changed_ms)
+}
+
 /// The directory that may hold further code or configuration beside this path, such as the modules of a script.
 fn tree_of(used: &PathUse, usage: &Usage) -> Option<String> {
     let directory = match used.kind {
@@ -161,22 +166,25 @@ fn stamp(reader: &Reader, name: &str, old: Option<&Stamp>) -> Option<Stamp> {
         let value = format!("{:?} {:?}", accounts::user_ids(user), accounts::groups_of(user));
         return Some(Stamp { value, changed_ms: None });
     }
-    let Entry { target, metadata, changed_ms } = match reader.entry(name) {
+    let Entry { target, metadata, changed_ms, access } = match reader.entry(name) {
         Ok(entry) => entry,
         Err(Miss::Absent) => return Some(Stamp::default()),
         Err(_) => return None,
     };
+    let place = format!("{target} {}", masks::digest(&format!("{access:?}")));
     if !metadata.is_file() {
-        // Where a device's link leads, and a directory's mode, may depend on whether the service runs.
-        return Some(Stamp {
-            value: if metadata.is_dir() { target } else { "device".to_owned() },
-            changed_ms: None,
-        });
+        // Where a device's link leads, and the mode of a directory in /run, may depend on whether the service runs.
+        let value = match metadata.is_dir() {
+            true if is_below(&target, &["/run"]) => target,
+            true => place,
+            false => "device".to_owned(),
+        };
+        return Some(Stamp { value, changed_ms: None });
     }
     let value = if metadata.len() > DIGESTED_BYTES_MAX || is_packaged(&target) {
-        format!("{target} {} {changed_ms}", metadata.len())
+        format!("{place} {} {changed_ms}", metadata.len())
     } else if let Some(old) =
-        old.filter(|old| old.changed_ms == Some(changed_ms) && old.value.starts_with(&target))
+        old.filter(|old| old.changed_ms == Some(changed_ms) && old.value.starts_with(&place))
     {
         old.value.clone()
     } else {
@@ -184,7 +192,7 @@ fn stamp(reader: &Reader, name: &str, old: Option<&Stamp>) -> Option<Stamp> {
             reader.run(name, |path| Ok((files::head(path, DIGESTED_BYTES_MAX), capabilities(path))));
         let (bytes, capabilities) = contents.ok()?;
         let access = (metadata.mode(), metadata.uid(), metadata.gid(), capabilities);
-        format!("{target} {} {}", masks::digest_bytes(&bytes?), masks::digest(&format!("{access:?}")))
+        format!("{place} {} {}", masks::digest_bytes(&bytes?), masks::digest(&format!("{access:?}")))
     };
     Some(Stamp { value, changed_ms: Some(changed_ms) })
 }

@@ -45,8 +45,10 @@ pub struct Run {
     /// When the service started, in milliseconds since 1970.
     began_ms: i64,
     inputs: Inputs,
-    /// The input that has changed last, and when that took effect here.
+    /// The input that has changed last, and when.
     changed: Option<(String, i64)>,
+    /// The first start after that change, if an earlier run is known.
+    first_used_ms: Option<i64>,
     /// When the service was seen to have outlived its watch, in milliseconds since 1970.
     proved_ms: Option<i64>,
     /// True if the agent's validation failed here before this run.
@@ -67,7 +69,8 @@ pub enum Proof {
     Holds {
         at: i64,
         refutes_validation: bool,
-        is_only_replica: bool,
+        /// The reason, if this run does not outweigh a difference between the nodes.
+        weakness: Option<String>,
     },
     /// The service has run here, but that no longer counts for this reason.
     Ended(String),
@@ -82,11 +85,15 @@ impl Run {
         let began_ms = of_process.or(since_s.map(|seconds| seconds * 1000)).unwrap_or(host.now_ms);
         let inputs = Inputs::collect(host, candidate, usage, previous.map(|run| &run.inputs));
 
-        // A change counts from the start that first used it, because only then can it have altered the shared data.
         let replaced = previous.and_then(|run| {
+            let name = run.inputs.first_change(&host.reader)?;
             let is_same_run = (run.began_ms - began_ms).abs() < START_MS && run.boot == host.boot;
-            Some((run.inputs.first_change(&host.reader)?, if is_same_run { host.now_ms } else { began_ms }))
+            let written_ms =
+                inputs::written_ms(&host.reader, &name).map_or(began_ms, |at_ms| at_ms.min(began_ms));
+            Some((name, if is_same_run { host.now_ms } else { written_ms }))
         });
+        let first_used_ms =
+            if replaced.is_some() { Some(began_ms) } else { previous.and_then(|run| run.first_used_ms) };
         let is_only_replica = replaced.is_some() || previous.is_none_or(|run| run.is_only_replica);
         let deleted = usage.deleted.clone().map(|path| (path, host.now_ms));
         let changes = [
@@ -102,6 +109,7 @@ impl Run {
             began_ms,
             inputs,
             is_only_replica,
+            first_used_ms,
             changed: changes.into_iter().flatten().max_by_key(|(_, at_ms)| *at_ms),
             ..Run::default()
         }
@@ -115,7 +123,8 @@ impl Run {
 
     /// The last change as an age, which other nodes can use whatever their clocks say.
     pub fn last_change(&self, now_ms: i64) -> Option<LastChange> {
-        self.changed.clone().map(|(name, at_ms)| LastChange { name, age_ms: now_ms - at_ms })
+        let used_for_ms = self.first_used_ms.map(|at_ms| now_ms - at_ms);
+        self.changed.clone().map(|(name, at_ms)| LastChange { name, age_ms: now_ms - at_ms, used_for_ms })
     }
 }
 
@@ -151,20 +160,21 @@ pub fn proof(host: &Host, candidate: &Candidate, usage: &Usage) -> Proof {
             ended(&format!("{name} has changed on {here}"))
         };
     }
-    if !is_running {
-        if run.packages != packages::database_stamp() {
-            return ended(&format!("packages have changed on {}", host.name));
-        }
-        if let Some(change) = usage.last_change.as_ref().filter(|last| last.age_ms < host.now_ms - proved_ms)
-        {
+    let mut weakness = run.is_only_replica.then(|| "it has not been promoted there".to_owned());
+    if !is_running && run.packages != packages::database_stamp() {
+        return ended(&format!("packages have changed on {}", host.name));
+    }
+    if let Some(change) = usage.last_change.as_ref().filter(|_| !is_running) {
+        let proved_age_ms = host.now_ms - proved_ms;
+        if change.age_ms < proved_age_ms {
             return ended(&format!("{} has changed on {}", change.name, usage.node));
         }
+        // A new version may have converted the shared data at its first start.
+        if change.used_for_ms.is_some_and(|age_ms| age_ms < proved_age_ms) {
+            weakness = Some(format!("{} has used a new {} since it ran there", usage.node, change.name));
+        }
     }
-    Proof::Holds {
-        at: proved_ms / 1000,
-        refutes_validation: run.refutes_validation,
-        is_only_replica: run.is_only_replica,
-    }
+    Proof::Holds { at: proved_ms / 1000, refutes_validation: run.refutes_validation, weakness }
 }
 
 /// The records in memory. They are read at their first use.

@@ -123,7 +123,7 @@ fn a_later_change_on_the_active_node_ends_the_proof_even_after_a_restart_there()
 }
 
 #[test]
-fn a_change_counts_from_the_start_that_first_used_it() {
+fn a_run_before_the_first_start_with_a_change_outweighs_no_difference() {
     let (mut active, mut spare) = (Node::new(), Node::new());
     active.prove();
     // The active node is upgraded while the service runs on the other one.
@@ -131,7 +131,18 @@ fn a_change_counts_from_the_start_that_first_used_it() {
     spare.write("pricing.py", "RATE=19");
     spare.prove();
     active.write("access.log", "");
-    assert!(matches!(spare.proof(&active.usage(0)), Proof::Ended(_)));
+    assert!(
+        matches!(spare.proof(&active.usage(0)), Proof::Holds { weakness: Some(why), .. } if why.contains("pricing.py"))
+    );
+}
+
+#[test]
+fn a_proof_ends_when_a_directory_on_the_way_is_closed() {
+    use std::os::unix::fs::PermissionsExt;
+    let mut spare = Node::new();
+    spare.prove();
+    std::fs::set_permissions(spare.directory.path(), PermissionsExt::from_mode(0o701)).unwrap();
+    assert!(!spare.holds());
 }
 
 #[test]
