@@ -231,7 +231,8 @@ faulty_run_directory() {
 faulty_host_key() {
   ok client ssh-keygen -q -t ed25519 -N '' -f "$work/identity"
   put /home/partner/.ssh/authorized_keys <"$work/identity.pub"
-  both 'useradd -p "*" partner; rm -f /etc/ssh/ssh_host_*; ssh-keygen -q -t ed25519 -N "" -f /etc/ssh/ssh_host_ed25519_key'
+  both 'systemctl disable ssh; useradd -p "*" partner
+    rm -f /etc/ssh/ssh_host_*; ssh-keygen -q -t ed25519 -N "" -f /etc/ssh/ssh_host_ed25519_key'
   ok n1 cp -p /etc/ssh/ssh_host_ed25519_key{,.pub} /run/rhapsody-lab
   create ssh systemd:ssh
   request=(ssh -nF none -i "$work/identity" -o BatchMode=yes -o StrictHostKeyChecking=accept-new
