@@ -75,12 +75,6 @@ pub fn own_attribute(name: &str) -> Option<String> {
     parse_attributes(&output).next().map(|(_, value)| value.to_owned())
 }
 
-/// Each node that has the attribute, with its value.
-pub fn all_values(name: &str) -> Vec<(String, String)> {
-    let output = run_tool("attrd_updater", &["--query", "--all", "--name", name]).unwrap_or_default();
-    parse_attributes(&output).map(|(node, value)| (node.to_owned(), value.to_owned())).collect()
-}
-
 /// Returns whether that worked.
 pub fn delete_attribute_on(node: &str, name: &str) -> bool {
     logged(run_tool("attrd_updater", &["--name", name, "--node", node, "--delete"])).is_some()

@@ -76,7 +76,7 @@ fn has_threshold(cib: &Cib) -> bool {
 }
 
 /// Each node on which the check has published a failure, with its notice.
-fn notices(cib: &Cib, check: &str) -> Vec<(String, String)> {
+pub fn notices(cib: &Cib, check: &str) -> Vec<(String, String)> {
     let states = cib.status().into_iter().flat_map(|status| cib.children_named(status, "node_state"));
     let of_node = |node: &str| {
         let notice = cluster::attribute_in(cib, node, &cluster::notice_attribute(check))?;

@@ -135,8 +135,10 @@ fn await_pass(check: &Check, settings: &Settings) -> Result<(), (Verdict, String
 /// their bans are lifted.
 fn remove_marks(check: &Check) {
     let name = cluster::notice_attribute(check.id());
+    // Pacemaker 2.1.5 answers `attrd_updater --query --all` for the local node only.
+    let notices = cluster::read_cib().map(|cib| forecast::notices(&cib, check.id())).unwrap_or_default();
     let (own, others): (Vec<_>, Vec<_>) =
-        cluster::all_values(&name).into_iter().partition(|(node, _)| Some(node.as_str()) == check.node());
+        notices.into_iter().partition(|(node, _)| Some(node.as_str()) == check.node());
     let lifts_bans = own.iter().any(|(_, notice)| State::is_notice_of_down(notice));
     for (node, _) in &others {
         // After one slow call, more of them could run into the operation's timeout.
