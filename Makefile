@@ -176,6 +176,10 @@ recipes: programs
 rolling: programs
 	@tests/rolling/run $(BIN) $(ONLY)
 
+.PHONY: verdicts
+verdicts: programs
+	@tests/verdicts/run $(BIN) $(ONLY)
+
 .PHONY: machines
 machines: $(if $(PROGRAMS),,build)
 	@tests/setup/packages --only mmdebstrap python3-pyghmi iproute2 util-linux e2fsprogs xz-utils dpkg-dev

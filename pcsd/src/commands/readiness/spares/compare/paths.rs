@@ -8,6 +8,9 @@ use rhapsody_readiness::{Candidate, FILE_DIFFERS_FIX, warning};
 use std::collections::BTreeSet;
 use std::fs::Metadata;
 
+/// Parts of the names of files that say who may log in. No run tests those, because a rehearsal has no account.
+const ACCESS_LISTS: [&str; 5] = ["hba.conf", ".acl", "passwd", "userlist", "authorized_keys"];
+
 impl Spare<'_> {
     /// Compares all paths. `has_other_version` is true if one of the service's packages has another version here.
     pub(super) fn compare_paths(&mut self, has_other_version: bool) {
@@ -187,7 +190,13 @@ impl Spare<'_> {
         let is_same = self.has_same_settings(used);
         if !is_same {
             let text = format!("{path} differs between {active_node} and {here}");
-            self.result.warnings.push(warning(format!("file-differs@{path}"), text, FILE_DIFFERS_FIX));
+            let difference = warning(format!("file-differs@{path}"), text, FILE_DIFFERS_FIX);
+            let name = path.rsplit('/').next().unwrap_or_default();
+            if ACCESS_LISTS.iter().any(|part| name.contains(part)) {
+                self.result.add_lasting(difference);
+            } else {
+                self.result.warnings.push(difference);
+            }
         }
         is_same
     }

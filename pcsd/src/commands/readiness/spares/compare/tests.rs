@@ -167,3 +167,15 @@ fn a_missing_part_of_a_site_is_not_outweighed_by_a_run() {
     assert!(comparison.warnings[0].text.starts_with("/bin/no-such-page is missing on n2"));
     assert!(comparison.lasting.contains(&comparison.warnings[0].id));
 }
+
+#[test]
+fn a_run_outweighs_a_different_file_unless_that_says_who_may_log_in() {
+    let lasting = |path: &str| {
+        let mut usage = shell_usage(&host("n1"));
+        (usage.paths[0].path, usage.paths[0].digests) = (path.to_owned(), vec!["other".to_owned()]);
+        let comparison = compare_on(&host("n2"), &usage);
+        assert!(comparison.warnings.iter().any(|warning| warning.id.starts_with("file-differs")));
+        comparison.lasting.iter().any(|id| id.starts_with("file-differs"))
+    };
+    assert!(lasting("/etc/passwd") && !lasting("/etc/group"));
+}
