@@ -157,7 +157,8 @@ mod tests {
         assert_eq!(explained.len(), all().count(), "a code is explained twice");
         let missing: Vec<&String> = used.difference(&explained).collect();
         assert!(missing.is_empty(), "not explained in cli/src/explain/*.txt: {missing:?}");
-        let unused: Vec<&String> = explained.difference(&used).collect();
+        // A node of version 0.3.0 still gives that warning.
+        let unused: Vec<&String> = explained.difference(&used).filter(|code| *code != "NOT_PROVEN").collect();
         assert!(unused.is_empty(), "explained in cli/src/explain/*.txt and not used: {unused:?}");
     }
 

@@ -126,6 +126,7 @@ fn a_later_change_on_the_active_node_ends_the_proof_even_after_a_restart_there()
 fn a_run_before_the_first_start_with_a_change_outweighs_no_difference() {
     let (mut active, mut spare) = (Node::new(), Node::new());
     active.prove();
+    active.records.get_mut("web").unwrap().run.as_mut().unwrap().began_ms -= HOUR_MS;
     // The active node is upgraded while the service runs on the other one.
     active.write("pricing.py", "RATE=20");
     spare.write("pricing.py", "RATE=19");
