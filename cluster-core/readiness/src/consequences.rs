@@ -43,6 +43,7 @@ pub fn simulate(
 
     add_losses_and_placement(&mut failure, before, &after);
     add_recoveries(&mut failure, base, &state.events, &after);
+    add_doubted_survivors(&mut failure, base);
     if !broken.nodes.is_empty() {
         failure.notes.extend(proofs::notes(base, &failure.recoveries));
     }
@@ -86,6 +87,21 @@ fn add_recoveries(failure: &mut PredictedFailure, base: &Baseline, events: &Even
         }
         failure.unknown.extend(assumption(base, events, &recovery));
         failure.recoveries.push(recovery);
+    }
+}
+
+/// Adds an assumption for each clone that loses an instance, if the probes doubt all that remain.
+fn add_doubted_survivors(failure: &mut PredictedFailure, base: &Baseline) {
+    for (id, nodes) in &failure.placement {
+        let is_recovered = failure.recoveries.iter().any(|recovery| recovery.resource == *id);
+        if is_recovered || failure.lost.contains(id) || base.acknowledged.contains_key(id) {
+            continue;
+        }
+        let doubt = |node: &String| {
+            Some(verdict::assumption(id, node, base.site.standing(id, node)?.as_ref().err()?))
+        };
+        let doubts: Option<Vec<String>> = nodes.iter().map(doubt).collect();
+        failure.unknown.extend(doubts.into_iter().flatten());
     }
 }
 

@@ -790,3 +790,17 @@ fn a_promotable_redis_needs_notifications() {
     };
     assert_eq!([findings(""), findings("notify=true")], ["no-replication@svc", ""]);
 }
+
+#[test]
+fn a_clone_is_not_proven_if_its_only_other_instance_is_doubted() {
+    let cluster = Cluster::with(|c| {
+        c.resources = format!("<clone id='c'>{}</clone>", primitive("svc", "nginx", ""));
+        c.probed(&[]);
+    });
+    let verdict =
+        |standing| Verdict::of(&check(&cluster.cib(), &with_standing(&cluster, standing), Scope::All));
+    assert_eq!(
+        [verdict(Ok(NOW)), verdict(Err("it does not listen".to_owned()))],
+        [Verdict::Ready, Verdict::NotProven]
+    );
+}

@@ -44,7 +44,7 @@ case $1 in
     while kill -0 $!; do grep -q ':1F90 .* 0A ' /proc/net/tcp && exit 0; sleep 0.1; done; exit 1 ;;
   stop) kill $(cat /run/app.pid); rm -f /run/app.pid; exit 0 ;;
   monitor) kill -0 $(cat /run/app.pid) && exit 0 || exit 7 ;;
-  meta-data) echo '<resource-agent name="app"><parameters/><actions/></resource-agent>' ;;
+  meta-data) echo '<resource-agent name="app"><parameters/><actions><action name="monitor" timeout="20s"/></actions></resource-agent>' ;;
 esac
 "#;
     let server = "import http.server as h, pricing\nh.HTTPServer(('', 8080), h.SimpleHTTPRequestHandler).serve_forever()\n";
