@@ -13,8 +13,6 @@ RELEASE := target/release
 # The directory of recorded answers of pcs, crmsh and Pacemaker, which is not part of the tree.
 SHARED  ?= $(RHAPSODY_RECORDED)
 PROGRAM_NAMES := rhapsody rhapsody-pcsd rhapsody-core rhapsody-agent
-# For the compiler's allocator, which otherwise spends much of its time on page faults.
-HUGE_PAGES := MALLOC_CONF=thp:always,metadata_thp:always
 
 .DEFAULT_GOAL := help
 .PHONY: help build programs demo quick test format lint lint-scripts test-unit test-live setup bench conformance differential recipes daemons witness clients engines soak fuzz completions rest reference man docs install install-files deb clean
@@ -34,7 +32,7 @@ demo: ## boots three nodes on this machine, finds and fixes a broken spare, and 
 	@echo "Building takes two to four minutes the first time, the demo itself half a minute."
 	@# Only root with namespaces installs the lab's tools. Without them, the nodes are plain processes.
 	@if unshare --net true 2> /dev/null; then tests/setup/packages --demo; fi
-	$(HUGE_PAGES) CARGO_INCREMENTAL=0 $(CARGO) build --config tests/unoptimised.toml --workspace $(PROGRAM_NAMES:%=--bin %)
+	CARGO_INCREMENTAL=0 $(CARGO) build --config tests/unoptimised.toml --workspace $(PROGRAM_NAMES:%=--bin %)
 	@tests/demo $(BIN)
 
 .PHONY: test-demo test-setup
@@ -95,7 +93,7 @@ SIMULATED := random:: scenarios::
 
 .PHONY: test-build test-libraries test-programs test-few-seeds test-namespaces test-simulated test-in-real-time
 test-build:
-	$(HUGE_PAGES) $(ALL_TESTS) --no-run
+	$(ALL_TESTS) --no-run
 
 # Most of these tests wait for something, so the two halves run at the same time.
 test-libraries: test-build
