@@ -183,6 +183,7 @@ fn play(name: &str, text: &str, directory: &Path) -> String {
 }
 
 #[test]
+#[ignore = "needs root: make test-system"]
 fn sessions_play_as_written() {
     let sessions = sessions();
     let mut files: Vec<_> = fs::read_dir(&sessions)

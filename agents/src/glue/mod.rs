@@ -95,6 +95,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs ping: make test-system"]
     fn a_machine_that_answers_is_left_to_the_next_device() {
         let error = reset_with_helper("dead_check_target=127.0.0.1").unwrap_err();
         assert!(error.contains("127.0.0.1"), "{error}");

@@ -129,7 +129,7 @@ fn the_child_inherits_only_the_standard_descriptors() {
 
 #[test]
 fn the_child_leads_its_own_process_group() {
-    let output = output_of("echo $$; ps -o pgid= -p $$");
+    let output = output_of("echo $$; cut -d ' ' -f 5 /proc/$$/stat");
     let (pid, group) = output.split_once('\n').unwrap();
     assert_eq!(group.trim(), pid);
 }

@@ -35,12 +35,12 @@ fn a_spare_that_cannot_start_the_service_is_found() {
     c.refused("n1", "rhapsody cluster check --fail n9", &["'n9' is not a node"]);
 }
 
-/// Two nodes with a web server and its address on n1. The server needs the module `/opt/app/pricing.py`.
+/// Two nodes with a web server and its address on n1. The server needs the module `/etc/app/pricing.py`.
 fn web_server(name: &str) -> Cluster {
     let c = Cluster::start(name, 2, &[]);
     let agent = r#"#!/bin/sh
 case $1 in
-  start) setsid python3 /opt/app/serve.py > /dev/null 2>&1 & echo $! > /run/app.pid
+  start) setsid python3 -B /etc/app/serve.py /etc/app > /dev/null 2>&1 & echo $! > /run/app.pid
     while kill -0 $!; do grep -q ':1F90 .* 0A ' /proc/net/tcp && exit 0; sleep 0.1; done; exit 1 ;;
   stop) kill $(cat /run/app.pid); rm -f /run/app.pid; exit 0 ;;
   monitor) kill -0 $(cat /run/app.pid) && exit 0 || exit 7 ;;
@@ -50,8 +50,8 @@ esac
     let server = "import http.server as h, pricing\nh.HTTPServer(('', 8080), h.SimpleHTTPRequestHandler).serve_forever()\n";
     c.on_each(|node| {
         c.write(node, "/run/agent", agent);
-        c.ok(node, "install -D /run/agent /usr/lib/ocf/resource.d/site/app; mkdir -p /opt/app; touch /opt/app/pricing.py");
-        c.write(node, "/opt/app/serve.py", server);
+        c.ok(node, "install -D /run/agent /usr/lib/ocf/resource.d/site/app; mkdir -p /etc/app; touch /etc/app/pricing.py");
+        c.write(node, "/etc/app/serve.py", server);
     });
     c.ok("n1", "rhapsody stonith create power fence_rhapsody_lab pcmk_host_list='n1 n2'");
     c.ok("n1", "rhapsody resource create vip ocf:rhapsody:IPaddr2 ip=10.77.0.100 cidr_netmask=24 --group site --disabled");
@@ -69,11 +69,15 @@ fn only_a_run_proves_a_spare_and_a_change_or_a_failure_ends_the_proof() {
     }
     let c = web_server("proofs");
     let says = |words: &[&str]| c.shows("n1", "rhapsody cluster check", words);
+    let fails = |reason: &str| {
+        let report = c.on("n1", "rhapsody cluster rehearse --yes --watch 1s");
+        assert!(report.code == 2 && report.stdout.contains(reason), "{}", report.all());
+    };
     says(&["Not proven", "app has not run on n2 yet"]);
 
-    c.ok("n2", "rm /opt/app/pricing.py");
-    c.refused("n1", "rhapsody cluster rehearse --yes --watch 1s", &["FAILED: the start of app failed on n2"]);
-    c.ok("n2", "touch /opt/app/pricing.py; rhapsody resource cleanup; rhapsody status wait");
+    c.ok("n2", "rm /etc/app/pricing.py");
+    fails("FAILED: the start of app failed on n2");
+    c.ok("n2", "touch /etc/app/pricing.py; rhapsody resource cleanup; rhapsody status wait");
     says(&["the start of app failed on n2", "Not proven"]);
 
     c.ok("n1", "rhapsody resource ban site n1 --wait=120");
@@ -91,7 +95,7 @@ fn only_a_run_proves_a_spare_and_a_change_or_a_failure_ends_the_proof() {
     c.ok("n1", "rhapsody resource clear site --wait=120");
     says(&["proved on n2", "Ready."]);
 
-    c.ok("n1", "sleep 3; echo 'RATE = 19' > /opt/app/pricing.py");
+    c.ok("n1", "sleep 3; echo 'RATE = 19' > /etc/app/pricing.py");
     says(&["pricing.py has changed on n1 since app started", "Not proven"]);
     c.refused("n1", "rhapsody cluster rehearse", &["pricing.py has changed", "may not come back"]);
     c.ok("n1", "rhapsody resource restart app");
@@ -108,11 +112,7 @@ fn only_a_run_proves_a_spare_and_a_change_or_a_failure_ends_the_proof() {
 
     c.ok("n2", "nft 'add table ip t; add chain ip t c { type filter hook input priority 0; }'");
     c.ok("n2", "nft add rule ip t c ip daddr 10.77.0.100 drop");
-    c.refused(
-        "n1",
-        "rhapsody cluster rehearse --yes --watch 1s",
-        &["http://10.77.0.100:8080/ on n2 does not answer n1"],
-    );
+    fails("http://10.77.0.100:8080/ on n2 does not answer n1");
     says(&["its rehearsal has failed", "Not proven"]);
     c.ok("n2", "ip address add 10.77.0.100/24 dev eth0");
     says(&["The address 10.77.0.100 of vip is on n2 too"]);
