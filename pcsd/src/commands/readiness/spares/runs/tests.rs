@@ -46,7 +46,10 @@ impl Node {
 
     /// The node at a time when the service's process has this age.
     fn host(&self, age_ms: i64) -> Host {
-        let now_ms = jiff::Timestamp::now().as_millisecond();
+        self.host_at(jiff::Timestamp::now().as_millisecond(), age_ms)
+    }
+
+    fn host_at(&self, now_ms: i64, age_ms: i64) -> Host {
         let process = ServiceProcesses { began_ms: Some(now_ms - age_ms), ..ServiceProcesses::default() };
         Host {
             name: "n2".to_owned(),
@@ -58,9 +61,13 @@ impl Node {
     }
 
     fn usage(&self, age_ms: i64) -> Usage {
-        let (host, service) = (self.host(age_ms), self.service());
-        let mut usage = collect::describe_service(&host, &service, None, &BTreeMap::new());
-        collect::add_state_of_inputs(&host, &service, &mut usage);
+        self.usage_on(&self.host(age_ms))
+    }
+
+    fn usage_on(&self, host: &Host) -> Usage {
+        let service = self.service();
+        let mut usage = collect::describe_service(host, &service, None, &BTreeMap::new());
+        collect::add_state_of_inputs(host, &service, &mut usage);
         usage
     }
 
@@ -74,6 +81,12 @@ impl Node {
 
     fn proof(&self, active: &Usage) -> Proof {
         proof(&self.host(0), &self.service(), active)
+    }
+
+    /// Both nodes are examined at the same instant, so that a slow machine does not change the order of events.
+    fn proof_beside(&self, active: &Node) -> Proof {
+        let host = self.host(0);
+        proof(&host, &self.service(), &active.usage_on(&active.host_at(host.now_ms, 0)))
     }
 
     fn holds(&self) -> bool {
@@ -116,10 +129,10 @@ fn a_later_change_on_the_active_node_ends_the_proof_even_after_a_restart_there()
     active.prove();
     spare.write("pricing.py", "RATE=19");
     spare.prove();
-    assert!(matches!(spare.proof(&active.usage(0)), Proof::Holds { .. }));
+    assert!(matches!(spare.proof_beside(&active), Proof::Holds { .. }));
     active.write("pricing.py", "RATE=20");
     active.prove();
-    assert!(matches!(spare.proof(&active.usage(0)), Proof::Ended(reason) if reason.contains("pricing.py")));
+    assert!(matches!(spare.proof_beside(&active), Proof::Ended(reason) if reason.contains("pricing.py")));
 }
 
 #[test]
@@ -133,7 +146,7 @@ fn a_run_before_the_first_start_with_a_change_outweighs_no_difference() {
     spare.prove();
     active.write("access.log", "");
     assert!(
-        matches!(spare.proof(&active.usage(0)), Proof::Holds { weakness: Some(why), .. } if why.contains("pricing.py"))
+        matches!(spare.proof_beside(&active), Proof::Holds { weakness: Some(why), .. } if why.contains("pricing.py"))
     );
 }
 
