@@ -1,7 +1,9 @@
 //! Tests the executor as a real process. The test sends the messages of the node process, and a `sleep` provides its
 //! pid.
 
+use crate::support::send;
 use rhapsody_client::frame;
+use rustix::process::Signal;
 use serde_json::{Value, json};
 use std::fs;
 use std::os::unix::net::UnixStream;
@@ -195,7 +197,7 @@ fn an_operation_whose_supervisor_is_killed_is_killed_and_lost() {
     node.run(5, "sleep 60 & wait", 60_000);
     let agent = pid_in(&fixture.operation_file("5.pid"), 1);
     let supervisor = pid_in(&fixture.operation_file("5.pid"), 0);
-    Command::new("kill").args(["-9", &supervisor.to_string()]).status().unwrap();
+    send(Signal::KILL, supervisor);
     assert_eq!(node.finished(5)["lost"], true);
     until(|| start_time(agent).is_none().then_some(()));
     // The supervisor is killed while there is no executor.
@@ -203,7 +205,7 @@ fn an_operation_whose_supervisor_is_killed_is_killed_and_lost() {
     let agent = pid_in(&fixture.operation_file("6.pid"), 1);
     let supervisor = pid_in(&fixture.operation_file("6.pid"), 0);
     fixture.kill_executor();
-    Command::new("kill").args(["-9", &supervisor.to_string()]).status().unwrap();
+    send(Signal::KILL, supervisor);
     until(|| start_time(supervisor).is_none().then_some(()));
     let node = fixture.start_executor();
     let operations = node.greeting["operations"].as_array().unwrap().clone();
@@ -237,7 +239,7 @@ fn a_second_core_is_refused_and_sigterm_is_forwarded() {
         text.starts_with("Error: ") && text.contains("already running") && text.contains(&pid.to_string()),
         "{text}"
     );
-    Command::new("kill").arg(pid.to_string()).status().unwrap();
+    send(Signal::TERM, pid);
     assert_eq!(node.receive(), json!({"is": "terminate"}));
     for key in ["k", "kept/k"] {
         node.send(json!({"do": "remember", "key": key, "value": "v"}));
@@ -270,7 +272,7 @@ fn a_follower_forwards_signals_and_ends_with_the_core() {
     let blocked =
         |text: &str| text.lines().any(|line| line.starts_with("SigBlk:") && !line.ends_with("0000"));
     until(|| fs::read_to_string(&status).ok().filter(|text| blocked(text)));
-    Command::new("kill").arg(follower.id().to_string()).status().unwrap();
+    send(Signal::TERM, follower.id());
     assert_eq!(node.receive(), json!({"is": "terminate"}));
     node.send(json!({"do": "leave", "detach": false}));
     fixture.node.kill().unwrap();
@@ -345,7 +347,7 @@ fn a_large_job_or_the_death_of_an_idle_supervisor_leads_to_a_new_one() {
     let idle = reused_supervisor(&mut node);
     let second = supervisor_of_next_run(&mut node, 1, &"x".repeat(100_000));
     assert_ne!(second, idle);
-    Command::new("kill").args(["-9", &second.to_string()]).status().unwrap();
+    send(Signal::KILL, second);
     until(|| start_time(second).is_none().then_some(()));
     assert_ne!(supervisor_of_next_run(&mut node, 2, ""), second);
 }

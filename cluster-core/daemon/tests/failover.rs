@@ -4,7 +4,7 @@
 //! The agent `ocf:test:record` writes a line for each start and stop, with the node and the time of
 //! the monotonic clock.
 
-use crate::support::{Cluster, until};
+use crate::support::{Cluster, send, until};
 use rhapsody_protocol::{Request, Response};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -208,7 +208,7 @@ fn a_node_that_shuts_down_moves_its_resources_first() {
     let node = until(|| started_on(&log));
     let pid = cluster.process(node, "core.pid").unwrap();
     // Sends SIGTERM, as systemd would.
-    std::process::Command::new("kill").arg(pid.to_string()).status().unwrap();
+    send(rustix::process::Signal::TERM, pid);
     let next = until(|| started_on(&log).filter(|next| *next != node));
     until(|| cluster.process(node, "node.pid").is_none().then_some(()));
     let actions: Vec<_> = lines(&log).into_iter().map(|line| line.0).collect();

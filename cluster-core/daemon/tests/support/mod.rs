@@ -5,6 +5,7 @@
 use rhapsody_cib::Cib;
 use rhapsody_client::{Client, ClientError, Events};
 use rhapsody_protocol::{ConfigVersion, Event, Request, Response};
+use rustix::process::{Pid, Signal, kill_process};
 use std::fs;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
@@ -89,8 +90,8 @@ impl Cluster {
                 break;
             }
             // Stopped first: a survivor would start a successor, whose environment is unreadable during its exec.
-            for signal in ["-STOP", "-KILL"] {
-                let _ = Command::new("kill").arg(signal).args(&processes).stderr(Stdio::null()).status();
+            for signal in [Signal::STOP, Signal::KILL] {
+                processes.iter().for_each(|pid| send(signal, pid));
             }
         }
         if let Some(mut core) = self.cores[node].take() {
@@ -184,8 +185,13 @@ fn processes_with(variable: &str) -> Vec<String> {
 }
 
 pub fn kill_hard(pid: Option<u32>) {
-    let pid = pid.expect("a process to kill").to_string();
-    Command::new("kill").args(["-9", &pid]).status().unwrap();
+    send(Signal::KILL, pid.expect("a process to kill"));
+}
+
+/// The process may have ended already.
+pub fn send(signal: Signal, pid: impl ToString) {
+    let pid = Pid::from_raw(pid.to_string().parse().unwrap()).unwrap();
+    let _ = kill_process(pid, signal);
 }
 
 pub fn until<T>(mut check: impl FnMut() -> Option<T>) -> T {
