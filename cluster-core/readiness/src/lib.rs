@@ -49,6 +49,7 @@ pub use fencing::same_machine;
 pub use findings::{FILE_DIFFERS_FIX, is_stopped_replica, stopped_replica, warning};
 pub use layout::Layout;
 pub use outlook::{Outlook, findings, outlook};
+pub use quorum::has_quorum;
 pub use regressions::regressions;
 pub use rhapsody_api::readiness::*;
 pub use site::{Site, Standing, Standings};

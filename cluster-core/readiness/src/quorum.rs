@@ -36,16 +36,24 @@ impl Votes {
     pub fn new(site: &Site, cluster: &Cluster, members: &Names) -> Votes {
         let corosync = site.corosync.clone().unwrap_or_else(|| assumed_corosync_conf(cluster));
         let with_problem = |node: &String| Some((node.clone(), witness_problem(site, cluster, node)?));
+        let witness_problems = members.iter().filter_map(with_problem).collect();
+        let mut votes = Votes { witness_problems, ..Votes::after_quorum_of(site, corosync, members) };
+        votes.memory.waited = cluster.observed.quorate;
+        votes
+    }
+
+    /// The state of a cluster whose last view with quorum had these members.
+    fn after_quorum_of(site: &Site, corosync: CorosyncConf, members: &Names) -> Votes {
         let mut votes = Votes {
             config: node_config(corosync),
             memory: Memory::default(),
             consensus_ms: site.consensus_ms,
-            witness_problems: members.iter().filter_map(with_problem).collect(),
+            witness_problems: BTreeMap::new(),
         };
         let ids = votes.ids(members);
         // A cluster that has quorum has satisfied `wait_for_all`.
-        votes.memory.waited = cluster.observed.quorate;
-        // The current members are assumed to be the last quorate view, and the only nodes seen in this boot.
+        votes.memory.waited = true;
+        // The members are assumed to be the only nodes seen in this boot.
         votes.memory.last_quorate = ids.clone();
         votes.memory.met = ids;
         if let Some(expected) = site.expected_votes {
@@ -175,6 +183,15 @@ impl Votes {
             Some(ADD_WITNESS_FIX.to_owned())
         }
     }
+}
+
+/// Whether the `remaining` nodes have quorum, by the rules that the nodes themselves apply. `members` had quorum last,
+/// which matters for a tie breaker. Returns `None` if the site has no corosync.conf.
+pub fn has_quorum(site: &Site, members: &[String], remaining: &[String], with_witness: bool) -> Option<bool> {
+    let names = |nodes: &[String]| nodes.iter().cloned().collect::<Names>();
+    let reach = if with_witness { WitnessReach::Reachable } else { WitnessReach::Unreachable };
+    let votes = Votes::after_quorum_of(site, site.corosync.clone()?, &names(members));
+    Some(votes.count(&names(remaining), reach).quorate)
 }
 
 /// Why the witness gives no vote to a node, according to the node's attribute or else to the probes.

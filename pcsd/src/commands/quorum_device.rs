@@ -5,6 +5,7 @@ pub mod certificates;
 pub mod status;
 
 use super::conf::push::{self, Nodes};
+use super::quorum_view::QuorumView;
 use super::services::{self, control_on, send_all};
 use super::{Ctx, Done};
 use crate::app::App;
@@ -32,7 +33,7 @@ pub async fn prepare(ctx: &Ctx, before: &Conf, after: &Conf, nodes: &Nodes) -> D
     // The core refuses to replace a device whose vote is needed, but only at the reload. Check that now, before the
     // certificates for the old device are overwritten.
     if old_server.is_some() && qdevice::is_built_in(&ctx.app) {
-        refuse_if_vote_is_needed(ctx).await?;
+        refuse_if_vote_is_needed(ctx, before).await?;
     }
     let cluster = after.settings().cluster_name.unwrap_or_default();
     install(ctx, &nodes.reached, enroll(ctx, &server, &cluster).await?).await
@@ -53,17 +54,16 @@ pub async fn renew_certificates(ctx: &Ctx, conf: &Conf, skip_offline: bool) -> D
     }
     // A reinstalled witness has lost its record of which nodes have the latest configuration. It must not be what
     // gives quorum to these nodes, whose configuration may be out of date.
-    refuse_if_vote_is_needed(ctx).await?;
+    refuse_if_vote_is_needed(ctx, conf).await?;
     let nodes = push::query_nodes(ctx, &push::names(conf), skip_offline).await?;
     install(ctx, &nodes.reached, enroll(ctx, &server, &cluster).await?).await
 }
 
 /// Refuses to replace the device unless the members have quorum without its vote. Passes if the engine does not
 /// respond, as when the cluster is stopped.
-async fn refuse_if_vote_is_needed(ctx: &Ctx) -> Done {
+async fn refuse_if_vote_is_needed(ctx: &Ctx, conf: &Conf) -> Done {
     let Ok(quorum) = ctx.app.engine().quorum().await else { return Ok(()) };
-    let member_votes: u32 = quorum.members.iter().map(|member| member.votes).sum();
-    if member_votes < quorum.quorum {
+    if !QuorumView::from(&quorum).keeps_quorum_without_device(conf) {
         let reason = "these nodes need the vote of the quorum device; start the others before it is replaced";
         return Err(ctx.stop(messages::corosync_config_reload_error(reason)));
     }

@@ -2,7 +2,10 @@
 
 use super::Ctx;
 use crate::peers::{self, PeerRequest};
-use std::num::NonZeroU64;
+use rhapsody_api::core::Quorum;
+use rhapsody_conf::Conf;
+use rhapsody_readiness::{Site, has_quorum};
+use std::num::NonZeroU32;
 use std::time::Duration;
 
 const QUERY_TIMEOUT: Duration = Duration::from_secs(10);
@@ -24,8 +27,7 @@ pub async fn query(ctx: &Ctx, nodes: &[String]) -> Vec<QuorumView> {
 #[derive(Debug, PartialEq, Eq)]
 pub struct QuorumView {
     pub is_quorate: bool,
-    /// The votes that are needed for quorum.
-    needed_votes: u32,
+    expected_votes: u32,
     /// The votes of the partition, including those of a quorum device.
     total_votes: u32,
     members: Vec<Member>,
@@ -33,6 +35,7 @@ pub struct QuorumView {
 
 #[derive(Debug, PartialEq, Eq)]
 struct Member {
+    id: u32,
     name: String,
     votes: u32,
 }
@@ -47,7 +50,7 @@ impl QuorumView {
         let rows = text.lines().skip_while(|line| !line.trim_start().starts_with("Nodeid")).skip(1);
         Some(QuorumView {
             is_quorate: value("Quorate:")? == "Yes",
-            needed_votes: value("Quorum:")?.split_whitespace().next()?.parse().ok()?,
+            expected_votes: value("Expected votes:")?.parse().ok()?,
             total_votes: value("Total votes:")?.parse().ok()?,
             members: rows.filter_map(Member::parse).collect(),
         })
@@ -58,11 +61,42 @@ impl QuorumView {
         self.members.into_iter().map(|member| member.name)
     }
 
-    /// Whether the partition has quorum, and would lose it if these nodes stopped.
-    pub fn is_lost_without(&self, stopping: &[String]) -> bool {
-        let leaving = self.members.iter().filter(|member| stopping.contains(&member.name));
-        let lost_votes: u32 = leaving.map(|member| member.votes).sum();
-        self.is_quorate && self.total_votes.saturating_sub(lost_votes) < self.needed_votes
+    /// Whether the partition has quorum, and would keep it without these nodes.
+    pub fn keeps_quorum(&self, conf: &Conf, leaving: &[String]) -> bool {
+        let member_votes: u32 = self.members.iter().map(|member| member.votes).sum();
+        self.would_have_quorum(conf, leaving, self.total_votes > member_votes)
+    }
+
+    /// Whether the members have quorum without the vote of the quorum device.
+    pub fn keeps_quorum_without_device(&self, conf: &Conf) -> bool {
+        self.would_have_quorum(conf, &[], false)
+    }
+
+    fn would_have_quorum(&self, conf: &Conf, leaving: &[String], with_device: bool) -> bool {
+        let mut site = Site::new(0, Some(conf));
+        site.expected_votes = Some(self.expected_votes);
+        // Corosync may show a member under its address.
+        let nodes = conf.settings().nodes;
+        let name_of = |member: &Member| {
+            let listed = nodes.iter().find(|node| node.id == member.id);
+            listed.map_or(&member.name, |node| &node.name).clone()
+        };
+        let members: Vec<String> = self.members.iter().map(name_of).collect();
+        let staying = self.members.iter().filter(|member| !leaving.contains(&member.name)).map(name_of);
+        let staying: Vec<String> = staying.filter(|name| !leaving.contains(name)).collect();
+        self.is_quorate && has_quorum(&site, &members, &staying, with_device) == Some(true)
+    }
+}
+
+impl From<&Quorum> for QuorumView {
+    fn from(quorum: &Quorum) -> QuorumView {
+        let members = quorum.members.iter();
+        QuorumView {
+            is_quorate: quorum.quorate,
+            expected_votes: quorum.expected_votes,
+            total_votes: quorum.total_votes,
+            members: members.map(|m| Member { id: m.id, name: m.name.clone(), votes: m.votes }).collect(),
+        }
     }
 }
 
@@ -70,9 +104,9 @@ impl Member {
     /// Parses a row of "Nodeid Votes [Qdevice] Name". Returns `None` for the quorum device, whose id is 0.
     fn parse(row: &str) -> Option<Member> {
         let mut words = row.trim_end().trim_end_matches("(local)").split_whitespace();
-        let _id: NonZeroU64 = words.next()?.parse().ok()?;
+        let id: NonZeroU32 = words.next()?.parse().ok()?;
         let votes = words.next()?.parse().ok()?;
-        Some(Member { name: words.next_back()?.to_owned(), votes })
+        Some(Member { id: id.get(), name: words.next_back()?.to_owned(), votes })
     }
 }
 
@@ -110,26 +144,36 @@ Membership information
         names.iter().map(|name| (*name).to_owned()).collect()
     }
 
+    fn conf(nodes: u32, quorum: &str) -> Conf {
+        let node = |id| format!("node {{\nname: n{id}\nnodeid: {id}\nring0_addr: n{id}\n}}\n");
+        let nodes = (1..=nodes).map(node).collect::<Vec<_>>().concat();
+        Conf::parse(&format!(
+            "nodelist {{\n{nodes}}}\nquorum {{\nprovider: corosync_votequorum\n{quorum}\n}}\n"
+        ))
+        .unwrap()
+    }
+
     #[test]
     fn three_nodes_keep_quorum_without_one_but_not_without_two() {
         let view = QuorumView::parse(THREE_NODES).unwrap();
-        assert_eq!((view.needed_votes, view.members.len()), (2, 3));
-        assert!(!view.is_lost_without(&names(&["n1"])));
-        assert!(view.is_lost_without(&names(&["n1", "n3"])));
+        assert!(view.keeps_quorum(&conf(3, ""), &names(&["n1"])));
+        assert!(!view.keeps_quorum(&conf(3, ""), &names(&["n1", "n3"])));
     }
 
     #[test]
     fn a_quorum_device_votes_but_is_no_member() {
         let view =
             QuorumView::parse(&THREE_NODES.replace("3          1 n3", "0          1 Qdevice")).unwrap();
-        assert!(!view.is_lost_without(&names(&["n1"])));
+        let conf = conf(2, "device {\nmodel: net\nvotes: 1\nnet {\nhost: w\nalgorithm: ffsplit\n}\n}");
+        assert!(view.keeps_quorum(&conf, &names(&["n1"])) && view.keeps_quorum_without_device(&conf));
         assert_eq!(view.members().collect::<Vec<_>>(), ["n1", "n2"]);
     }
 
     #[test]
-    fn a_partition_without_quorum_has_none_to_lose() {
-        let view = QuorumView::parse(&THREE_NODES.replace("Yes", "No")).unwrap();
-        assert!(!view.is_lost_without(&names(&["n1", "n3"])));
+    fn the_node_with_the_tie_breaker_keeps_quorum_alone() {
+        let two_nodes = THREE_NODES.replace("         3          1 n3\n", "").replace("   3\n", "   2\n");
+        let (view, conf) = (QuorumView::parse(&two_nodes).unwrap(), conf(2, "auto_tie_breaker: 1"));
+        assert!(view.keeps_quorum(&conf, &names(&["n2"])) && !view.keeps_quorum(&conf, &names(&["n1"])));
     }
 
     #[test]

@@ -10,6 +10,7 @@ use crate::peers::PeerError;
 use rhapsody_api::core::{FenceAction, FenceEvent, FenceState};
 use rhapsody_api::{Report, messages};
 use rhapsody_conf::Conf;
+use rhapsody_readiness::Site;
 use rhapsody_rest::cluster::engine::EngineSwitch;
 
 /// Adds the nodes that have become unreachable to `state.left_out` and `state.to_fence`, and returns whether there
@@ -53,25 +54,20 @@ pub async fn leave_out(ctx: &Ctx, census: &Census, state: &mut State, request: &
 
 /// Fails unless the nodes that continue the switch have quorum without those that are left out.
 ///
-/// Exactly half of the votes is enough with `two_node` or a quorum device. But if all nodes of this half have
-/// rebooted, the other half may have continued the switch meanwhile, so that case needs `--force`.
+/// With `two_node` or a quorum device, the absent nodes may have quorum too. If all nodes of this side have rebooted,
+/// the other may have continued the switch meanwhile, so that case needs `--force`.
 fn check_quorum(ctx: &Ctx, census: &Census, state: &State, forced: bool) -> Done {
     let conf = census.facts.first().and_then(|(_, facts)| Conf::parse(&facts.corosync_conf).ok());
-    let settings = conf.unwrap_or_default().settings();
-    let (mut present_votes, mut absent_votes) = (0u32, 0u32);
-    for node in &settings.nodes {
-        if state.left_out.contains(&node.name) {
-            absent_votes += node.votes;
-        } else {
-            present_votes += node.votes;
-        }
-    }
-    let is_tie = present_votes == absent_votes;
-    let half_suffices = settings.quorum.two_node || settings.quorum.device.is_some();
-    if present_votes < absent_votes || (is_tie && !half_suffices) {
+    let conf = conf.unwrap_or_default();
+    let site = Site::new(0, Some(&conf));
+    let names = conf.settings().nodes.into_iter().map(|node| node.name);
+    let (absent, present): (Vec<_>, Vec<_>) = names.partition(|name| state.left_out.contains(name));
+    // The new engine starts with no memory of earlier members.
+    let has_quorum = |nodes: &[String]| rhapsody_readiness::has_quorum(&site, &[], nodes, true) == Some(true);
+    if !has_quorum(&present) {
         return Err(census.refuse(ctx, state.to, "the nodes that respond have no quorum"));
     }
-    if is_tie && !forced && census.facts.iter().all(|(_, facts)| facts.has_rebooted) {
+    if has_quorum(&absent) && !forced && census.facts.iter().all(|(_, facts)| facts.has_rebooted) {
         let reason = "the other half may have gone on while this one was down, and its changes would be lost";
         let report = Report::error(messages::engine_switch_refused(state.to, reason));
         return Err(ctx.fail(report.forceable("FORCE")));

@@ -2,9 +2,10 @@
 
 use super::{Facts, probe, risks, sbd};
 use crate::commands::Ctx;
+use crate::commands::quorum_view::QuorumView;
 use rhapsody_api::core::{FenceAction, Quorum};
 use rhapsody_cib::Cib;
-use rhapsody_conf::{Conf, TieBreaker};
+use rhapsody_conf::Conf;
 use rhapsody_engine::node_state;
 use rhapsody_fencing::devices::Device;
 use rhapsody_rest::fencing::{ProbeDevices, TestedNode};
@@ -20,21 +21,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Whether the cluster keeps quorum if it loses the node `without`.
 pub fn keeps_quorum(conf: &Conf, quorum: &Quorum, without: &str) -> bool {
-    let Some(lost) = quorum.members.iter().find(|member| member.name == without) else {
-        return quorum.quorate;
-    };
-    let settings = conf.settings();
-    let is_member = |id: &u32| quorum.members.iter().any(|member| member.id == *id);
-    let ids = settings.nodes.iter().map(|node| node.id);
-    let tie_breaker = settings.quorum.auto_tie_breaker.as_ref().and_then(|rule| match rule {
-        TieBreaker::Lowest => ids.min(),
-        TieBreaker::Highest => ids.max(),
-        TieBreaker::Nodes(ids) => ids.iter().copied().find(is_member),
-    });
-    let votes = quorum.total_votes.saturating_sub(lost.votes);
-    let wins_tie =
-        2 * votes == quorum.expected_votes && tie_breaker.is_some_and(|id| id != lost.id && is_member(&id));
-    quorum.quorate && (votes >= quorum.quorum || wins_tie)
+    QuorumView::from(quorum).keeps_quorum(conf, &[without.to_owned()])
 }
 
 /// Returns the reason, if the node must not be fenced for a test.

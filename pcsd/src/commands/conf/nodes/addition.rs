@@ -16,6 +16,7 @@ use rhapsody_conf::Conf;
 use rhapsody_host::{files, unix_seconds};
 use rhapsody_ops::cluster::nodes;
 use rhapsody_ops::conf::CLUSTER_NODE_ADD;
+use rhapsody_readiness::Site;
 use rhapsody_rest::cluster::{AddNodes, NewNode};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
@@ -83,13 +84,7 @@ fn check_authenticated(ctx: &Ctx, new: &[String], known_hosts: &KnownHosts) -> D
 
 /// Whether the running nodes lack quorum under `conf`. New nodes count as expected votes before they have started.
 fn lacks_quorum(conf: &Conf, running: &[String]) -> bool {
-    let settings = conf.settings();
-    let device_votes = conf.witness().map_or(0, |witness| u64::from(witness.votes));
-    let expected_votes = device_votes + settings.nodes.iter().map(|node| u64::from(node.votes)).sum::<u64>();
-    let running_nodes = settings.nodes.iter().filter(|node| running.contains(&node.name));
-    let present_votes = device_votes + running_nodes.map(|node| u64::from(node.votes)).sum::<u64>();
-    let half_is_enough = settings.quorum.two_node || settings.quorum.auto_tie_breaker.is_some();
-    if half_is_enough { 2 * present_votes < expected_votes } else { 2 * present_votes <= expected_votes }
+    rhapsody_readiness::has_quorum(&Site::new(0, Some(conf)), running, running, true) != Some(true)
 }
 
 /// Whether the cluster has quorum, and would stop a resource without it. If the cluster is stopped on this node, the
