@@ -13,6 +13,7 @@ mod app;
 mod auth;
 mod backup;
 mod booth;
+mod cancellation;
 mod cluster_files;
 mod commands;
 mod connection_limits;

@@ -42,7 +42,7 @@ struct Task {
     outcome: watch::Receiver<Option<Ended>>,
     /// How long the result is retained without being read.
     retention: Duration,
-    /// Set once the task has been aborted, to the `kill_reason` of `/api/v2`.
+    /// Set once the task has been cancelled, to the `kill_reason` of `/api/v2`.
     kill_reason: Option<&'static str>,
 }
 
@@ -51,17 +51,21 @@ impl Task {
         self.owner == user.name
     }
 
-    fn abort(&mut self, reason: &'static str) {
+    fn cancel(&mut self, reason: &'static str) {
         self.kill_reason = Some(reason);
-        self.handle.abort();
+        self.reports.cancellation.request();
     }
 
     /// How the task has ended, if it has, and its result.
     fn finish_and_result(&self) -> (TaskFinish, Value) {
         let outcome = self.outcome.borrow().clone();
         match outcome {
+            // A command that was past its point of no return succeeds all the same.
+            Some(ended) if ended.finish == TaskFinish::Fail && self.kill_reason.is_some() => {
+                (TaskFinish::Kill, Value::Null)
+            }
             Some(ended) => (ended.finish, serde_json::from_str(&ended.result).unwrap_or_default()),
-            None if self.kill_reason.is_some() => (TaskFinish::Kill, Value::Null),
+            None if self.reports.cancellation.is_due() => (TaskFinish::Kill, Value::Null),
             // The task has ended without an outcome, so it has panicked.
             None if self.handle.is_finished() => (TaskFinish::UnhandledException, Value::Null),
             None => (TaskFinish::Unfinished, Value::Null),
@@ -120,8 +124,9 @@ impl Tasks {
         }
         let ident = uuid::Uuid::new_v4().to_string();
         let (finished, outcome) = watch::channel(None);
+        let cancellation = reports.cancellation.clone();
         let handle = tokio::spawn(async move {
-            let (finish, result) = work.await;
+            let Some((finish, result)) = cancellation.run(work).await else { return };
             finished.send_replace(Some(Ended { finish, result, at: Instant::now() }));
         })
         .abort_handle();
@@ -193,13 +198,13 @@ impl Tasks {
         })
     }
 
-    /// Aborts a task. Returns false if the user has no such task.
+    /// Cancels a task. Returns false if the user has no such task.
     pub fn kill(&self, user: &User, ident: &str) -> bool {
         let mut tasks = self.lock();
         let Some(task) = tasks.get_mut(ident).filter(|task| task.belongs_to(user)) else {
             return false;
         };
-        task.abort("USER");
+        task.cancel("USER");
         true
     }
 }
@@ -208,7 +213,7 @@ impl Tasks {
 fn expire(tasks: &mut HashMap<String, Task>) {
     for task in tasks.values_mut() {
         if !task.handle.is_finished() && task.created.elapsed() > RUN_TIME_MAX {
-            task.abort("COMPLETION_TIMEOUT");
+            task.cancel("COMPLETION_TIMEOUT");
         }
     }
     // Drop only finished tasks, so that a running change continues.

@@ -52,7 +52,8 @@ impl Ctx {
         Ctx { reports, ..self.clone() }
     }
 
-    /// Takes the cluster lock, also on hosts that are to become nodes: another command could add them too.
+    /// Takes the cluster lock, also on hosts that are to become nodes: another command could add them too. While
+    /// the command has the lock, a cancellation does not interrupt it.
     pub(super) async fn lock_cluster(&self, command: &str, params: &Value) -> Done {
         let new_nodes = params["nodes"].as_array().into_iter().flatten();
         let new_nodes = new_nodes.filter_map(|node| Some(node["name"].as_str()?.to_owned())).collect();
@@ -63,12 +64,14 @@ impl Ctx {
             .await
             .map_err(|holder| self.stop(messages::another_change_in_progress(&holder)))?;
         *self.cluster_guard.lock().unwrap_or_else(PoisonError::into_inner) = Some(guard);
+        self.reports.cancellation.defer(true);
         Ok(())
     }
 
     /// Releases the cluster lock early, once the shared files are written.
     pub fn unlock_cluster(&self) {
         *self.cluster_guard.lock().unwrap_or_else(PoisonError::into_inner) = None;
+        self.reports.cancellation.defer(false);
     }
 
     pub fn report(&self, report: Report) {

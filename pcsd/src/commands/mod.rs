@@ -109,6 +109,10 @@ pub async fn run(app: Arc<App>, user: User, command: Command, reports: Sink) -> 
     if let Some(audit_record) = audit_record {
         audit_record.write(done.is_ok()).await;
     }
+    // The caller may go on to wait for the cluster.
+    if command.alone {
+        ctx.unlock_cluster();
+    }
     match done {
         Ok(value) if !reports.has_errors() => (TaskFinish::Success, value),
         Ok(value) => (TaskFinish::Fail, value),

@@ -2,6 +2,7 @@
 
 use super::resource::awaited::Expectation;
 use super::versions::Versions;
+use crate::cancellation::Cancellation;
 use rhapsody_api::Report;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::watch;
@@ -20,6 +21,7 @@ pub struct Sink {
     expectation: Arc<Mutex<Option<Expectation>>>,
     /// Closed when the client has gone away.
     client: Option<watch::Receiver<()>>,
+    pub cancellation: Cancellation,
 }
 
 impl Sink {
@@ -33,9 +35,10 @@ impl Sink {
         Sink { reports: Default::default(), ..self.clone() }
     }
 
-    /// Whether the client has disconnected, for example after Ctrl-C.
+    /// Whether the client has disconnected, for example after Ctrl-C, or has cancelled the task.
     pub fn is_abandoned(&self) -> bool {
-        self.client.as_ref().is_some_and(|client| client.has_changed().is_err())
+        self.cancellation.is_requested()
+            || self.client.as_ref().is_some_and(|client| client.has_changed().is_err())
     }
 
     pub fn push(&self, report: Report) {

@@ -16,7 +16,7 @@ mod state;
 mod steps;
 mod task;
 
-use super::{Ctx, Done};
+use super::{Ctx, Done, stop_unless};
 use crate::app::App;
 use census::Census;
 use rhapsody_api::messages;
@@ -100,6 +100,7 @@ async fn plan_new_switch(ctx: &Ctx, census: &Census, request: &EngineSwitch) -> 
 /// step at a time then shows the step while it waits for it.
 async fn advance(ctx: &Ctx, state: &mut State, mut is_recorded: bool, request: &EngineSwitch) -> Done<bool> {
     loop {
+        stop_unless(!ctx.reports.cancellation.is_requested())?;
         if is_recorded {
             steps::run(ctx, state, request.force_flags.force()).await?;
             let Some(next) = state.step.next() else { break };
