@@ -6,6 +6,9 @@
 //!
 //! If two commands each get some of the leases, the one that started later releases its leases and tries again. The
 //! leases of a crashed command expire. A node that runs a version of pcsd without leases is skipped.
+//!
+//! The lock is lost once the holder has no more than half of the leases that it began with. The nodes of the other
+//! half may then have given theirs to another command.
 
 use super::{Ctx, Done};
 use crate::app::App;
@@ -16,7 +19,7 @@ use crate::permissions::{Access, Permission};
 use rhapsody_api::messages;
 use rhapsody_rest as rest;
 use rhapsody_rest::cluster::Holder;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use tokio::sync::oneshot;
@@ -88,6 +91,38 @@ pub async fn handle_request(ctx: &Ctx, requester: Holder) -> Done<Option<Holder>
 pub struct Guard {
     /// Closing this channel makes the task in [`keep_renewing`] release the leases.
     _sender: oneshot::Sender<()>,
+    renewals: Arc<Mutex<Renewals>>,
+}
+
+impl Guard {
+    pub fn is_held(&self) -> bool {
+        self.renewals.lock().unwrap_or_else(PoisonError::into_inner).are_enough(Instant::now())
+    }
+}
+
+/// When each lease was last requested with success. That is no later than the time from which its node counts.
+struct Renewals {
+    here: Instant,
+    others: BTreeMap<String, Instant>,
+    /// A lock that has lapsed stays lost, because another command may have changed the files meanwhile.
+    has_lapsed: bool,
+}
+
+impl Renewals {
+    fn are_enough(&self, now: Instant) -> bool {
+        let is_valid = |at: &Instant| now < *at + LEASE_DURATION;
+        let valid = 1 + self.others.values().filter(|at| is_valid(at)).count();
+        !self.has_lapsed && is_valid(&self.here) && 2 * valid > 1 + self.others.len()
+    }
+
+    fn record(&mut self, requested_at: Instant, granting: &[String], now: Instant) {
+        self.has_lapsed = !self.are_enough(now);
+        self.here = requested_at;
+        self.others
+            .iter_mut()
+            .filter(|(node, _)| granting.contains(node))
+            .for_each(|(_, at)| *at = requested_at);
+    }
 }
 
 /// Waits for the lock. `description` names the command to others that wait, and `joining` has the hosts that it adds
@@ -108,10 +143,13 @@ pub async fn take(
         let new: Vec<String> = other_hosts(app, joining).difference(&contacted).cloned().collect();
         contacted.extend(new.iter().cloned());
         reachable.extend(new);
+        let requested_at = Instant::now();
         let Some(competitor) = acquire_on(app, &mut reachable, &requester).await else {
             // All leases are held. But the previous holder may have added nodes, whose leases are then needed too.
             if other_hosts(app, joining).is_subset(&contacted) {
-                return Ok(keep_renewing(app.clone(), contacted.into_iter().collect(), requester));
+                let others = reachable.into_iter().map(|node| (node, requested_at)).collect();
+                let renewals = Renewals { here: requested_at, others, has_lapsed: false };
+                return Ok(keep_renewing(app.clone(), contacted.into_iter().collect(), requester, renewals));
             }
             continue;
         };
@@ -174,20 +212,51 @@ async fn request_lease(
 }
 
 /// Spawns a task that renews the leases until the guard is dropped, and then releases them.
-fn keep_renewing(app: Arc<App>, nodes: Vec<String>, holder: Holder) -> Guard {
+fn keep_renewing(app: Arc<App>, nodes: Vec<String>, holder: Holder, renewals: Renewals) -> Guard {
+    let renewals = Arc::new(Mutex::new(renewals));
+    let shared = renewals.clone();
     let (sender, mut guard_dropped) = oneshot::channel::<()>();
     tokio::spawn(async move {
         while tokio::time::timeout(RENEWAL_INTERVAL, &mut guard_dropped).await.is_err() {
-            acquire_on(&app, &mut nodes.clone(), &holder).await;
+            let requested_at = Instant::now();
+            if app.lease.take(&holder).is_some() {
+                continue;
+            }
+            let responses = request_lease(&app, &nodes, &holder).await.into_iter();
+            let granting: Vec<String> =
+                responses.filter(|(_, response)| *response == Ok(None)).map(|(node, _)| node).collect();
+            shared.lock().unwrap_or_else(PoisonError::into_inner).record(
+                requested_at,
+                &granting,
+                Instant::now(),
+            );
         }
         release(&app, &nodes, &holder.id).await;
     });
-    Guard { _sender: sender }
+    Guard { _sender: sender, renewals }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_lock_is_lost_for_good_with_half_of_its_leases() {
+        let began = Instant::now();
+        let after = |rounds: u32| began + RENEWAL_INTERVAL * rounds;
+        let renewed_by = |granting: &[&str]| {
+            let others = ["n2", "n3"].map(|node| (node.to_owned(), began)).into();
+            let mut renewals = Renewals { here: began, others, has_lapsed: false };
+            let granting: Vec<String> = granting.iter().map(|node| (*node).to_owned()).collect();
+            (1..=4).for_each(|round| renewals.record(after(round), &granting, after(round)));
+            renewals
+        };
+        assert!(renewed_by(&["n2"]).are_enough(after(5)));
+        assert!(!renewed_by(&["n2"]).are_enough(after(7)), "this process has stalled");
+        let mut cut_off = renewed_by(&[]);
+        cut_off.record(after(5), &["n2".to_owned(), "n3".to_owned()], after(5));
+        assert!(!cut_off.are_enough(after(5)));
+    }
 
     #[test]
     fn a_lease_has_one_holder() {

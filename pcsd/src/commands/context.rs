@@ -68,6 +68,12 @@ impl Ctx {
         Ok(())
     }
 
+    /// Whether this command has taken the cluster lock, and has been able to renew it since.
+    pub fn has_cluster_lock(&self) -> bool {
+        let guard = self.cluster_guard.lock().unwrap_or_else(PoisonError::into_inner);
+        guard.as_ref().is_some_and(cluster_lock::Guard::is_held)
+    }
+
     /// Releases the cluster lock early, once the shared files are written.
     pub fn unlock_cluster(&self) {
         *self.cluster_guard.lock().unwrap_or_else(PoisonError::into_inner) = None;
