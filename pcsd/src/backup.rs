@@ -4,7 +4,7 @@
 use crate::app::App;
 use crate::auth::accounts;
 use crate::cluster_files::{self, Overwrite, Target};
-use crate::commands::rolling::records::restored::Seen;
+use crate::commands::rolling::seen;
 use anyhow::{Context, anyhow, bail};
 use rhapsody_cib::Cib;
 use rhapsody_host::{Paths, files};
@@ -184,7 +184,7 @@ impl Backup {
         }
         // On one node, the configuration of the running cluster wins, and its planned work goes on.
         if matches!(scope, Scope::Cluster) {
-            Seen::distrusting().store(&app.paths).context("cannot reset the state of planned work")?;
+            seen::distrust(&app.paths).context("cannot reset the state of planned work")?;
         }
         match scope {
             Scope::Cluster => app.engine().store_cib(&self.cib())?,

@@ -9,7 +9,7 @@ pub use names::{cluster_name, node_names, other_names, own_name};
 pub use target::{Outcome, Overwrite, Target};
 
 use crate::app::App;
-use crate::commands::rolling::records::restored::Seen;
+use crate::commands::rolling::seen;
 use anyhow::Context;
 use rhapsody_engine::files::{entries_of, remove_tree};
 use rhapsody_host::files;
@@ -41,7 +41,7 @@ pub async fn remove_all(app: &App) -> anyhow::Result<()> {
     engine.erase()?;
     app.secrets.store().remove_distributed()?;
     crate::mirror::cib::remove(&app.paths)?;
-    files::remove(&Seen::path(&app.paths)).context("cannot remove the state of planned work")?;
+    files::remove(&seen::path(&app.paths)).context("cannot remove the state of planned work")?;
     app.readiness.runs.erase(&app.paths).context("cannot remove the record of the services' runs")?;
     for path in [app.paths.corosync_conf(), app.paths.corosync_authkey(), app.paths.pacemaker_authkey()] {
         files::remove(&path).with_context(|| format!("cannot remove {}", path.display()))?;

@@ -12,6 +12,9 @@ use std::time::Duration;
 /// If the core does not stop in this time, the destruction fails and nothing is removed.
 const DESTROY_STOP_TIMEOUT: Duration = Duration::from_secs(120);
 
+/// The response with which a node confirms [`stop_all`].
+pub const ALL_STOPPED: &str = "All resources have stopped";
+
 pub async fn start(app: &App) -> Result<(), String> {
     app.engine().start().await.map_err(|error| error.to_string())
 }

@@ -187,11 +187,11 @@ async fn a_file_that_the_cluster_refuses_is_not_there_at_the_next_start() {
     assert!(refused.to_string().contains("nothing was changed"), "{refused:#}");
     assert!(hosts.iter().all(|host| read(host, CONF) == conf));
 
-    // A node that responds is destroyed before the reload, so it stays in the restored file.
+    // A node that responds is erased only after the reload.
     let remove = json!({"node_list": ["n2"], "force_flags": ["SKIP_OFFLINE_NODES", "FORCE"]});
     let refused = hosts[0].run_command(&tokens[0], "cluster.remove_nodes", remove).await;
-    assert!(refused.to_string().contains("the cluster was destroyed on n2, but"), "{refused:#}");
-    assert_eq!((read(&hosts[0], CONF), read(&hosts[1], CONF)), (conf, String::new()));
+    assert!(refused.to_string().contains("nothing was changed"), "{refused:#}");
+    assert!(hosts.iter().all(|host| read(host, CONF) == conf));
 
     // After a timeout it is unknown whether the cluster has reloaded the file.
     answer(CoreError::Timeout);
@@ -212,6 +212,47 @@ async fn the_removal_of_a_node_waits_for_the_view_without_it() {
     assert_eq!(removed["task_finish_type"], "SUCCESS", "{removed:#}");
     assert_eq!(core.state.lock().unwrap().reloads_without_view, 0);
     assert!(hosts[..2].iter().all(|host| !read(host, CONF).contains("name: n3")));
+}
+
+#[tokio::test]
+async fn an_interrupted_removal_erases_nothing_until_it_is_repeated() {
+    let (mut hosts, tokens) = cluster().await;
+    let core = FakeCore::start(&hosts[0].root);
+    core.state.lock().unwrap().reload_fails = Some(CoreError::Timeout);
+    let remove = json!({"node_list": ["n3"], "force_flags": ["FORCE"]});
+    let halted = hosts[0].run_command(&tokens[0], "cluster.remove_nodes", remove).await;
+    assert_eq!(codes(&halted).last(), Some(&"PROCEDURE_UNFINISHED"), "{halted:#}");
+    core.state.lock().unwrap().reload_fails = None;
+    hosts[1].terminate();
+    hosts[1].start_again();
+
+    // The cluster does not run on n2.
+    let status = hosts[1].run_command(&tokens[1], "rhapsody.status", json!({})).await;
+    assert!(status.to_string().contains("run 'rhapsody cluster node remove n3' to finish it"), "{status:#}");
+    let refused = hosts[1].run_command(&tokens[1], "rhapsody.cluster.authkey", json!({})).await;
+    assert_eq!(codes(&refused), ["PROCEDURE_CONFLICT"], "{refused:#}");
+    assert!(read(&hosts[2], CONF).contains("name: n3") && !read(&hosts[1], CONF).contains("name: n3"));
+
+    let removed =
+        hosts[1].run_command(&tokens[1], "cluster.remove_nodes", json!({"node_list": ["n3"]})).await;
+    assert_eq!(removed["task_finish_type"], "SUCCESS", "{removed:#}");
+    assert_eq!(read(&hosts[2], CONF), "");
+    let changed = hosts[0].run_command(&tokens[0], "rhapsody.cluster.authkey", json!({})).await;
+    assert_eq!(changed["task_finish_type"], "SUCCESS", "{changed:#}");
+}
+
+#[tokio::test]
+async fn a_key_that_one_node_cannot_store_is_taken_back() {
+    const KEY: &str = "etc/corosync/authkey";
+    let (hosts, tokens) = cluster().await;
+    let key_of = |host: &Pcsd| std::fs::read(host.root.join(KEY)).unwrap();
+    let old = key_of(&hosts[0]);
+    std::fs::remove_file(hosts[2].root.join(KEY)).unwrap();
+    std::fs::create_dir(hosts[2].root.join(KEY)).unwrap();
+    let refused = hosts[0].run_command(&tokens[0], "rhapsody.cluster.authkey", json!({})).await;
+    assert!(refused.to_string().contains("have the old one again"), "{refused:#}");
+    assert!(!codes(&refused).contains(&"PROCEDURE_UNFINISHED"), "{refused:#}");
+    assert!(hosts[..2].iter().all(|host| key_of(host) == old));
 }
 
 #[tokio::test]

@@ -4,6 +4,7 @@
 //! field of their [`Declaration`], and never compares names.
 
 use crate::call::Signature;
+use serde::{Deserialize, Serialize};
 
 /// The kind of state that a command changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -13,7 +14,7 @@ pub enum Effect {
     Read,
     /// The CIB, in one change. Implies `audited` and `preview`.
     Cib,
-    /// corosync.conf. Implies `audited` and `alone`.
+    /// corosync.conf. Implies `audited`, `alone` and `claims: Claim::Conf`.
     Conf,
     /// Hosts, services or the state of the running cluster. Implies `audited`.
     Action,
@@ -38,6 +39,36 @@ pub enum Waits {
     FencingTest,
 }
 
+/// What a command claims for itself, which decides beside which unfinished procedures it may run. Records store it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Claim {
+    /// corosync.conf, for a change of the file that the nodes have.
+    Conf,
+    /// corosync.conf, whichever file the nodes have.
+    ConfCopy,
+    /// The list of nodes, and the new hosts.
+    Addition,
+    /// The list of nodes, and the nodes that leave.
+    Removal,
+    /// The authkey.
+    Key,
+    /// The files and the service of sbd.
+    Sbd,
+    /// All files.
+    Restore,
+    /// The nodes that it stops.
+    Stop,
+    /// The node that it fences for a test.
+    FenceTest,
+    Drain,
+    Reboot,
+    Rehearsal,
+    /// The engine of all nodes.
+    Switch,
+}
+
 /// Generates [`Declaration`], with a method for each flag.
 macro_rules! declaration {
     ($($(#[$doc:meta])* $flag:ident,)*) => {
@@ -48,6 +79,7 @@ macro_rules! declaration {
             pub signature: Signature,
             pub effect: Effect,
             pub waits: Waits,
+            pub claim: Option<Claim>,
             /// The fields of the request, at any depth, that are hidden when the request is shown again.
             pub secret: &'static [&'static str],
             $($(#[$doc])* pub $flag: bool,)*
@@ -55,7 +87,7 @@ macro_rules! declaration {
 
         impl Declaration {
             const fn without_flags(signature: Signature, effect: Effect) -> Declaration {
-                Declaration { signature, effect, waits: Waits::OnRequest, secret: &[], $($flag: false),* }
+                Declaration { signature, effect, waits: Waits::OnRequest, claim: None, secret: &[], $($flag: false),* }
             }
 
             $(pub const fn $flag(self) -> Declaration {
@@ -95,7 +127,7 @@ impl Declaration {
         match effect {
             Effect::Read | Effect::Internal => plain,
             Effect::Cib => plain.audited().preview(),
-            Effect::Conf => plain.audited().alone(),
+            Effect::Conf => plain.audited().alone().claims(Claim::Conf),
             Effect::Action => plain.audited(),
         }
     }
@@ -103,6 +135,11 @@ impl Declaration {
     /// Sets the event that the command waits for.
     pub const fn waits(self, waits: Waits) -> Declaration {
         Declaration { waits, ..self }
+    }
+
+    /// Sets the claim with which the command passes the admission check.
+    pub const fn claims(self, claim: Claim) -> Declaration {
+        Declaration { claim: Some(claim), ..self }
     }
 
     /// Sets the fields of the request that are hidden.
@@ -133,7 +170,7 @@ macro_rules! commands {
         pub static $schemas: &[$crate::Schemas] = &[$($crate::Schemas::of($id)),*];
         $visibility mod $module {
             #[allow(unused_imports)]
-            use $crate::Waits::*;
+            use $crate::{Claim, Waits::*};
             use $crate::{Declaration, Effect, Permission, Signature};
 
             $(pub const $id: Declaration =

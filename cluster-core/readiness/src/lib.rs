@@ -26,6 +26,7 @@ mod fencing;
 mod findings;
 mod injection;
 mod layout;
+pub mod marks;
 mod outlook;
 mod prediction;
 mod probes;

@@ -16,6 +16,11 @@ const REHEARSE: &str = "run 'rhapsody cluster rehearse' at a quiet time";
 /// A longer title gets a line of its own.
 const TITLE_WIDTH_MAX: usize = 28;
 
+/// The first causes of a predicted failure, as one phrase.
+pub fn main_causes(failure: &PredictedFailure) -> String {
+    failure.causes.iter().take(CAUSES_MAX).map(cause).collect::<Vec<_>>().join("; ")
+}
+
 /// Joins names with commas, and shortens a long list to "a, b, c and 4 more".
 pub(crate) fn list<T: ToString>(names: impl IntoIterator<Item = T>) -> String {
     let names: Vec<String> = names.into_iter().map(|name| name.to_string()).collect();

@@ -64,7 +64,8 @@ commands! {
     CLUSTER_START "rhapsody.cluster.start" Write: cluster::Where => () { effect: Action, waits: Start };
     CLUSTER_START_WAITS_FOR "rhapsody.cluster.start_waits_for" Read:
         cluster::Where => BTreeMap<String, Vec<String>> { effect: Read };
-    CLUSTER_STOP "rhapsody.cluster.stop" Write: cluster::Where => () { effect: Action, waits: Stop, preview };
+    CLUSTER_STOP "rhapsody.cluster.stop" Write:
+        cluster::Where => () { effect: Action, waits: Stop, preview, claims: Claim::Stop };
     CLUSTER_ENABLE "rhapsody.cluster.enable" Write: cluster::Where => () { effect: Action };
     CLUSTER_DISABLE "rhapsody.cluster.disable" Write: cluster::Where => () { effect: Action };
     CLUSTER_DESTROY "rhapsody.cluster.destroy" Full: cluster::Where => () { effect: Action, alone };
@@ -73,25 +74,31 @@ commands! {
     // The engine.
     ENGINE "rhapsody.cluster.engine" Read: Nothing => engine::EngineInfo { effect: Read };
     ENGINE_SWITCH "rhapsody.cluster.engine_switch" Superuser:
-        engine::EngineSwitch => engine::SwitchProgress { effect: Action, alone };
+        engine::EngineSwitch => engine::SwitchProgress { effect: Action, alone, claims: Claim::Switch };
     ENGINE_SWITCH_PART "rhapsody.cluster.engine_switch_part" Superuser:
         engine::SwitchPart => Value { effect: Internal, audited };
 
     // The cluster-wide lock. The handler requires `Full` itself, to refuse with a message of its own.
     CLUSTER_TURN "rhapsody.cluster.turn" Read:
         cluster::Holder => Option<cluster::Holder> { effect: Internal };
+    // The record of the unfinished procedure on files.
+    CLUSTER_PROCEDURE_PART "rhapsody.cluster.procedure_part" Superuser:
+        readiness::Document => readiness::Document { effect: Internal, secret: &["json"] };
 
     // Membership and corosync.conf.
-    CLUSTER_ADD_NODES "cluster.add_nodes" Full: cluster::AddNodes => () { effect: Action, alone };
-    CLUSTER_REMOVE_NODES "cluster.remove_nodes" Full: nodes::Remove => () { effect: Action, alone };
+    CLUSTER_ADD_NODES "cluster.add_nodes" Full:
+        cluster::AddNodes => () { effect: Action, alone, claims: Claim::Addition };
+    CLUSTER_REMOVE_NODES "cluster.remove_nodes" Full:
+        nodes::Remove => () { effect: Action, alone, claims: Claim::Removal };
     CLUSTER_NODE_CLEAR "cluster.node_clear" Write: cluster::ClearNode => () { effect: Action };
     CLUSTER_RENAME_NODE_COROSYNC "cluster.rename_node_corosync" Write: rename::Node => () { effect: Conf };
     CLUSTER_RELOAD_COROSYNC_CONF "cluster.reload_corosync_conf" Write: Nothing => () { effect: Action };
     CLUSTER_SET_COROSYNC_CONF "cluster.set_corosync_conf" Full: files::SetConf => () { effect: Action };
-    CLUSTER_SYNC "rhapsody.cluster.sync" Full: files::Everywhere => () { effect: Action, alone };
+    CLUSTER_SYNC "rhapsody.cluster.sync" Full:
+        files::Everywhere => () { effect: Action, alone, claims: Claim::ConfCopy };
     CLUSTER_CONFIG_WRITE "rhapsody.cluster.config_write" Full: Nothing => () { effect: Action, alone };
     CLUSTER_AUTHKEY "rhapsody.cluster.authkey" Superuser:
-        files::Authkey => () { effect: Action, alone, secret: &["key"] };
+        files::Authkey => () { effect: Action, alone, secret: &["key"], claims: Claim::Key };
 
     // Booth.
     BOOTH_CONFIG_OF "rhapsody.booth.config_of" Full:
@@ -114,8 +121,10 @@ commands! {
     SBD_CONFIG "rhapsody.sbd.config" Read: Nothing => IndexMap<String, Option<String>> { effect: Read };
     SBD_STATUS "rhapsody.sbd.status" Read: Nothing => IndexMap<String, fencing::SbdState> { effect: Read };
     SBD_LOCAL_CONFIG "rhapsody.sbd.local_config" Read: Nothing => Option<String> { effect: Read, nested };
-    SBD_DISABLE_SBD "sbd.disable_sbd" Full: fencing::DisableSbd => () { effect: Action, alone };
-    SBD_ENABLE_SBD "sbd.enable_sbd" Full: daemons::EnableSbd => () { effect: Action, alone };
+    SBD_DISABLE_SBD "sbd.disable_sbd" Full:
+        fencing::DisableSbd => () { effect: Action, alone, claims: Claim::Sbd };
+    SBD_ENABLE_SBD "sbd.enable_sbd" Full:
+        daemons::EnableSbd => () { effect: Action, alone, claims: Claim::Sbd };
     SBD_CHECK_SBD "sbd.check_sbd" Read: daemons::CheckSbd => daemons::SbdCheck { effect: Read };
     SBD_GET_CONFIG_TEXT "sbd.get_node_sbd_config_text" Read: Nothing => String { effect: Read };
     SBD_SET_CONFIG_TEXT "sbd.set_node_sbd_config_text" Full: daemons::SbdConfig => () { effect: Action };
@@ -172,7 +181,7 @@ commands! {
     CONFIG_WAIT "rhapsody.config.wait" Read: wait::Idle => () { effect: Read, waits: Idle };
     CONFIG_BACKUP "rhapsody.config.backup" Full: Nothing => String { effect: Read, audited };
     CONFIG_RESTORE "rhapsody.config.restore" Full:
-        files::Restore => () { effect: Action, alone, secret: &["tarball"] };
+        files::Restore => () { effect: Action, alone, secret: &["tarball"], claims: Claim::Restore };
     CLUSTER_GET_COROSYNC_CONF "cluster.get_corosync_conf" Read: Nothing => String { effect: Read };
     CLUSTER_COROSYNC "rhapsody.cluster.corosync" Read: files::ConfOf => String { effect: Read };
 
@@ -225,10 +234,10 @@ commands! {
         fencing::Fence => () { effect: Action, waits: Idle, preview };
     STONITH_CONFIRM "rhapsody.stonith.confirm" Write: fencing::Confirm => () { effect: Action };
     STONITH_TEST "rhapsody.stonith.test" Write:
-        fencing::Test => Vec<fencing::TestedNode> { effect: Action, waits: FencingTest };
+        fencing::Test => Vec<fencing::TestedNode> { effect: Action, waits: FencingTest, claims: Claim::FenceTest };
     // Also queries the devices whose monitor the query could disturb.
     STONITH_TEST_FORCED "rhapsody.stonith.test_forced" Write:
-        fencing::Test => Vec<fencing::TestedNode> { effect: Action, waits: FencingTest };
+        fencing::Test => Vec<fencing::TestedNode> { effect: Action, waits: FencingTest, claims: Claim::FenceTest };
     STONITH_TEST_PART "rhapsody.stonith.test_part" Write:
         fencing::ProbeDevices => fencing::Probed { effect: Action };
 
@@ -247,10 +256,11 @@ commands! {
     // Standby, drains, rolling reboots and rehearsals.
     NODE_STANDBY "rhapsody.node.standby" Write: rolling::NodesOut => () { effect: Action };
     NODE_MAINTENANCE "rhapsody.node.maintenance" Write: rolling::NodesOut => () { effect: Action };
-    NODE_DRAIN "rhapsody.node.drain" Write: rolling::NodeDrain => () { effect: Action, waits: Idle, preview };
+    NODE_DRAIN "rhapsody.node.drain" Write:
+        rolling::NodeDrain => () { effect: Action, waits: Idle, preview, claims: Claim::Drain };
     NODE_RETURN "rhapsody.node.return" Write: rolling::NodeReturn => () { effect: Action, waits: Idle };
     CLUSTER_REBOOT "rhapsody.cluster.reboot" Write:
-        rolling::RebootRequest => Vec<rolling::NodeReboot> { effect: Action };
+        rolling::RebootRequest => Vec<rolling::NodeReboot> { effect: Action, claims: Claim::Reboot };
     CLUSTER_REBOOT_STATUS "rhapsody.cluster.reboot_status" Read:
         Nothing => Option<rolling::RollingReboot> { effect: Read };
     CLUSTER_REBOOT_RESUME "rhapsody.cluster.reboot_resume" Write: Nothing => () { effect: Action };
@@ -260,9 +270,9 @@ commands! {
     CLUSTER_REBOOT_OBSTACLE "rhapsody.cluster.reboot_obstacle" Superuser:
         Nothing => Option<String> { effect: Internal };
     CLUSTER_REHEARSAL_PLAN "rhapsody.cluster.rehearsal_plan" Write:
-        rolling::RehearsalRequest => Vec<rolling::RehearsedMove> { effect: Action };
+        rolling::RehearsalRequest => Vec<rolling::RehearsedMove> { effect: Action, claims: Claim::Rehearsal };
     CLUSTER_REHEARSE "rhapsody.cluster.rehearse" Write:
-        rolling::Rehearse => Vec<rolling::RehearsedMove> { effect: Action, waits: Idle };
+        rolling::Rehearse => Vec<rolling::RehearsedMove> { effect: Action, waits: Idle, claims: Claim::Rehearsal };
     CLUSTER_SURVEY_PART "rhapsody.cluster.survey_part" Superuser:
         readiness::Document => readiness::Document { effect: Internal };
     CLUSTER_FINGERPRINTS "rhapsody.cluster.fingerprints" Superuser:

@@ -132,6 +132,7 @@ async fn render_status(ctx: &Ctx, options: Options) -> Done<Arc<status::Rendered
         if let Some(message) = super::engine::unfinished(&ctx.app) {
             ctx.warning(message);
         }
+        super::runner::entry::unfinished(&ctx.app).into_iter().for_each(|message| ctx.warning(message));
         refused(ctx, &error)
     })
 }

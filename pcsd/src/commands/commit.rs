@@ -34,7 +34,7 @@ pub fn attempts() -> [Attempt; ATTEMPTS_MAX] {
 /// The change is submitted even if `new` equals `old`, so that the engine confirms that `old` is current. It may not
 /// be, if another change is in progress or another partition has quorum.
 pub async fn apply(ctx: &Ctx, old: &Cib, mut new: Cib, attempt: Attempt) -> Done<bool> {
-    super::rolling::records::restored::disarm(old, &mut new);
+    rhapsody_procedures::records::restored::disarm(old, &mut new);
     super::engine::guard::check_change(ctx, old, &new, attempt.force)?;
     apply_unguarded(ctx, old, new, attempt).await
 }

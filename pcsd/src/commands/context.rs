@@ -30,9 +30,7 @@ pub struct Ctx {
     cluster_guard: Arc<Mutex<Option<cluster_lock::Guard>>>,
 }
 
-/// The error of a failed command. Its reports have the reason.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Stop;
+pub use rhapsody_ops::Stop;
 
 /// The result of a command, or of one of its steps.
 pub type Done<T = ()> = Result<T, Stop>;
@@ -57,7 +55,7 @@ impl Ctx {
     pub(super) async fn lock_cluster(&self, command: &str, params: &Value) -> Done {
         let new_nodes = params["nodes"].as_array().into_iter().flatten();
         let new_nodes = new_nodes.filter_map(|node| Some(node["name"].as_str()?.to_owned())).collect();
-        let words = command.trim_start_matches("rhapsody.").replace(['.', '_'], " ");
+        let words = super::words(command);
         let description = format!("'{words}' of {} on {}", self.user.name, self.app.host);
         let timeout = self.request_timeout(cluster_lock::TIMEOUT);
         let guard = cluster_lock::take(&self.app, description, &new_nodes, timeout)

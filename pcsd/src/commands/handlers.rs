@@ -5,8 +5,8 @@ use super::preview::Scenario;
 use super::{
     Ctx, Done, alerts, api_tokens, booth, certificate, checks, cib, cluster, cluster_lock, conf, config,
     core, dr, engine, fence_history, fence_test, hosts, lifecycle, live, log, permissions, preview, qdevice,
-    quorum_device, readiness, remote_node, report, resource, rolling, sbd, scsi, secrets, services, setup,
-    start_progress, stored_cib, sync_options, tickets, tokens, transitions, units, wait,
+    quorum_device, readiness, remote_node, report, resource, rolling, runner, sbd, scsi, secrets, services,
+    setup, start_progress, stored_cib, sync_options, tickets, tokens, transitions, units, wait,
 };
 use crate::status::Rendered;
 use rhapsody_api::messages;
@@ -155,6 +155,7 @@ handlers! {
     ENGINE_SWITCH_PART => engine::node::handle_task;
 
     CLUSTER_TURN => cluster_lock::handle_request;
+    CLUSTER_PROCEDURE_PART => runner::entry::handle_request;
     CLUSTER_ADD_NODES => conf::nodes::add;
     CLUSTER_REMOVE_NODES => conf::nodes::remove;
     CLUSTER_NODE_CLEAR => conf::nodes::clear;
@@ -269,16 +270,16 @@ handlers! {
     CLUSTER_WAIT_FOR_PCMK_IDLE => wait::command;
     NODE_STANDBY => rolling::standby::standby;
     NODE_MAINTENANCE => rolling::standby::maintenance;
-    NODE_DRAIN => rolling::drain::command, preview rolling::drain::preview;
-    NODE_RETURN => rolling::returning::command;
-    CLUSTER_REBOOT => rolling::reboot::start;
-    CLUSTER_REBOOT_STATUS => rolling::reboot::status;
-    CLUSTER_REBOOT_RESUME => rolling::reboot::resume;
-    CLUSTER_REBOOT_CANCEL => rolling::reboot::cancel;
-    CLUSTER_REBOOT_COMMAND_ENDED => rolling::reboot::command_ended;
-    CLUSTER_REBOOT_OBSTACLE => rolling::reboot::machine::report_obstacle;
-    CLUSTER_REHEARSAL_PLAN => rolling::rehearsal::list;
-    CLUSTER_REHEARSE => rolling::rehearsal::run;
+    NODE_DRAIN => rolling::handlers::drain, preview rolling::handlers::preview_drain;
+    NODE_RETURN => rolling::handlers::return_node;
+    CLUSTER_REBOOT => rolling::handlers::reboot;
+    CLUSTER_REBOOT_STATUS => rolling::handlers::reboot_status;
+    CLUSTER_REBOOT_RESUME => rolling::handlers::resume_reboot;
+    CLUSTER_REBOOT_CANCEL => rolling::handlers::cancel_reboot;
+    CLUSTER_REBOOT_COMMAND_ENDED => rolling::handlers::end_reboot_command;
+    CLUSTER_REBOOT_OBSTACLE => rolling::machine::report_obstacle;
+    CLUSTER_REHEARSAL_PLAN => rolling::handlers::plan_rehearsal;
+    CLUSTER_REHEARSE => rolling::handlers::rehearse;
     CLUSTER_SURVEY_PART => rolling::survey::answer;
     CLUSTER_FINGERPRINTS => readiness::spares::runs::recorder::fingerprints;
     NODE_WAIT => wait::command;

@@ -3,16 +3,16 @@
 use super::hosts::unreachable_report;
 use super::quorum_view::{self, QuorumView};
 use super::start_progress::until_overdue;
-use super::{Ctx, Done, readiness, sbd, stop_unless};
+use super::{Ctx, Done, runner, sbd, stop_unless};
 use crate::peers::{self, PeerError, PeerRequest};
 use crate::{cluster_files, local_node};
 use futures_util::future::join_all;
 use indexmap::IndexSet;
 use rhapsody_api::{Report, messages};
 use rhapsody_conf::Conf;
-use rhapsody_rest::Nothing;
 use rhapsody_rest::cluster::Where;
 use rhapsody_rest::wait::Wait;
+use rhapsody_rest::{Nothing, declared};
 use std::time::{Duration, Instant};
 
 /// The timeout of one stop request. A slow node gets up to [`STOP_TRIES`] requests, as with pcs.
@@ -89,6 +89,7 @@ pub async fn send_and_report(ctx: &Ctx, nodes: &[String], request: &PeerRequest,
 
 pub async fn start(ctx: &Ctx, params: Where) -> Done {
     let nodes = selected_nodes(ctx, &params)?;
+    runner::entry::unfinished(&ctx.app).into_iter().for_each(|message| ctx.warning(message));
     if nodes.is_empty() {
         return start_locally(ctx, params.wait).await;
     }
@@ -157,6 +158,10 @@ pub async fn stop(ctx: &Ctx, params: Where) -> Done {
     if !params.force_flags.force() {
         check_stop(ctx, &nodes).await?;
     }
+    let leaving = if nodes.is_empty() { vec![cluster_files::own_name(&ctx.app)] } else { nodes.clone() };
+    if cluster_files::node_names(&ctx.app).iter().any(|name| !leaving.contains(name)) {
+        runner::admit(ctx, &declared::CLUSTER_STOP, &leaving, params.force_flags.force()).await?;
+    }
     if nodes.is_empty() {
         return stop_locally(ctx, &params).await;
     }
@@ -170,8 +175,6 @@ async fn check_stop(ctx: &Ctx, nodes: &[String]) -> Done {
     let stops_all = !nodes.is_empty() && cluster_nodes.iter().all(|name| nodes.contains(name));
     if !stops_all {
         check_quorum_survives(ctx, nodes).await?;
-        let here = [cluster_files::own_name(&ctx.app)];
-        readiness::preview::warn_of_stop(ctx, if nodes.is_empty() { &here[..] } else { nodes }).await;
     }
     sbd::stopping::check(ctx, nodes).await
 }

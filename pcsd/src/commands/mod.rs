@@ -39,6 +39,7 @@ mod report;
 pub mod request_limits;
 pub mod resource;
 pub mod rolling;
+pub mod runner;
 pub mod sbd;
 mod scsi;
 mod secrets;
@@ -65,6 +66,7 @@ use crate::peers;
 use crate::permissions::Access::{self, Needs};
 use rhapsody_api::task::{Command, TaskFinish, TaskResult, TaskState};
 use rhapsody_api::{Report, messages};
+use rhapsody_ops::Claim;
 use rhapsody_rest::{self as rest, Declaration, Effect};
 use serde_json::Value;
 use std::sync::Arc;
@@ -72,6 +74,11 @@ use std::sync::Arc;
 /// Returns a command's declaration, or `None` if pcsd has no such command.
 pub fn declaration(command: &str) -> Option<&'static Declaration> {
     rest::declaration(command).filter(|command| !command.file_only)
+}
+
+/// A command's name in the API, as words for a message.
+fn words(command: &str) -> String {
+    command.trim_start_matches("rhapsody.").replace(['.', '_'], " ")
 }
 
 /// Returns the access that a command requires, or `None` if there is no such command.
@@ -103,6 +110,10 @@ pub async fn run(app: Arc<App>, user: User, command: Command, reports: Sink) -> 
         return (TaskFinish::Fail, Value::Null);
     }
 
+    if matches!(command.claim, Some(Claim::Drain | Claim::Reboot | Claim::Rehearsal)) {
+        reports.cancellation.defer(true);
+    }
+
     let audit_record =
         command.audited.then(|| audit::begin(&app, &user, &audit_target::describe(&command_name, &params)));
     let done = run_handler(&ctx, command, params).await;
@@ -110,7 +121,7 @@ pub async fn run(app: Arc<App>, user: User, command: Command, reports: Sink) -> 
         audit_record.write(done.is_ok()).await;
     }
     // The caller may go on to wait for the cluster.
-    if command.alone {
+    if command.alone || command.claim.is_some() {
         ctx.unlock_cluster();
     }
     match done {

@@ -4,10 +4,9 @@
 pub mod certificates;
 pub mod status;
 
-use super::conf::push::{self, Nodes};
 use super::quorum_view::QuorumView;
 use super::services::{self, control_on, send_all};
-use super::{Ctx, Done};
+use super::{Ctx, Done, runner};
 use crate::app::App;
 use crate::daemons::{Daemon, node_certificates, qdevice, tool};
 use crate::peers::PeerRequest;
@@ -16,6 +15,7 @@ use rhapsody_api::{Report, messages};
 use rhapsody_conf::Conf;
 use rhapsody_engine::Capabilities;
 use rhapsody_ops::quorum::config::device;
+use rhapsody_procedures::files::Nodes;
 use rhapsody_rest::daemons::ServiceAction;
 
 /// Installs certificates for a new device. This runs before the nodes get `after`, so that a failure leaves the votes
@@ -55,7 +55,7 @@ pub async fn renew_certificates(ctx: &Ctx, conf: &Conf, skip_offline: bool) -> D
     // A reinstalled witness has lost its record of which nodes have the latest configuration. It must not be what
     // gives quorum to these nodes, whose configuration may be out of date.
     refuse_if_vote_is_needed(ctx, conf).await?;
-    let nodes = push::query_nodes(ctx, &push::names(conf), skip_offline).await?;
+    let nodes = runner::nodes::query(ctx, &super::conf::names(conf), skip_offline).await?;
     install(ctx, &nodes.reached, enroll(ctx, &server, &cluster).await?).await
 }
 

@@ -1,10 +1,9 @@
 //! Adds and removes remote and guest nodes in a live cluster. Besides the change of the CIB, their hosts need a key and
 //! a service.
 
-use super::conf::{self, push};
 use super::resource::{self, Step, Trial};
 use super::services::{self, state_in};
-use super::{Ctx, Done, Stop, cib, cluster, live, setup, stop_unless, wait};
+use super::{Ctx, Done, Stop, cib, cluster, conf, live, runner, setup, stop_unless, wait};
 use crate::daemons::Daemon;
 use crate::peers::{self, PeerRequest};
 use base64::prelude::{BASE64_STANDARD, Engine};
@@ -188,7 +187,7 @@ async fn check_hosts(ctx: &Ctx, change: Change, nodes: &[String], skip_offline: 
             }
             Err(error) => {
                 let report = Report::error(error.message(&request.path)).on_node(node);
-                ctx.report(push::skippable(report, skip_offline));
+                ctx.report(runner::nodes::skippable(report, skip_offline));
                 stop_unless(skip_offline)?;
             }
         }
@@ -221,7 +220,7 @@ async fn set_up(ctx: &Ctx, hosts: &[String], skip_offline: bool) -> Done {
     let key = match existing {
         Some(key) => BASE64_STANDARD.encode(key),
         None => {
-            receivers.extend(push::query_nodes(ctx, &ctx.nodes()?, skip_offline).await?.reached);
+            receivers.extend(runner::nodes::query(ctx, &ctx.nodes()?, skip_offline).await?.reached);
             setup::new_key(ctx, KEY_LABEL)?
         }
     };

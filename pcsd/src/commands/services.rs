@@ -75,17 +75,23 @@ local_commands! {
 
 /// Runs an action on sbd or the quorum device client of other nodes.
 pub async fn control_on(ctx: &Ctx, nodes: &[String], daemon: Daemon, action: ServiceAction) -> Done {
-    let (verb, _) = action.words();
-    let route_prefix = if daemon == Daemon::Sbd { "sbd" } else { "qdevice_client" };
-    let request = PeerRequest::get(&format!("remote/{route_prefix}_{verb}"), &ctx.user);
-    for (node, response) in send_all(ctx, nodes, &request).await? {
-        let message = match response.strip_suffix(SKIPPING) {
-            Some(reason) => messages::service_action_skipped(daemon.name(), verb, reason),
-            None => succeeded(daemon, action),
-        };
-        ctx.report(Report::info(message).on_node(node));
+    for (node, response) in send_all(ctx, nodes, &request(ctx, daemon, action)).await? {
+        ctx.report(Report::info(result(daemon, action, &response)).on_node(node));
     }
     Ok(())
+}
+
+pub fn request(ctx: &Ctx, daemon: Daemon, action: ServiceAction) -> PeerRequest {
+    let route_prefix = if daemon == Daemon::Sbd { "sbd" } else { "qdevice_client" };
+    PeerRequest::get(&format!("remote/{route_prefix}_{}", action.words().0), &ctx.user)
+}
+
+/// The message for a node's response to that request.
+pub fn result(daemon: Daemon, action: ServiceAction, response: &str) -> Message {
+    match response.strip_suffix(SKIPPING) {
+        Some(reason) => messages::service_action_skipped(daemon.name(), action.words().0, reason),
+        None => succeeded(daemon, action),
+    }
 }
 
 /// Sends a request to each host and returns the responses. Fails unless all succeed.

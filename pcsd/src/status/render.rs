@@ -37,6 +37,7 @@ impl Inputs {
     ) -> Result<Inputs, EngineError> {
         let mut warnings = app.engine().warnings().await?;
         warnings.extend(commands::engine::warning(app));
+        warnings.extend(commands::runner::entry::warning(app));
         warnings.extend(token_sync::warnings(app));
         let readiness_warning = commands::readiness::status_warning(app).await;
         let supports_all_settings = app.engine().capabilities().all_settings;
@@ -106,7 +107,7 @@ impl Inputs {
         warnings.extend(commands::tickets::expired(&status.tickets, second));
         warnings.extend(crate::secrets::warnings(app, cib));
         warnings.extend(address_warnings::all(app, cib, &status));
-        warnings.extend(commands::rolling::records::warnings(cib));
+        warnings.extend(rhapsody_procedures::records::warnings(cib));
         status.warnings.splice(..0, warnings);
         status
     }

@@ -54,6 +54,38 @@ pub fn another_change_in_progress(other: &str) -> Message {
     Message::new(code::ANOTHER_CHANGE_IN_PROGRESS, text).with("other", other)
 }
 
+/// `reason` is a clause about the other procedure.
+pub fn procedure_conflict(reason: &str) -> Message {
+    reason_only(code::PROCEDURE_CONFLICT, reason)
+}
+
+/// `description` names the procedure, and the commands that end it.
+pub fn procedure_unfinished(description: &str) -> Message {
+    reason_only(code::PROCEDURE_UNFINISHED, description)
+}
+
+pub fn procedure_continued(title: &str) -> Message {
+    Message::new(code::PROCEDURE_CONTINUED, format!("Continuing {title}"))
+}
+
+pub fn procedure_cancelled(title: &str) -> Message {
+    Message::new(code::PROCEDURE_CANCELLED, format!("{title} was cancelled"))
+}
+
+pub fn procedure_lost_lock() -> Message {
+    let text = "the command could not renew its lock on most of the nodes, so it takes no further step";
+    Message::new(code::PROCEDURE_LOST_LOCK, text)
+}
+
+pub fn procedure_not_recorded(reason: &str) -> Message {
+    prefixed_reason(code::PROCEDURE_NOT_RECORDED, "cannot record the progress of the command: ", reason)
+}
+
+pub fn authkey_given_back() -> Message {
+    let text = "nothing was changed: the nodes that accepted the new authkey have the old one again";
+    Message::new(code::FILE_DISTRIBUTION_ERROR, text)
+}
+
 pub fn command_failed(command: &str) -> Message {
     Message::new(code::COMMAND_FAILED, format!("'{command}' did not succeed")).with("command", command)
 }

@@ -2,18 +2,19 @@
 //! nodes and reloaded by the running ones.
 
 pub mod nodes;
-pub mod push;
-mod reload;
 mod validate;
 mod version;
 pub mod whole;
 
-use super::{Ctx, Done, Stop};
+use super::{Ctx, Done, Stop, runner, sbd, services};
+use crate::cluster_files::{self, Target};
+use crate::daemons::Daemon;
 use crate::known_hosts::Host;
 use rhapsody_api::messages;
 use rhapsody_conf::Conf;
 use rhapsody_ops::Outcome;
 use rhapsody_ops::conf::Env;
+use rhapsody_procedures::files::{Command, Ledger, Plan};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::net::ToSocketAddrs;
@@ -24,16 +25,58 @@ pub async fn run(ctx: &Ctx, name: &str, mut params: Value) -> Done<Value> {
     let skip_offline = skips_offline(&params);
     params.as_object_mut().and_then(|params| params.shift_remove("skip_offline"));
     let before = read(ctx)?;
+    let mut change = None;
+    if let Some(declaration) = super::declaration(name).filter(|declaration| declaration.claim.is_some()) {
+        let mut command = runner::command(ctx, declaration, &[], has_flag(&params, "FORCE"), skip_offline)?;
+        command.details = details(&params);
+        let ledger = read_ledger(ctx, command).await;
+        if ledger.resume(ctx).await? {
+            return Ok(Value::Null);
+        }
+        change = Some(ledger);
+    }
     let (after, outcome) = operate(ctx, name, params, before.clone()).await?;
     let Outcome { done, changed, reports, result } = outcome;
     reports.into_iter().for_each(|report| ctx.report(report));
     if !done {
         return Err(Stop);
     }
-    if changed {
-        push::distribute(ctx, &before, after, skip_offline).await?;
+    if let Some(ledger) = change.filter(|_| changed) {
+        distribute(ctx, ledger, &before, after, skip_offline).await?;
     }
     Ok(result)
+}
+
+/// The request without its flags, by which a repeated command is recognised.
+fn details(params: &Value) -> String {
+    let mut params = params.clone();
+    params.as_object_mut().and_then(|params| params.shift_remove("force_flags"));
+    params.to_string()
+}
+
+/// Finds the unfinished procedure among the nodes of this node's corosync.conf.
+pub async fn read_ledger(ctx: &Ctx, command: Command) -> Ledger {
+    Ledger::read(ctx, command, &cluster_files::node_names(&ctx.app)).await
+}
+
+/// Checks the change from `before` to `after`, sends the new file to all nodes of `before`, and has them reload it.
+pub async fn distribute(ctx: &Ctx, ledger: Ledger, before: &Conf, after: Conf, skip_offline: bool) -> Done {
+    if after.settings().quorum.device.is_some() && before.settings().quorum.device.is_none() {
+        services::require(ctx, Daemon::Qdevice)?;
+    }
+    validate::refuse_unsafe(ctx, &after, before)?;
+    let admitted = ledger.admit(ctx).await?;
+    let nodes = runner::nodes::query(ctx, &names(before), skip_offline).await?;
+    let after = sbd::safety::guard_conf_change(ctx, before, after, &nodes.running).await?;
+    validate::check_reloadable(ctx, before, &after, &nodes.running)?;
+    validate::check_addresses(ctx, before, &after, &nodes.running).await?;
+    let after = version::with_next_version(ctx, before, after, &nodes.reached).await?;
+    admitted.run(ctx, Plan::conf(before, &after), nodes).await
+}
+
+/// Returns the names of the nodes in the file.
+pub fn names(conf: &Conf) -> Vec<String> {
+    conf.settings().nodes.into_iter().map(|node| node.name).collect()
 }
 
 /// Like [`run`], and then renews the certificates, which a quorum device on another host needs.
@@ -84,7 +127,18 @@ pub async fn operate(ctx: &Ctx, name: &str, params: Value, mut conf: Conf) -> Do
     running.await.map_err(|_| ctx.stop(messages::internal_error()))
 }
 
-fn known_hosts(ctx: &Ctx) -> Done<BTreeMap<String, Host>> {
+/// Returns one of this node's keys, or `None` if it has no such key.
+pub fn read_key(ctx: &Ctx, target: Target<'_>) -> Done<Option<Vec<u8>>> {
+    let path = target.path(&ctx.app);
+    rhapsody_host::files::read_optional(&path).map_err(|error| {
+        ctx.stop(messages::file_distribution_error_unreadable(
+            &path.display().to_string(),
+            &error.to_string(),
+        ))
+    })
+}
+
+pub fn known_hosts(ctx: &Ctx) -> Done<BTreeMap<String, Host>> {
     let file = ctx.app.known_hosts.load();
     let file = file.map_err(|error| ctx.stop(messages::unable_to_read_known_hosts(format!("{error:#}"))))?;
     Ok(file.known_hosts)

@@ -1,11 +1,8 @@
 //! Checks of a changed corosync.conf against the engine and the running nodes, before any node receives it.
 
-use super::push::QUERY_TIMEOUT;
-use crate::commands::{Ctx, Done};
-use crate::peers::{self, PeerRequest};
+use crate::commands::{Ctx, Done, runner};
 use rhapsody_api::{Report, messages};
 use rhapsody_conf::{Conf, needs_stop};
-use serde_json::Value;
 use std::collections::BTreeMap;
 
 /// Refuses a change to unsafe settings, with which no node would start.
@@ -43,24 +40,13 @@ pub async fn check_addresses(ctx: &Ctx, before: &Conf, after: &Conf, running: &[
             continue;
         }
         let addresses: Vec<&str> = node.addresses.iter().map(|(_, address)| address.as_str()).collect();
-        let request =
-            PeerRequest::post("remote/check_host", &ctx.user, &[("addresses", &addresses.join(" "))]);
-        let request = request.with_timeout(ctx.request_timeout(QUERY_TIMEOUT));
-        for (name, response) in peers::send_all(&ctx.app, &[node.name], &request).await {
-            // A node that does not respond is ignored here; other steps report it.
-            let Ok(text) = response else { continue };
-            let host: Value = serde_json::from_str(&text).unwrap_or_default();
-            let missing = missing_addresses(&host);
-            if !missing.is_empty() {
-                let report = Report::error(messages::node_addresses_elsewhere(&missing));
-                outcome = Err(ctx.fail(report.on_node(name)));
-            }
+        let missing = runner::nodes::missing_addresses(ctx, &node.name, &addresses).await;
+        if !missing.is_empty() {
+            let missing: Vec<&str> = missing.iter().map(String::as_str).collect();
+            outcome = Err(
+                ctx.fail(Report::error(messages::node_addresses_elsewhere(&missing)).on_node(&node.name))
+            );
         }
     }
     outcome
-}
-
-/// The addresses that a host does not have, from its response to `check_host`.
-fn missing_addresses(host: &Value) -> Vec<&str> {
-    host["addresses_elsewhere"].as_array().into_iter().flatten().filter_map(Value::as_str).collect()
 }

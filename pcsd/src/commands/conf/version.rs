@@ -1,9 +1,9 @@
 //! Gives a changed corosync.conf its `config_version`, and detects that another change was made in the meantime.
 
-use super::push::{QUERY_TIMEOUT, names};
+use super::names;
+use crate::commands::runner::nodes::read_confs;
 use crate::commands::{Ctx, Done, quorum_view};
 use crate::corosync;
-use crate::peers::{self, PeerRequest};
 use rhapsody_api::{Report, messages};
 use rhapsody_conf::Conf;
 
@@ -14,7 +14,7 @@ pub async fn with_next_version(ctx: &Ctx, before: &Conf, mut after: Conf, nodes:
     // With node discovery each node records the nodes that it has found, so their files may differ.
     let lists_nodes = !corosync::uses_discovery(&ctx.app.paths);
     let mut outcome = Ok(());
-    for (node, their_conf) in fetch_files(ctx, nodes).await {
+    for (node, their_conf) in read_confs(ctx, nodes).await {
         let theirs = their_conf.config_version();
         let message = if theirs > version {
             messages::corosync_config_differs_newer(&ctx.app.host)
@@ -58,7 +58,7 @@ async fn check_enough_reached(ctx: &Ctx, before: &Conf, after: &Conf, nodes: &[S
 /// Gives the file a version above that of every node that responds, so that none rejects it as old.
 pub async fn with_newest_version(ctx: &Ctx, mut conf: Conf, nodes: &[String]) -> Done<Conf> {
     let versions =
-        fetch_files(ctx, nodes).await.into_iter().map(|(_, their_conf)| their_conf.config_version());
+        read_confs(ctx, nodes).await.into_iter().map(|(_, their_conf)| their_conf.config_version());
     conf.succeed(versions.fold(corosync::version(&ctx.app.paths, &conf), u64::max));
     check_valid(ctx, &conf)?;
     Ok(conf)
@@ -68,12 +68,4 @@ pub async fn with_newest_version(ctx: &Ctx, mut conf: Conf, nodes: &[String]) ->
 fn check_valid(ctx: &Ctx, conf: &Conf) -> Done {
     corosync::check(&conf.tidy())
         .map_err(|error| ctx.stop(messages::corosync_config_invalid_not_sent(&format!("{error:#}"))))
-}
-
-/// The corosync.conf of each node that responds with a valid one.
-async fn fetch_files(ctx: &Ctx, nodes: &[String]) -> Vec<(String, Conf)> {
-    let request = PeerRequest::get("remote/get_corosync_conf", &ctx.user)
-        .with_timeout(ctx.timeout_at_least(QUERY_TIMEOUT));
-    let responses = peers::send_all(&ctx.app, nodes, &request).await.into_iter();
-    responses.filter_map(|(node, response)| Some((node, Conf::parse(&response.ok()?).ok()?))).collect()
 }

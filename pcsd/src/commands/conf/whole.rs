@@ -1,15 +1,15 @@
 //! Commands that distribute, write or reload corosync.conf and its key as whole files.
 
-use super::{push, reload, validate, version};
-use crate::cluster_files;
+use super::{validate, version};
+use crate::cluster_files::{self, Target};
 use crate::commands::quorum_view::{self, QuorumView};
-use crate::commands::{Ctx, Done, Stop, setup};
+use crate::commands::{Ctx, Done, runner, setup};
 use base64::Engine as _;
 use rhapsody_api::{Report, messages};
 use rhapsody_conf::Conf;
-use rhapsody_rest::Nothing;
+use rhapsody_procedures::files::Plan;
 use rhapsody_rest::files::{Authkey, Everywhere, SetConf};
-use serde_json::json;
+use rhapsody_rest::{Nothing, declared};
 use std::collections::BTreeSet;
 
 /// The key lengths that the core accepts.
@@ -23,12 +23,13 @@ pub async fn sync(ctx: &Ctx, params: Everywhere) -> Done {
     // An unsafe setting is tolerated if it is in force already. Without a readable record of that, none is tolerated.
     let in_force = std::fs::read_to_string(ctx.app.paths.corosync_conf_in_force()).unwrap_or_default();
     validate::refuse_unsafe(ctx, &conf, &Conf::parse(&in_force).unwrap_or_default())?;
-    let names = push::names(&conf);
-    let nodes = push::query_nodes(ctx, &names, params.force_flags.skip_offline()).await?;
+    let (names, flags) = (super::names(&conf), params.force_flags);
+    let command = runner::command(ctx, &declared::CLUSTER_SYNC, &[], flags.force(), flags.skip_offline())?;
+    let admitted = super::read_ledger(ctx, command).await.admit(ctx).await?;
+    let nodes = runner::nodes::query(ctx, &names, flags.skip_offline()).await?;
     check_lists_all_members(ctx, &names, &nodes.running).await?;
     let after = version::with_newest_version(ctx, conf, &nodes.reached).await?;
-    push::send(ctx, &nodes.reached, None, &after, params.force_flags.skip_offline()).await?;
-    reload::without_rollback(ctx, &nodes.running).await
+    admitted.run(ctx, Plan::copy(&after), nodes).await
 }
 
 /// Refuses a node list that leaves out a member. The cluster would refuse to reload it, but restarted nodes would read
@@ -67,7 +68,7 @@ pub async fn write(ctx: &Ctx, _: Nothing) -> Done {
 
 /// Makes the cluster reload this node's file.
 pub async fn reload(ctx: &Ctx, _: Nothing) -> Done {
-    let reloading = ctx.app.engine().reload(ctx.timeout_at_least(reload::RELOAD_TIMEOUT)).await;
+    let reloading = ctx.app.engine().reload(ctx.timeout_at_least(runner::RELOAD_TIMEOUT)).await;
     reloading.map_err(|error| ctx.stop(messages::corosync_config_reload_error(&error.to_string())))?;
     ctx.info(messages::corosync_config_reloaded());
     Ok(())
@@ -82,33 +83,29 @@ pub async fn set(ctx: &Ctx, params: SetConf) -> Done {
 
 /// Sends a new link key to all nodes. The running nodes switch to it with the reload that follows.
 pub async fn authkey(ctx: &Ctx, params: Authkey) -> Done {
-    let key = match params.key {
-        Some(key) => {
-            check_key_length(ctx, &key, params.force_flags.force())?;
-            key
-        }
-        None => setup::new_key(ctx, "corosync authkey")?,
-    };
+    let flags = params.force_flags;
+    let key = params.key.map_or_else(|| setup::new_key(ctx, "corosync authkey"), Ok)?;
+    // Invalid base64 is refused as a key of length 0.
+    let key = base64::engine::general_purpose::STANDARD.decode(key).unwrap_or_default();
+    check_key_length(ctx, key.len(), flags.force())?;
     let conf = super::read(ctx)?;
     if conf.inline_key().is_some() {
         let reason =
             "the key is `totem.key` in corosync.conf; change it there ('rhapsody cluster config edit')";
         return Err(ctx.stop(messages::cluster_request_failed(reason)));
     }
-    let nodes = push::query_nodes(ctx, &push::names(&conf), params.force_flags.skip_offline()).await?;
-    ctx.info(messages::files_distribution_started(&["corosync authkey"], &nodes.reached));
-    let data = json!({
-        "corosync authkey": {"type": "corosync_authkey", "data": key, "rewrite_existing": true},
-    });
-    if !setup::put_files(ctx, &nodes.reached, &data).await {
-        return Err(Stop);
-    }
-    reload::without_rollback(ctx, &nodes.running).await
+    let command = runner::command(ctx, &declared::CLUSTER_AUTHKEY, &[], flags.force(), flags.skip_offline())?;
+    let admitted = super::read_ledger(ctx, command).await.admit(ctx).await?;
+    let names = super::names(&conf);
+    let nodes = runner::nodes::query(ctx, &names, flags.skip_offline()).await?;
+    // A damaged key is a reason for this command, and must not reach the other nodes if that fails.
+    let previous =
+        rhapsody_host::files::read_optional(&Target::CorosyncAuthkey.path(&ctx.app)).ok().flatten();
+    let previous = previous.filter(|key| KEY_BYTES.contains(&key.len()));
+    admitted.run(ctx, Plan::key(&names, key, previous), nodes).await
 }
 
-/// Validates the length of a base64 key that the user has supplied. Invalid base64 is refused as a key of length 0.
-fn check_key_length(ctx: &Ctx, key: &str, forced: bool) -> Done {
-    let length = base64::engine::general_purpose::STANDARD.decode(key).unwrap_or_default().len();
+fn check_key_length(ctx: &Ctx, length: usize, forced: bool) -> Done {
     if !KEY_BYTES.contains(&length) {
         return Err(ctx.stop(messages::invalid_authkey(length, *KEY_BYTES.start(), *KEY_BYTES.end())));
     }

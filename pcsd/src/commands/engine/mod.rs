@@ -16,12 +16,12 @@ mod state;
 mod steps;
 mod task;
 
-use super::{Ctx, Done, stop_unless};
+use super::{Ctx, Done, runner, stop_unless};
 use crate::app::App;
 use census::Census;
 use rhapsody_api::messages;
-use rhapsody_rest::Nothing;
 use rhapsody_rest::cluster::engine::{EngineInfo, EngineSwitch, SwitchProgress};
+use rhapsody_rest::{Nothing, declared};
 use rhapsody_status::Warning;
 use state::{Finished, State, Step};
 use task::Task;
@@ -88,6 +88,7 @@ async fn plan_new_switch(ctx: &Ctx, census: &Census, request: &EngineSwitch) -> 
     if census.facts.iter().all(|(_, facts)| facts.engine == to) {
         return Ok(None);
     }
+    runner::admit(ctx, &declared::ENGINE_SWITCH, &[], request.force_flags.force()).await?;
     let state = preflight::check(ctx, to, &census.facts, request.force_flags.force()).await?;
     Ok(Some(State { serial: census.last_finished().serial, ..state }))
 }

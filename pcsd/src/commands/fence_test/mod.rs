@@ -11,7 +11,7 @@ pub mod survey;
 mod tests;
 mod verdict;
 
-use super::{Ctx, Done, cib, cluster};
+use super::{Ctx, Done, cib, cluster, runner};
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::{Cib, ClusterOptions};
 use rhapsody_conf::Conf;
@@ -19,6 +19,7 @@ use rhapsody_engine::node_state;
 use rhapsody_fencing::FenceAction;
 use rhapsody_fencing::devices::{self, Device};
 use rhapsody_fencing::topology::{self, Level};
+use rhapsody_rest::declared;
 use rhapsody_rest::fencing::{DeviceProbe, Test, TestedNode};
 use std::collections::BTreeMap;
 
@@ -104,7 +105,7 @@ pub async fn run(ctx: &Ctx, request: Test) -> Done<Vec<TestedNode>> {
     test(ctx, request, false).await
 }
 
-/// Like [`run`], but also queries devices whose monitor that could disturb.
+/// Like [`run`], but also queries devices whose monitor that could disturb, and overrides the admission check.
 pub async fn run_forced(ctx: &Ctx, request: Test) -> Done<Vec<TestedNode>> {
     test(ctx, request, true).await
 }
@@ -130,7 +131,11 @@ async fn test(ctx: &Ctx, request: Test, is_forced: bool) -> Done<Vec<TestedNode>
     for node in &mut tested {
         let result = match verdict::obstacle(&facts, &node.levels) {
             Some(obstacle) => Err(obstacle.to_owned()),
-            None if request.really => reboot::run(ctx, &facts, node, request.wait_seconds).await,
+            None if request.really => {
+                let fenced = std::slice::from_ref(&node.node);
+                runner::admit(ctx, &declared::STONITH_TEST, fenced, is_forced).await?;
+                reboot::run(ctx, &facts, node, request.wait_seconds).await
+            }
             None => Ok(()),
         };
         if let Err(reason) = result {

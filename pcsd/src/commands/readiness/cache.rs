@@ -3,10 +3,10 @@
 use super::resources::Validations;
 use super::{blocking, spares};
 use crate::app::App;
-use crate::commands::rolling::view::View;
 use rhapsody_cib::Cib;
 use rhapsody_conf::Conf;
 use rhapsody_engine::{EngineError, VersionKey};
+use rhapsody_procedures::View;
 use rhapsody_readiness::{Evidence, Readiness, ResourceProblem, Scope, Site, Standings};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};

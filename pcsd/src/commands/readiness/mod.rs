@@ -22,26 +22,18 @@ use cache::{predict, site};
 use rhapsody_api::messages;
 use rhapsody_cib::{Cib, acl};
 use rhapsody_engine::EngineError;
-use rhapsody_readiness::{PredictedFailure, Readiness, Scope, text};
+use rhapsody_readiness::{Readiness, Scope, text};
 use rhapsody_rest::readiness::{Check, CheckChange};
 use rhapsody_status::Warning;
 use std::sync::Arc;
 
 /// The ids of the findings for which the status has a warning of its own.
 const SHOWN_BY_STATUS: [&str; 3] = ["no-quorum", "no-fence-device", "fencing-blocked"];
-/// The most causes of a predicted failure that a message names.
-const CAUSES_NAMED_MAX: usize = 3;
 
 /// Runs `work` on a blocking thread, and turns a panic into an error.
 async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, EngineError> {
     let failed = |_| EngineError::Failed("cannot predict failures from this CIB".to_owned());
     tokio::task::spawn_blocking(work).await.map_err(failed)
-}
-
-/// The first causes of a predicted failure, as one phrase.
-pub fn main_causes(failure: &PredictedFailure) -> String {
-    let causes: Vec<String> = failure.causes.iter().take(CAUSES_NAMED_MAX).map(text::cause).collect();
-    causes.join("; ")
 }
 
 /// Returns the status's warning if the cluster is not ready. A single node gets none, since it obviously cannot fail over, and a

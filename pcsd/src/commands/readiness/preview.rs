@@ -1,11 +1,12 @@
 //! The warnings and actions that dry runs derive from the failure predictions.
 
-use super::{blocking, main_causes, regressions, require_whole_view, site};
+use super::{blocking, regressions, require_whole_view, site};
 use crate::commands::preview::Scenario;
 use crate::commands::{Ctx, Done, Sink, cib, lifecycle};
 use rhapsody_api::messages;
 use rhapsody_cib::Cib;
 use rhapsody_readiness::PredictedFailure;
+use rhapsody_readiness::text::main_causes;
 use rhapsody_rest::cluster::Where;
 
 /// The way in which a command takes nodes out of the cluster.
@@ -45,7 +46,7 @@ fn without_reports(ctx: &Ctx) -> Ctx {
 }
 
 /// Whether the user may see the whole CIB. Other users get no warnings that could name hidden elements.
-async fn may_see_all(ctx: &Ctx) -> bool {
+pub async fn may_see_all(ctx: &Ctx) -> bool {
     require_whole_view(&without_reports(ctx)).await.is_ok()
 }
 
@@ -128,17 +129,4 @@ pub async fn of_stop(ctx: &Ctx, old: &Cib, params: Where) -> Done<Scenario> {
     warn_of_losses(ctx, &failure);
     let actions = actions(&failure, Departure::Stop, &nodes);
     Ok(Scenario { actions: Some(actions), ..Scenario::new(old.clone()) })
-}
-
-/// Warns if stopping the nodes would lose quorum in a cluster with a quorum device. Counting the votes on this node is
-/// not enough there, because it does not show whether the remaining nodes have the device's vote.
-pub async fn warn_of_stop(ctx: &Ctx, nodes: &[String]) {
-    let site = site(&ctx.app).await;
-    if site.corosync.is_some_and(|conf| conf.quorum.device.is_some())
-        && let Some(Prediction { failure, was_quorate }) = predict(ctx, Departure::Stop, nodes).await
-        && was_quorate
-        && !failure.quorate
-    {
-        warn_of_losses(ctx, &failure);
-    }
 }

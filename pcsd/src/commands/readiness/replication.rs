@@ -7,17 +7,8 @@ use crate::commands::Ctx;
 use crate::commands::replicas::{self, Comparison, LAG_MAX, Reading, Role};
 use crate::commands::rolling::survey;
 use futures_util::future::join_all;
+use rhapsody_readiness::marks::{needs_replica_id, replica_unknown_id};
 use rhapsody_readiness::{Candidate, Finding, Layout, has_process, stopped_replica, warning};
-
-/// The id of the finding about a replica that could not be asked.
-pub fn unknown_id(id: &str, node: &str) -> String {
-    format!("replica-unknown@{id}@{node}")
-}
-
-/// The id of the finding about the only replica of a service that needs one.
-pub fn alone_id(id: &str, node: &str) -> String {
-    format!("needs-replica@{id}@{node}")
-}
 
 /// Returns a finding for each replica on this node that does not follow, or could not be asked.
 pub async fn probe(ctx: &Ctx, here: &str, layout: &Layout, candidates: &[Candidate]) -> Vec<Finding> {
@@ -52,7 +43,7 @@ async fn examine(ctx: &Ctx, here: &str, layout: &Layout, replica: &Candidate) ->
                 "After a failover, {id} on {here} would wait for a synchronous standby, and none is left"
             );
             return is_alone.then(|| {
-                warning(alone_id(id, here), text, "add a third instance, or replicate asynchronously")
+                warning(needs_replica_id(id, here), text, "add a third instance, or replicate asynchronously")
             });
         }
         Comparison::Behind(state) => return Some(stopped_replica(id, here, &state)),
@@ -60,7 +51,8 @@ async fn examine(ctx: &Ctx, here: &str, layout: &Layout, replica: &Candidate) ->
         Comparison::Unsupported(reason) => {
             (reason, "watch the replication by other means, and acknowledge this")
         }
+        _ => return None,
     };
     let text = format!("It is not known whether the replica of {id} on {here} follows its primary: {reason}");
-    Some(warning(unknown_id(id, here), text, fix))
+    Some(warning(replica_unknown_id(id, here), text, fix))
 }

@@ -9,6 +9,8 @@ mod redis;
 #[cfg(test)]
 mod tests;
 
+pub use rhapsody_procedures::Comparison;
+
 use crate::app::{App, agent_surroundings};
 use rhapsody_agents_run::local_secrets;
 use rhapsody_engine::tool;
@@ -72,16 +74,6 @@ pub enum Reading {
     /// The query has failed, for this reason.
     Failed(String),
     /// No query can be made, for this reason.
-    Unsupported(String),
-}
-
-/// Whether a replica has its primary's data.
-#[derive(Debug, Clone, PartialEq)]
-pub enum Comparison {
-    CaughtUp,
-    /// It lacks data, or does not receive any. The text is a phrase such as "is 12 bytes behind".
-    Behind(String),
-    Failed(String),
     Unsupported(String),
 }
 

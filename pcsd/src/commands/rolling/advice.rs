@@ -1,14 +1,14 @@
 //! Warns if a standby, a move or a ban promotes a replica that lacks data. These commands are never refused for that,
 //! because an administrator needs them in an emergency.
 
-use super::gate::handover::{self, Handover};
-use super::view::View;
 use crate::commands::readiness::planned;
 use crate::commands::replicas::Comparison;
 use crate::commands::resource::{Step, simulate};
 use crate::commands::{Ctx, Done, Sink, cib, live};
 use futures_util::future::join_all;
 use rhapsody_api::messages;
+use rhapsody_procedures::runner::Cluster as _;
+use rhapsody_procedures::{Handover, View, handovers_between};
 use rhapsody_readiness::outlook;
 use serde_json::Value;
 use std::time::Duration;
@@ -53,7 +53,8 @@ async fn predict(ctx: &Ctx, step: &Step) -> Done<Vec<Handover>> {
         return Ok(Vec::new());
     }
     planned::authorize(ctx).await?;
-    let (before, site) = (View::read(ctx).await?, planned::site(ctx).await);
+    let (before, site) = (ctx.view().await?, planned::site(ctx).await);
     let (changed, _) = live::operate(ctx, &step.command, step.params.clone(), before.cib.clone()).await?;
-    simulate(ctx, move || Ok(handover::between(&before, &View::new(outlook(&changed, &site).cib)))).await
+    simulate(ctx, move || Ok(handovers_between(&before, &View::new(outlook(&changed, &site).cib, site.now))))
+        .await
 }

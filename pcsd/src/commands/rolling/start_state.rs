@@ -3,16 +3,15 @@
 //! The core joins with a transient `standby`, so that no resource starts before the configuration can be changed.
 //! This turns it into the permanent attribute that Pacemaker sets.
 
-use super::records::{self, Reason, STANDBY_REASON};
-use super::{background_ctx, error_summary, now, update_cib};
+use super::{background_ctx, now};
 use crate::app::App;
 use crate::commands::{Ctx, Done, cib, cluster};
 use rhapsody_cib::Cib;
 use rhapsody_engine::AttributeUpdate;
+use rhapsody_procedures::records::{self, Reason, STANDBY_REASON};
+use rhapsody_procedures::runner::Process as _;
+use rhapsody_procedures::{START_STATE, update_cib};
 use std::sync::Arc;
-
-/// The transient attribute that the core sets together with `standby`, to the same value.
-pub const ATTRIBUTE: &str = "#start-state";
 
 /// Makes this node's start state permanent, if one is pending. After a failure, the next call tries again.
 pub async fn apply(app: &Arc<App>) {
@@ -23,11 +22,11 @@ pub async fn apply(app: &Arc<App>) {
     }
     let _guard = ONE_AT_A_TIME.lock().await;
     let node = crate::cluster_files::own_name(app);
-    let values = app.engine().attribute(ATTRIBUTE.to_owned(), Some(node.clone())).await.unwrap_or_default();
+    let values = app.engine().attribute(START_STATE.to_owned(), Some(node.clone())).await.unwrap_or_default();
     let Some(value) = values.into_iter().find_map(|attribute| attribute.value) else { return };
     let ctx = background_ctx(app);
     if make_permanent(&ctx, &node, &value).await.is_err() {
-        tracing::debug!("PCMK_node_start_state is not stored yet: {}", error_summary(&ctx));
+        tracing::debug!("PCMK_node_start_state is not stored yet: {}", ctx.error_summary());
     }
 }
 
@@ -40,14 +39,14 @@ async fn make_permanent(ctx: &Ctx, node: &str, value: &str) -> Done {
     }
     let edit = |cib: &mut Cib| {
         if value == "on" && !records::is_on(cib, node, "standby") {
-            let reason = Reason { by: "PCMK_node_start_state".to_owned(), since: now(), ..Reason::default() };
+            let reason = Reason::new("PCMK_node_start_state", now());
             records::write(cib, node, STANDBY_REASON, &reason);
         }
         records::set(cib, node, "standby", value);
         Ok(())
     };
     update_cib(ctx, edit).await?;
-    for name in ["standby", ATTRIBUTE] {
+    for name in ["standby", START_STATE] {
         let update = AttributeUpdate { node: None, name: name.to_owned(), value: None, dampen_ms: None };
         ctx.app.engine().set_attribute(update).await.map_err(|error| cluster::refused(ctx, &error))?;
     }

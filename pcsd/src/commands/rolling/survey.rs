@@ -1,17 +1,18 @@
 //! What planned work asks of a node beyond the CIB: the position of a replica, its inhibitors, its clock, the record of
 //! a run, and what a client would find.
 
-use super::rehearsal::clients::{self, Answer};
-use super::{now, own_name};
+use super::{clients, now, own_name};
 use crate::commands::readiness::spares::Port;
 use crate::commands::readiness::spares::runs::recorder;
-use crate::commands::replicas::{self, Reading, Role};
+use crate::commands::replicas::{self, Comparison, LAG_MAX, Reading, Role};
 use crate::commands::resource::simulate;
 use crate::commands::{Ctx, Done, cib, on_nodes};
 use crate::peers::PeerError;
 use rhapsody_api::messages;
 use rhapsody_engine::tool;
 use rhapsody_host::system;
+use rhapsody_procedures::runner::Inhibitors;
+use rhapsody_procedures::{Answer, Listener};
 use rhapsody_rest::CLUSTER_SURVEY_PART;
 use rhapsody_rest::readiness::Document;
 use serde::de::DeserializeOwned;
@@ -40,8 +41,16 @@ enum Request {
     Connect(Vec<SocketAddr>),
 }
 
-/// The programs that block a shutdown, or the reason why that is not known.
-pub type Inhibitors = Result<Vec<String>, String>;
+/// Compares a replica with its primary. One that is behind is asked once more.
+pub async fn compare(ctx: &Ctx, id: &str, from: &str, to: &str) -> Comparison {
+    let primary = position(ctx, from, id, Role::Primary).await;
+    let first = replicas::compare(&primary, &position(ctx, to, id, Role::Replica).await);
+    if !matches!(first, Comparison::Behind(_)) {
+        return first;
+    }
+    tokio::time::sleep(LAG_MAX).await;
+    replicas::compare(&primary, &position(ctx, to, id, Role::Replica).await)
+}
 
 /// Asks the instance of a primitive on a node.
 pub async fn position(ctx: &Ctx, node: &str, id: &str, role: Role) -> Reading {
@@ -72,8 +81,11 @@ pub async fn record_runs(
     node: &str,
     ids: &BTreeSet<String>,
     is_proof: bool,
-) -> Option<BTreeMap<String, Vec<Port>>> {
-    ask(ctx, node, Request::RecordRuns { ids: ids.clone(), is_proof }).await.ok()?
+) -> Option<BTreeMap<String, Vec<Listener>>> {
+    let ports: Option<BTreeMap<String, Vec<Port>>> =
+        ask(ctx, node, Request::RecordRuns { ids: ids.clone(), is_proof }).await.ok()?;
+    let listener = |port: Port| Listener::new(port.is_tcp, port.address, port.number);
+    Some(ports?.into_iter().map(|(id, ports)| (id, ports.into_iter().map(listener).collect())).collect())
 }
 
 /// Has the node record that a rehearsal of these primitives has failed there. Returns whether it has.

@@ -2,33 +2,37 @@
 
 use super::plan::{self, NodeSetup, Plan};
 use super::{local_config, safety};
-use crate::commands::conf::{self, push};
-use crate::commands::services::{self, all_succeeded};
-use crate::commands::{Ctx, Done, Stop};
+use crate::commands::{Ctx, Done, Stop, conf, runner, services};
 use crate::daemons::{Daemon, sbd};
-use crate::peers::{self, PeerRequest};
 use rhapsody_api::{Message, Report, messages};
 use rhapsody_conf::Conf;
 use rhapsody_ops::options::Options;
 use rhapsody_ops::reports::Reports;
-use rhapsody_rest::Nothing;
+use rhapsody_procedures::{Claim, files};
 use rhapsody_rest::cluster::NewNode;
-use rhapsody_rest::daemons::{EnableSbd, SbdCheck, ServiceAction, sbd_devices};
+use rhapsody_rest::daemons::{EnableSbd, SbdCheck, sbd_devices};
 use rhapsody_rest::fencing::DisableSbd;
+use rhapsody_rest::{Nothing, declared};
 use rhapsody_watchdog::sysconfig::Settings;
-use serde_json::json;
+use std::collections::BTreeMap;
 
 /// Configures and enables sbd on all nodes. It takes effect at the next start of the cluster.
 pub async fn enable(ctx: &Ctx, mut request: EnableSbd) -> Done {
     let skip_offline = request.ignore_offline_nodes || request.force_flags.skip_offline();
+    let command =
+        runner::command(ctx, &declared::SBD_ENABLE_SBD, &[], request.force_flags.force(), skip_offline)?;
+    // The tie breaker is a change of corosync.conf with a record of its own.
+    let mut tie_breaker = command.clone();
+    (tie_breaker.kind, tie_breaker.name) = (Claim::Conf, "stonith sbd enable".to_owned());
+    conf::read_ledger(ctx, tie_breaker.clone()).await.resume(ctx).await?;
     let before = conf::read(ctx)?;
-    let names = push::names(&before);
+    let names = conf::names(&before);
     let mut reports = Reports::default();
     let mut plan = plan::build(&request, &names, &mut reports);
     report_and_stop_on_error(ctx, reports)?;
     services::require(ctx, Daemon::Sbd)?;
 
-    let nodes = push::query_nodes(ctx, &names, skip_offline).await?;
+    let nodes = runner::nodes::query(ctx, &names, skip_offline).await?;
     plan.retain(|node, _| nodes.reached.contains(node));
     if sbd::is_built_in(&ctx.app) {
         keep_existing_files(ctx, &request, &mut plan).await?;
@@ -41,16 +45,17 @@ pub async fn enable(ctx: &Ctx, mut request: EnableSbd) -> Done {
         let is_stopped = nodes.running.is_empty();
         let after = safety::with_tie_breaker(ctx, before.clone(), is_stopped).await?;
         if after != before {
-            push::distribute(ctx, &before, after, skip_offline).await?;
+            conf::distribute(ctx, conf::read_ledger(ctx, tie_breaker).await, &before, after, skip_offline)
+                .await?;
         }
     }
     // Remove `stonith-watchdog-timeout`, which may be too short for the new `SBD_WATCHDOG_TIMEOUT`. It can stay for the
     // embedded core without disks, which waits at least as long as the announced watchdog timeout requires.
-    if !sbd::is_built_in(&ctx.app) || plan::has_disks(&plan) {
-        reset_stonith_watchdog_timeout(ctx, &nodes, "remote/remove_stonith_watchdog_timeout").await?;
-    }
-    install(ctx, &plan, &request.sbd_options).await?;
-    if !nodes.running.is_empty() {
+    let removes_timeout = !sbd::is_built_in(&ctx.app) || plan::has_disks(&plan);
+    let steps = files::Plan::sbd_on(texts(ctx, &plan, &request.sbd_options).await?, removes_timeout);
+    let is_running = !nodes.running.is_empty();
+    conf::read_ledger(ctx, command).await.admit(ctx).await?.run(ctx, steps, nodes).await?;
+    if is_running {
         ctx.warning(messages::cluster_restart_required_to_apply_changes());
     }
     Ok(())
@@ -62,10 +67,8 @@ async fn keep_existing_files(ctx: &Ctx, request: &EnableSbd, plan: &mut Plan) ->
         return Ok(());
     }
     let nodes: Vec<String> = plan.keys().cloned().collect();
-    let get_config = PeerRequest::get("remote/get_sbd_config", &ctx.user);
-    for (node, response) in peers::send_all(&ctx.app, &nodes, &get_config).await {
-        // A node without a file keeps its planned setup.
-        let Ok(text) = response else { continue };
+    // A node without a file keeps its planned setup.
+    for (node, text) in runner::nodes::read_sbd_files(ctx, &nodes).await {
         let refuse =
             |reason: String| ctx.fail(Report::error(messages::sbd_settings_unsafe(&reason)).on_node(&node));
         let Settings { watchdog, disks, .. } = Settings::parse(&text).map_err(refuse)?;
@@ -95,22 +98,22 @@ async fn raise_sbd_watchdog_timeout(ctx: &Ctx, plan: &Plan, conf: &Conf, options
 /// Turns watchdog fencing off, and disables sbd on all nodes from the next start of the cluster.
 pub async fn disable(ctx: &Ctx, request: DisableSbd) -> Done {
     let skip_offline = request.ignore_offline_nodes || request.force_flags.skip_offline();
-    let nodes = push::query_nodes(ctx, &ctx.nodes()?, skip_offline).await?;
-    reset_stonith_watchdog_timeout(ctx, &nodes, "remote/set_stonith_watchdog_timeout_to_zero").await?;
-    services::control_on(ctx, &nodes.reached, Daemon::Sbd, ServiceAction::Disable).await?;
+    let names = ctx.nodes()?;
+    let command =
+        runner::command(ctx, &declared::SBD_DISABLE_SBD, &[], request.force_flags.force(), skip_offline)?;
+    let admitted = conf::read_ledger(ctx, command).await.admit(ctx).await?;
+    let nodes = runner::nodes::query(ctx, &names, skip_offline).await?;
+    admitted.run(ctx, files::Plan::sbd_off(&names), nodes).await?;
     ctx.warning(messages::cluster_restart_required_to_apply_changes());
     Ok(())
 }
 
-/// Calls the route at `path`, which removes `stonith-watchdog-timeout` or sets it to 0. One running node is enough. In
-/// a stopped cluster every node is called, because each has its own CIB.
-async fn reset_stonith_watchdog_timeout(ctx: &Ctx, nodes: &push::Nodes, path: &str) -> Done {
-    let targets = nodes.running.get(..1).unwrap_or(&nodes.reached);
-    services::send_all(ctx, targets, &PeerRequest::get(path, &ctx.user)).await.map(drop)
-}
-
-/// Plans the sbd setup of new nodes to match this node's. The plan is empty if this node does not use sbd.
-pub async fn plan_new_nodes(ctx: &Ctx, nodes: &[NewNode], check_watchdogs: bool) -> Done<Plan> {
+/// Returns the files of new nodes, which match this node's. There are none if this node does not use sbd.
+pub async fn plan_new_nodes(
+    ctx: &Ctx,
+    nodes: &[NewNode],
+    check_watchdogs: bool,
+) -> Done<BTreeMap<String, String>> {
     let local_variables = safety::variables_if_enabled(ctx).await?;
     let (mut plan, mut reports) = (Plan::new(), Reports::default());
     for NewNode { name, watchdog, devices, .. } in nodes {
@@ -126,37 +129,27 @@ pub async fn plan_new_nodes(ctx: &Ctx, nodes: &[NewNode], check_watchdogs: bool)
     }
     report_and_stop_on_error(ctx, reports)?;
     check_nodes(ctx, &plan, check_watchdogs).await?;
-    Ok(plan)
+    texts(ctx, &plan, &Options::default()).await
 }
 
-/// Writes the nodes' files and enables sbd there. All files are derived from this node's, so that the timeouts agree.
-pub async fn install(ctx: &Ctx, plan: &Plan, options: &Options) -> Done {
-    const PATH: &str = "remote/set_sbd_config";
+/// The file of each node. All are derived from this node's, so that the timeouts agree.
+async fn texts(ctx: &Ctx, plan: &Plan, options: &Options) -> Done<BTreeMap<String, String>> {
     if plan.is_empty() {
-        return Ok(());
+        return Ok(BTreeMap::new());
     }
     let template = local_config(ctx, Nothing {}).await?.unwrap_or_default();
-    let nodes: Vec<String> = plan.keys().cloned().collect();
-    let request_for = |node: &str| {
-        PeerRequest::post(PATH, &ctx.user, &[("config", &plan[node].config(node, options, &template))])
-    };
-    for (node, _) in all_succeeded(ctx, PATH, peers::send_each(&ctx.app, &nodes, request_for).await)? {
-        ctx.report(Report::info(messages::sbd_config_accepted_by_node()).on_node(node));
-    }
-    services::control_on(ctx, &nodes, Daemon::Sbd, ServiceAction::Enable).await
+    Ok(plan.iter().map(|(node, setup)| (node.clone(), setup.config(node, options, &template))).collect())
 }
 
 /// Checks that each node has sbd and its disks, and with `check_watchdogs` its watchdog.
 async fn check_nodes(ctx: &Ctx, plan: &Plan, check_watchdogs: bool) -> Done {
-    const PATH: &str = "remote/check_sbd";
     let nodes: Vec<String> = plan.keys().cloned().collect();
-    let request_for = |node: &str| {
-        let watchdog = if check_watchdogs { plan[node].watchdog.as_str() } else { "" };
-        let devices = json!(plan[node].devices).to_string();
-        PeerRequest::post(PATH, &ctx.user, &[("watchdog", watchdog), ("device_list", &devices)])
+    let devices_of = |node: &str| {
+        let NodeSetup { watchdog, devices, .. } = &plan[node];
+        (if check_watchdogs { watchdog.clone() } else { String::new() }, devices.clone())
     };
     let mut reports = Reports::default();
-    for (node, response) in all_succeeded(ctx, PATH, peers::send_each(&ctx.app, &nodes, request_for).await)? {
+    for (node, response) in runner::nodes::check_sbd(ctx, &nodes, devices_of).await? {
         for problem in problems(&response) {
             reports.add(Report::error(problem).on_node(&node));
         }

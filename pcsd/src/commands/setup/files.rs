@@ -43,6 +43,11 @@ pub async fn put_files(ctx: &Ctx, nodes: &[String], files: &Value) -> bool {
     send(ctx, nodes, PUT, files).await
 }
 
+/// The report for one file in a node's response to `put_file`.
+pub fn put_report(label: &str, response: &str) -> Report {
+    PUT.report(label, &serde_json::from_str::<Value>(response).unwrap_or_default()["files"][label])
+}
+
 /// Removes files from the nodes. Returns whether no node has any of them.
 pub async fn remove_files(ctx: &Ctx, nodes: &[String], files: &Value) -> bool {
     send(ctx, nodes, REMOVE, files).await

@@ -6,7 +6,7 @@
 mod files;
 mod host_checks;
 
-pub use files::{new_key, put_files, remove_files};
+pub use files::{new_key, put_files, put_report, remove_files};
 pub use host_checks::check_hosts;
 
 use super::hosts::{self, unreachable_report};

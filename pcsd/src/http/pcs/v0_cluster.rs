@@ -67,7 +67,8 @@ pub async fn start(call: Call) -> Reply {
 
 /// Stops the cluster on this node, or only its `component`. Clients stop `pacemaker` on all nodes, and then `corosync`.
 ///
-/// Without a `component`, both are stopped. Any other component is refused.
+/// Without a `component`, both are stopped. Any other component is refused. With `stop_all`, it fails if
+/// resources stay running.
 ///
 /// A client repeats the request after a timeout, and then sends in `first_asked` the seconds since its first attempt. If
 /// the engine was started within that time, the first attempt has succeeded and the node has been started again since. The
@@ -83,6 +84,11 @@ pub async fn stop(call: Call) -> Result<Reply, Reply> {
         && was_started_within(&call.app, Duration::from_secs(seconds_since_first)).await
     {
         return Ok(Reply::text(""));
+    }
+    if form.get("stop_all").is_some() {
+        local_node::stop_all(&call.app).await.map_err(Reply::refused)?;
+        local_node::stop_membership(&call.app).await.map_err(Reply::refused)?;
+        return Ok(Reply::text(local_node::ALL_STOPPED));
     }
     if component != Some("corosync") {
         local_node::stop(&call.app).await.map_err(Reply::refused)?;

@@ -9,6 +9,7 @@ use super::usage::{Kind, Need, PathUse, Port, Usage};
 use super::{Host, Usages, certificates, masks, network, packages, programs, settings};
 use crate::commands::readiness::units::{pair_with_properties, unit_name};
 use rhapsody_host::system;
+use rhapsody_readiness::marks::CHANGED_SINCE_START;
 use rhapsody_readiness::{Candidate, has_process, warning};
 use std::collections::BTreeMap;
 
@@ -37,9 +38,6 @@ const IGNORED_PATHS: [&str; 16] = [
 /// The settings of a unit that name directories which systemd creates, each with their parent directory.
 const CREATED_BY_SYSTEMD: [(&str, &str); 2] =
     [("StateDirectory=", "/var/lib"), ("LogsDirectory=", "/var/log")];
-
-/// The code of the finding about a file that is newer than the service's process.
-pub const CHANGED_SINCE_START: &str = "changed-since-start";
 
 /// What systemd has loaded for a resource.
 #[derive(Default)]

@@ -21,9 +21,8 @@ mod settings;
 mod standing;
 mod usage;
 
-pub use collect::CHANGED_SINCE_START;
 pub use network::own_addresses;
-pub use results::{Alike, Comparisons, mark_not_compared, remove_losses};
+pub use results::{Alike, Comparisons, mark_not_compared};
 pub use usage::Port;
 
 use super::blocking;

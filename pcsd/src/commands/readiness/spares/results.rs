@@ -3,13 +3,12 @@
 use super::compare::Comparison;
 use super::runs::Proof;
 use super::{Usages, standing};
+use rhapsody_readiness::marks::COMPARED_AGAIN;
 use rhapsody_readiness::{Evidence, Layout, NodeEvidence, ResourceProblem, Standings};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The most losses that the problem of one service on one spare names.
 const LOSSES_NAMED_MAX: usize = 3;
-/// The end of the fix of a loss. The evidence has no field that tells those from the results of other probes.
-const COMPARED_AGAIN: &str = "'rhapsody cluster check' compares it again";
 
 /// The (service, node) combinations for which the comparison found no difference. It has only resources without a
 /// process, because for no other does that prove anything.
@@ -101,14 +100,6 @@ fn add_comparison(probed: &mut NodeEvidence, node: &str, id: String, comparison:
     probed.findings.extend(comparison.warnings);
     // Drop the plain digests of these files, which would also report node-specific settings as differences.
     probed.files.retain(|path, _| !comparison.compared_files.contains(path));
-}
-
-/// Removes the losses that the comparisons have added to the evidence.
-pub fn remove_losses(evidence: &mut Evidence) {
-    let is_loss = |problem: &ResourceProblem| matches!(problem, ResourceProblem::Missing { fix, .. } if fix.ends_with(COMPARED_AGAIN));
-    for probed in evidence.nodes.values_mut() {
-        probed.resources.retain(|_, problem| !is_loss(problem));
-    }
 }
 
 /// Records that it is unknown whether a service would start on a spare, because the two nodes were not compared.

@@ -3,8 +3,8 @@
 use super::compare::Comparison;
 use super::runs::Proof;
 use super::usage::Usage;
-use crate::commands::readiness::{addresses, replication};
-use rhapsody_readiness::{Finding, NodeEvidence, Standing};
+use crate::commands::readiness::addresses;
+use rhapsody_readiness::{Finding, NodeEvidence, Standing, marks};
 use std::collections::BTreeMap;
 
 /// The results for one service on one spare.
@@ -34,8 +34,11 @@ pub fn decide(spare: &Spare, usage: &Usage, acknowledged: &BTreeMap<String, Stri
         !acknowledged.contains_key(code) && !acknowledged.contains_key(&finding.id)
     };
     let lasting = comparison.warnings.iter().filter(|warning| comparison.lasting.contains(&warning.id));
-    let of_node =
-        [replication::unknown_id(id, node), replication::alone_id(id, node), addresses::twice_id(id, node)];
+    let of_node = [
+        marks::replica_unknown_id(id, node),
+        marks::needs_replica_id(id, node),
+        addresses::twice_id(id, node),
+    ];
     let of_node = spare.probed.findings.iter().filter(|finding| of_node.contains(&finding.id));
     if let Some(finding) = usage.doubts.iter().chain(lasting).chain(of_node).find(counts) {
         return Some(Err(format!("see the warning [{}]; run its fix, or acknowledge it", finding.id)));

@@ -7,10 +7,11 @@ use crate::commands::readiness::cache::SMALL_CIB_BYTES;
 use crate::commands::readiness::spares::reader::Reader;
 use crate::commands::readiness::spares::usage::Port;
 use crate::commands::readiness::spares::{Host, collect, files, on_host};
-use crate::commands::rolling::view::{Instance, View};
-use crate::commands::rolling::{background_ctx, default_watch_s};
+use crate::commands::rolling::background_ctx;
 use crate::commands::{Ctx, Done};
 use rhapsody_api::core::CRASHED;
+use rhapsody_procedures::runner::Cluster as _;
+use rhapsody_procedures::{Instance, View, default_watch_s};
 use rhapsody_readiness::{Candidate, Layout, checks};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -51,7 +52,7 @@ pub async fn run(app: Arc<App>) {
             continue;
         }
         let (ctx, began) = (background_ctx(&app), Instant::now());
-        let Ok(view) = View::read(&ctx).await else { continue };
+        let Ok(view) = ctx.view().await else { continue };
         is_large = view.size() > SMALL_CIB_BYTES;
         let rest = (began.elapsed() * REST_FACTOR).min(REST_MAX);
         due = look(&ctx, view).await.unwrap_or(Some(now_s() + REST_MAX.as_secs() as i64));
@@ -241,7 +242,7 @@ pub async fn record_now(
     ids: BTreeSet<String>,
     is_proof: bool,
 ) -> Done<Option<BTreeMap<String, Vec<Port>>>> {
-    let (view, app) = (View::read(ctx).await?, ctx.app.clone());
+    let (view, app) = (ctx.view().await?, ctx.app.clone());
     on_host(ctx, move |host| {
         let instances =
             view.instances().filter(|instance| instance.node == host.name && ids.contains(instance.id));

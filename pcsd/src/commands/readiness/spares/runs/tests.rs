@@ -4,8 +4,13 @@ use super::super::processes::ServiceProcesses;
 use super::super::reader::Reader;
 use super::super::{certificates, collect};
 use super::*;
-use crate::commands::rolling::tests::clusters::{WEB, cluster, edited, set_transient};
+use clusters::{WEB, cluster, edited, set_transient};
+use rhapsody_procedures::{View, records};
 use rhapsody_scheduler::config::Agent;
+
+#[allow(dead_code)]
+#[path = "../../../../../../cluster-core/procedures/src/tests/clusters.rs"]
+mod clusters;
 
 const HOUR_MS: i64 = 3_600_000;
 

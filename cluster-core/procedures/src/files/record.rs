@@ -1,0 +1,93 @@
+//! The record of an unfinished procedure on files, as every node stores it.
+
+use super::Plan;
+use crate::{Claim, comma_list};
+use rhapsody_cib::time::format_local;
+use serde::{Deserialize, Serialize};
+
+/// The command that replaces any record with its own.
+pub(super) const ABANDON: &str = "rhapsody cluster sync --force";
+
+/// The content of a node's file. Of the nodes' entries, the one with the highest number is current.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Entry {
+    pub serial: u64,
+    /// It is `None` once the procedure has ended.
+    pub record: Option<Record>,
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Record {
+    pub kind: Claim,
+    /// The nodes that it adds or removes.
+    pub nodes: Vec<String>,
+    pub plan: Plan,
+    /// The rest of the request, by which a repetition is recognised.
+    pub(super) details: String,
+    /// The name of a command that changes corosync.conf.
+    pub(super) name: String,
+    pub(super) by: String,
+    pub(super) since: i64,
+    /// The nodes and hosts that it concerns, which all store this record.
+    pub(super) holders: Vec<String>,
+    /// The number of steps that are done. The next one may have been taken too.
+    pub(super) done: usize,
+}
+
+impl Entry {
+    /// Whether a node that has `stored` replaces it with this entry.
+    pub fn replaces(&self, stored: &Entry) -> bool {
+        self.serial > stored.serial
+    }
+}
+
+impl Record {
+    /// A clause that names the procedure, and the commands that end it.
+    pub fn describe(&self) -> String {
+        let (title, by, since) = (self.title(), &self.by, format_local(self.since));
+        let step = self.plan.steps.get(self.done);
+        let step = step
+            .map(|step| format!(", at the step of {} {}", step.action.describe(), comma_list(&step.nodes)));
+        let text = format!(
+            "{title} is not finished (by {by} since {since}{}); {}",
+            step.unwrap_or_default(),
+            self.advice()
+        );
+        rhapsody_text::printable::line(&text).into_owned()
+    }
+
+    pub(super) fn title(&self) -> String {
+        let nodes = comma_list(&self.nodes);
+        match self.kind {
+            Claim::Addition => format!("the addition of {nodes}"),
+            Claim::Removal => format!("the removal of {nodes}"),
+            Claim::Key => "the change of the authkey".to_owned(),
+            Claim::Sbd => "the change of sbd".to_owned(),
+            Claim::Restore => "the restore of a backup".to_owned(),
+            Claim::ConfCopy => "the copy of corosync.conf to all nodes".to_owned(),
+            _ => format!("the change of corosync.conf by '{}'", self.name),
+        }
+    }
+
+    fn advice(&self) -> String {
+        let nodes = self.nodes.join(" ");
+        let finish = match self.kind {
+            // The command line adds one node at a time.
+            Claim::Addition if self.nodes.len() > 1 => "repeat the request".to_owned(),
+            Claim::Addition => format!("run 'rhapsody cluster node add {nodes}'"),
+            Claim::Removal => format!("run 'rhapsody cluster node remove {nodes}'"),
+            Claim::Key => "run 'rhapsody cluster authkey corosync'".to_owned(),
+            Claim::Sbd => "repeat 'rhapsody stonith sbd enable' or 'disable'".to_owned(),
+            Claim::Restore => "stop the cluster and repeat 'rhapsody config restore'".to_owned(),
+            Claim::ConfCopy => {
+                return "run 'rhapsody cluster sync' on the node with the right file".to_owned();
+            }
+            _ => {
+                return "repeat that command, or run 'rhapsody cluster sync' on a node with the right file"
+                    .to_owned();
+            }
+        };
+        format!("{finish} to finish it, or '{ABANDON}' to abandon it")
+    }
+}

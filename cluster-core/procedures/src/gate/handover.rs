@@ -1,0 +1,180 @@
+//! Predicts which replicas a step would promote, and compares them with their primaries.
+
+use crate::preferences::{self, Preference, Terms};
+use crate::{Ctx, Instance, View, records};
+use rhapsody_api::messages;
+use rhapsody_cib::Cib;
+use rhapsody_readiness::{Finding, Site, is_stopped_replica, outlook};
+use rhapsody_scheduler::config::Agent;
+use std::collections::BTreeSet;
+
+/// Whether a replica has its primary's data.
+#[derive(Debug, Clone, PartialEq)]
+#[non_exhaustive]
+pub enum Comparison {
+    CaughtUp,
+    /// It lacks data, or does not receive any. The text is a phrase such as "is 12 bytes behind".
+    Behind(String),
+    Failed(String),
+    Unsupported(String),
+}
+
+/// A change that may move a promoted role.
+#[derive(Clone)]
+pub enum Change {
+    /// The node goes into standby.
+    Standby(String),
+    /// These preferences replace the constraints of planned work.
+    Prefer(Vec<Preference>),
+    /// The same, at the end of a node's return. Its replicas must have caught up even if they are not promoted.
+    Return(String, Vec<Preference>),
+}
+
+/// A replica that must have its primary's data.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Handover {
+    /// The id of the primitive.
+    pub id: String,
+    pub from: String,
+    pub to: String,
+    pub(crate) need: Need,
+    agent: Agent,
+    /// One of the two nodes, if it is a remote or guest node.
+    remote: Option<String>,
+}
+
+/// Why a replica must have the data.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub enum Need {
+    /// The step promotes it.
+    Successor,
+    /// The cluster promotes it if the successor, or a service that depends on that, fails during the step.
+    Fallback,
+    /// It has returned, and must be ready for a later promotion.
+    Spare,
+}
+
+impl Change {
+    pub fn handovers(&self, view: &View, site: &Site) -> Vec<Handover> {
+        if !view.instances().any(|instance| instance.promoted) {
+            return Vec::new();
+        }
+        let mut cib = view.cib.clone();
+        match self {
+            Change::Standby(node) => records::set(&mut cib, node, "standby", "on"),
+            Change::Prefer(preferred) | Change::Return(_, preferred) => {
+                replace_constraints(&mut cib, preferred)
+            }
+        }
+        let mut handovers = between(view, &View::new(outlook(&cib, site).cib, view.now));
+        let switched: BTreeSet<String> = handovers.iter().map(|handover| handover.id.clone()).collect();
+        let after = View::new(cib, view.now);
+        // A replica without a score is never promoted, and may be meant to lag.
+        for replica in view.instances().filter(|replica| !replica.promoted && replica.score > 0) {
+            if handovers.iter().any(|other| other.id == replica.id && other.to == replica.node) {
+                continue;
+            }
+            if switched.contains(replica.id) && is_promoted_if_alone(&after, site, &replica) {
+                handovers.extend(Handover::to(view, &replica, Need::Fallback));
+            } else if matches!(self, Change::Return(node, _) if node == replica.node) {
+                handovers.extend(Handover::to(view, &replica, Need::Spare));
+            }
+        }
+        handovers
+    }
+}
+
+/// Whether the configuration lets the replica be promoted once no other node can.
+fn is_promoted_if_alone(view: &View, site: &Site, replica: &Instance) -> bool {
+    let mut cib = view.cib.clone();
+    for other in view.instances().filter(|other| other.id == replica.id && other.node != replica.node) {
+        records::set(&mut cib, other.node, "standby", "on");
+    }
+    let alone = View::new(outlook(&cib, site).cib, view.now);
+    alone
+        .instances()
+        .any(|instance| instance.promoted && instance.id == replica.id && instance.node == replica.node)
+}
+
+fn replace_constraints(cib: &mut Cib, preferred: &[Preference]) {
+    preferences::remove(cib, preferences::OF_DRAIN);
+    preferences::remove(cib, preferences::OF_REHEARSAL);
+    preferences::add(cib, preferred, &Terms { work: preferences::OF_DRAIN, ..Terms::default() });
+}
+
+/// The replicas that are promoted only in `after`.
+pub fn between(before: &View, after: &View) -> Vec<Handover> {
+    let was_promoted = |new: &Instance| {
+        before.instances().any(|old| old.promoted && old.id == new.id && old.node == new.node)
+    };
+    let promotions = after.instances().filter(|instance| instance.promoted && !was_promoted(instance));
+    promotions.filter_map(|replica| Handover::to(before, &replica, Need::Successor)).collect()
+}
+
+impl Handover {
+    /// Returns `None` if the service has no primary, since that promotion is a recovery.
+    fn to(view: &View, replica: &Instance, need: Need) -> Option<Handover> {
+        let primary = view.instances().find(|other| other.promoted && other.id == replica.id)?;
+        let remote =
+            [primary.node, replica.node].into_iter().find(|node| view.members().all(|name| name != *node));
+        let agent = view.cluster.config[primary.primitive].agent()?.clone();
+        let (id, from, to) = (replica.id.to_owned(), primary.node.to_owned(), replica.node.to_owned());
+        Some(Handover { id, from, to, need, agent, remote: remote.map(str::to_owned) })
+    }
+
+    /// The reason, if the two instances cannot be asked.
+    fn unsupported(&self, ctx: &Ctx) -> Option<String> {
+        ctx.cannot_compare(&self.agent)
+            .or_else(|| Some(format!("{} is not a cluster node", self.remote.as_ref()?)))
+    }
+
+    /// Asks both instances. If that is not possible, a finding of `cluster check` may still show that the replica lags.
+    pub async fn compare(&self, ctx: &Ctx, findings: &[Finding]) -> Comparison {
+        let comparison = match self.unsupported(ctx) {
+            Some(reason) => Comparison::Unsupported(reason),
+            None => ctx.compare(&self.id, &self.from, &self.to).await,
+        };
+        let subject = format!("@{}@{}", self.id, self.to);
+        match findings.iter().find(|finding| is_about_replication(finding) && finding.id.ends_with(&subject))
+        {
+            Some(finding) if matches!(comparison, Comparison::Unsupported(_)) => {
+                Comparison::Behind(format!("has the finding {}", finding.id))
+            }
+            _ => comparison,
+        }
+    }
+
+    /// Says what is wrong or unknown, as a clause. Returns `None` if the replica has caught up.
+    pub fn describe(&self, comparison: &Comparison) -> Option<String> {
+        let Handover { id, from, to, .. } = self;
+        match comparison {
+            Comparison::CaughtUp => None,
+            Comparison::Behind(state) => {
+                let consequence = match self.need {
+                    Need::Successor => ", so its promotion would lose data",
+                    Need::Fallback => ", and its promotion would lose data if the switchover fails",
+                    Need::Spare => "",
+                };
+                Some(format!("the replica of {id} on {to} {state}{consequence}"))
+            }
+            Comparison::Failed(reason) | Comparison::Unsupported(reason) => {
+                Some(format!("it is not known whether {id} on {to} has all the data of {from} ({reason})"))
+            }
+        }
+    }
+}
+
+/// Warns once for each service whose instances cannot be asked, before any of these handovers is made.
+pub fn warn_of_unsupported(ctx: &Ctx, handovers: &[Handover]) {
+    let mut warned = BTreeSet::new();
+    for handover in handovers.iter().filter(|handover| warned.insert(&handover.id)) {
+        let reason =
+            handover.unsupported(ctx).and_then(|why| handover.describe(&Comparison::Unsupported(why)));
+        reason.iter().for_each(|reason| ctx.warning(messages::replica_not_compared(reason)));
+    }
+}
+
+/// Whether the finding says that a replica lags, or that its monitor reports a problem.
+pub fn is_about_replication(finding: &Finding) -> bool {
+    is_stopped_replica(finding) || finding.id.starts_with("monitor-complains@")
+}

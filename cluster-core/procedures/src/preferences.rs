@@ -1,0 +1,166 @@
+//! The temporary location constraints with which planned work moves a service, or keeps a promoted role where it is.
+//!
+//! They only prefer nodes, so none keeps a service down or delays a failover. Each also requires a transient attribute
+//! on its node. A restored configuration does not bring that back, and a node that leaves the cluster loses it.
+
+use super::view::{Placement, promotion_score_attribute};
+use crate::Ctx;
+use rhapsody_cib::{Cib, Element, ids, time};
+use rhapsody_ops::values::role_for_schema;
+use std::time::Duration;
+
+/// The transient attribute that makes the constraints apply. Its value is [`Terms::began`].
+pub const ATTRIBUTE: &str = "#planned-move";
+/// The beginning of the ids of a drain's constraints.
+pub const OF_DRAIN: &str = "drain";
+pub const OF_REHEARSAL: &str = "rehearsal";
+/// The score of a fallback. It outweighs any usual score, but not INFINITY.
+const FALLBACK_SCORE: &str = "100000";
+/// How long an attribute may take to reach the CIB.
+const ATTRIBUTE_TIMEOUT: Duration = Duration::from_secs(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// A placement, and the score with which a constraint prefers it.
+#[derive(Clone)]
+pub struct Preference {
+    placement: Placement,
+    score: &'static str,
+}
+
+/// Whose constraints they are, and when they apply.
+#[derive(Default)]
+pub struct Terms<'a> {
+    /// [`OF_DRAIN`] or [`OF_REHEARSAL`].
+    pub work: &'a str,
+    /// The embedded engine removes the constraints if this node is lost. The default is the node that each prefers.
+    pub owner: Option<&'a str>,
+    /// When the work began, which identifies it. A prediction leaves it out, so that it needs no attribute.
+    pub began: Option<i64>,
+    pub until: Option<i64>,
+}
+
+impl Preference {
+    /// The placement that the service is to move to, or is to keep.
+    pub fn destination(placement: Placement) -> Preference {
+        Preference { placement, score: "INFINITY" }
+    }
+
+    /// The original placement, to which the service returns at once after a failed start.
+    pub fn fallback(placement: Placement) -> Preference {
+        Preference { placement, score: FALLBACK_SCORE }
+    }
+}
+
+/// Adds a constraint for each preference, and returns their ids. They apply once they are [activated](activate).
+pub fn add(cib: &mut Cib, preferences: &[Preference], terms: &Terms) -> Vec<String> {
+    let epoch = cib.version().epoch;
+    let mut created = Vec::new();
+    for preference in preferences {
+        let Placement { resource, node, .. } = &preference.placement;
+        let name = format!("{}-{resource}-on-{}", terms.work, ids::sanitized_part(node));
+        let id = ids::for_now(&name, epoch, terms.owner.unwrap_or(node));
+        let section = cib.constraints_mut();
+        let location = append(cib, section, "rsc_location", &id, &[("rsc", resource.as_str())]);
+        append_rule(cib, location, &id, preference, terms);
+        created.push(id);
+    }
+    created
+}
+
+/// The constraints of a drain or of a rehearsal.
+pub fn find(cib: &Cib, work: &str) -> Vec<Element> {
+    let is_of_work = |id: &str| {
+        id.strip_prefix(work).is_some_and(|rest| rest.starts_with('-')) && ids::for_now_by(id).is_some()
+    };
+    let locations =
+        cib.constraints().into_iter().flat_map(|section| cib.children_named(section, "rsc_location"));
+    locations.filter(|location| cib.attr(*location, "id").is_some_and(is_of_work)).collect()
+}
+
+/// Removes the constraints of a drain or of a rehearsal.
+pub fn remove(cib: &mut Cib, work: &str) {
+    for constraint in find(cib, work) {
+        cib.remove(constraint);
+    }
+}
+
+/// Sets the attribute on the preferred nodes, and waits until the CIB has it. If that fails the constraints do nothing,
+/// which the caller sees in the placement.
+pub async fn activate(ctx: &Ctx, preferences: &[Preference], began: i64) {
+    let (value, deadline) = (began.to_string(), ctx.instant() + ATTRIBUTE_TIMEOUT);
+    let mut missing: Vec<&str> =
+        preferences.iter().map(|preference| preference.placement.node.as_str()).collect();
+    missing.sort_unstable();
+    missing.dedup();
+    for node in &missing {
+        set_attribute(ctx, node, Some(value.clone())).await;
+    }
+    while !missing.is_empty()
+        && ctx.instant() < deadline
+        && let Ok(view) = ctx.view().await
+    {
+        missing.retain(|node| view.is_online(node) && view.attribute(node, ATTRIBUTE) != Some(&value));
+        ctx.pause(POLL_INTERVAL).await;
+    }
+}
+
+/// Removes the attribute that the work of this time has set.
+pub async fn deactivate(ctx: &Ctx, began: i64) {
+    let Ok(view) = ctx.view().await else { return };
+    for node in &view.cluster.config.nodes {
+        if view.attribute(&node.name, ATTRIBUTE) == Some(&began.to_string()) {
+            set_attribute(ctx, &node.name, None).await;
+        }
+    }
+}
+
+async fn set_attribute(ctx: &Ctx, node: &str, value: Option<String>) {
+    let quiet = ctx.background();
+    if quiet.set_attribute(node, ATTRIBUTE, value).await.is_err() {
+        tracing::warn!("cannot change the attribute {ATTRIBUTE} of {node}: {}", quiet.error_summary());
+    }
+}
+
+/// Appends the rule that prefers the node. `id` is that of the constraint.
+fn append_rule(cib: &mut Cib, location: Element, id: &str, preference: &Preference, terms: &Terms) {
+    let Placement { resource, node, promoted } = &preference.placement;
+    let scoring = [("score", preference.score), ("boolean-op", "and")];
+    let rule = append(cib, location, "rule", &format!("{id}-rule"), &scoring);
+    if *promoted {
+        let role = role_for_schema("Promoted", cib.schema());
+        cib.set_attr(rule, "role", &role);
+    }
+
+    let on_node = [("attribute", "#uname"), ("operation", "eq"), ("value", node.as_str())];
+    append(cib, rule, "expression", &format!("{id}-node"), &on_node);
+    if let Some(began) = terms.began.map(|began| began.to_string()) {
+        let is_active = [("attribute", ATTRIBUTE), ("operation", "eq"), ("value", began.as_str())];
+        append(cib, rule, "expression", &format!("{id}-active"), &is_active);
+    }
+    if let Some(end) = terms.until.map(time::format_utc) {
+        append(cib, rule, "date_expression", &format!("{id}-end"), &[("operation", "lt"), ("end", &end)]);
+    }
+
+    // Without this condition, INFINITY would also promote a replica whose agent has just withdrawn its score.
+    if *promoted && let Some(attribute) = score_attribute(cib, resource) {
+        let has_score =
+            [("attribute", attribute.as_str()), ("operation", "gt"), ("value", "0"), ("type", "number")];
+        append(cib, rule, "expression", &format!("{id}-score"), &has_score);
+    }
+}
+
+fn append(cib: &mut Cib, parent: Element, name: &str, id: &str, attributes: &[(&str, &str)]) -> Element {
+    let element = cib.append(parent, name);
+    cib.set_attr(element, "id", id);
+    for (attribute, value) in attributes {
+        cib.set_attr(element, attribute, value);
+    }
+    element
+}
+
+/// The attribute with the promotion score of a clone of one primitive. A cloned group has none, since its scores are
+/// added up.
+fn score_attribute(cib: &Cib, clone: &str) -> Option<String> {
+    let primitive = cib.child(ids::find(cib, clone)?, "primitive")?;
+    Some(promotion_score_attribute(cib.attr(primitive, "id")?))
+}

@@ -1,0 +1,207 @@
+//! `cluster reboot`. Its commands only write the state to the CIB; the pcsd of each node then runs that node's steps.
+
+pub(super) mod order;
+mod steps;
+pub(super) mod supervisor;
+
+pub(super) use steps::take_step;
+pub(super) use supervisor::Supervisor;
+
+use crate::admission::{self, Claims};
+use crate::gate::{Known, Refusal};
+use crate::records::{self, REBOOT};
+use crate::returning::Hold;
+use crate::view::{NO_NODE, View};
+use crate::{Claim, Ctx, Done, Stop, drain, gate, returning, timeout, update_cib, validate_watch};
+use rhapsody_api::{Report, messages};
+use rhapsody_cib::Cib;
+use rhapsody_rest::rolling::{CommandEnded, NodeReboot, RebootRequest, RebootStep, RollingReboot};
+
+/// The error of the user's command is cut to this length, because it is stored in the CIB.
+const ERROR_CHARS_MAX: usize = 500;
+
+/// Plans a rolling reboot and, unless it is a dry run, starts it. Returns the plan.
+pub async fn start(ctx: &Ctx, request: RebootRequest) -> Done<Vec<NodeReboot>> {
+    let view = ctx.view().await?;
+    require_no_reboot(ctx, &view.cib)?;
+    let force = request.force_flags.force();
+    let nodes = select_nodes(ctx, &view, &request.nodes, force)?;
+    if let Some((node, obstacle)) = ctx.reboot_obstacle(&nodes).await {
+        return Err(refuse(ctx, format!("{node} cannot reboot itself: {obstacle}")));
+    }
+    let watch_s = validate_watch(ctx, request.watch_s)?;
+
+    if !request.dry_run {
+        ctx.probe().await;
+    }
+    let site = ctx.site().await;
+    let last = request.last;
+    let prepare =
+        move || (order::plan(&view, &site, nodes, last.as_deref(), force), Known::of(&view, &site, None));
+    let (plan, known) = ctx.compute(prepare).await?;
+    let order::Plan { steps: plan, handovers } =
+        plan.map_err(|refused| drain::refuse(ctx, &refused.node, refused.refusal))?;
+    if request.dry_run {
+        gate::handover::warn_of_unsupported(ctx, &handovers);
+        return Ok(plan);
+    }
+
+    let mut run = RollingReboot::default();
+    run.by = ctx.user();
+    run.since = ctx.now();
+    run.force = force;
+    run.nodes = plan.iter().map(|step| step.node.clone()).collect();
+    run.runs_command = request.runs_command;
+    run.timeout_s = timeout(request.wait_timeout).as_secs();
+    run.watch_s = watch_s;
+    run.known_problems = Some(known.0);
+    update_cib(ctx, |cib| require_no_reboot(ctx, cib).map(|()| store(cib, run.clone(), ctx.now()))).await?;
+    Ok(plan)
+}
+
+/// Continues a rolling reboot that has stopped.
+pub async fn resume(ctx: &Ctx) -> Done {
+    let resume = |run: &mut RollingReboot, node: &str, cib: &mut Cib| {
+        if run.stopped.take().is_some() {
+            run.since = ctx.now();
+        }
+        // The command must not run on a node that was returned meanwhile.
+        if run.step == RebootStep::Command && !records::is_on(cib, node, "standby") {
+            run.step = RebootStep::Drain;
+        }
+        Ok(())
+    };
+    edit_unfinished(ctx, resume).await
+}
+
+/// Ends the rolling reboot early.
+pub async fn cancel(ctx: &Ctx) -> Done {
+    let run = records::unfinished_reboot(&ctx.view().await?.cib).unwrap_or_default();
+    let hold = Hold::prepare(ctx, run.node().unwrap_or_default()).await?;
+    let cancel = |run: &mut RollingReboot, node: &str, cib: &mut Cib| {
+        // Leave the node drained during its command, which may still run or may have left the node half patched.
+        let stays_drained = run.step == RebootStep::Command;
+        if !stays_drained {
+            end_standby_of_reboot(cib, node, None, &hold);
+        }
+        run.step = RebootStep::Cancelled;
+        run.stopped = None;
+        Ok(stays_drained.then(|| node.to_owned()))
+    };
+    if let Some(drained_node) = edit_unfinished(ctx, cancel).await? {
+        ctx.warning(messages::node_stays_drained(&drained_node));
+    }
+    Ok(())
+}
+
+/// Lets the drained node reboot after the user's command, or stops the rolling reboot if that command has failed.
+pub async fn command_ended(ctx: &Ctx, request: CommandEnded) -> Done {
+    let record_result = |run: &mut RollingReboot, node: &str, _: &mut Cib| {
+        if run.step != RebootStep::Command || run.stopped.is_some() || node != request.node {
+            let reason = format!("the rolling reboot waits for no such command: {}", run.progress());
+            return Err(refuse(ctx, reason));
+        }
+        match &request.error {
+            Some(error) => run.stopped = Some(error.escape_debug().take(ERROR_CHARS_MAX).collect()),
+            None => run.step = RebootStep::Reboot,
+        }
+        Ok(())
+    };
+    edit_unfinished(ctx, record_result).await
+}
+
+fn refuse(ctx: &Ctx, reason: impl std::fmt::Display) -> Stop {
+    ctx.stop(messages::rolling_reboot_refused(reason))
+}
+
+fn require_no_reboot(ctx: &Ctx, cib: &Cib) -> Done {
+    let Some(run) = records::unfinished_reboot(cib) else { return Ok(()) };
+    let reason = format!("another rolling reboot is not finished ({}); resume or cancel it", run.progress());
+    Err(refuse(ctx, reason))
+}
+
+/// Returns the requested nodes, or all cluster nodes if none is requested. Fails if a node is out of service.
+fn select_nodes(ctx: &Ctx, view: &View, requested: &[String], force: bool) -> Done<Vec<String>> {
+    requested.iter().try_for_each(|node| view.require_member(ctx, node))?;
+    if view.members().count() < 2 {
+        return Err(refuse(ctx, "a rolling reboot needs at least two nodes"));
+    }
+    let is_selected = |node: &&str| requested.is_empty() || requested.iter().any(|name| name == node);
+    let nodes: Vec<String> = view.members().filter(is_selected).map(str::to_owned).collect();
+
+    let objections = admission::objections(ctx, &Claims::new(Claim::Reboot, &nodes), view, |_| true);
+    if let Some(refusal) = objections.iter().find(|objection| objection.refuses(force)) {
+        let report = Report::error(messages::rolling_reboot_refused(&refusal.reason));
+        return Err(ctx.fail(if refusal.refuses(true) { report } else { report.forceable("FORCE") }));
+    }
+    admission::warn(ctx, objections);
+
+    // Even with `force`, no selected node may be out: its return would end a standby that an administrator has set.
+    let is_out = |node: &&String| !view.is_online(node) || view.node(node).is_some_and(|state| state.standby);
+    let selected_node_out = nodes.iter().find(is_out).map(|node| format!("{node} is out"));
+    if let Some(reason) = view.other_node_out(NO_NODE, force).or(selected_node_out) {
+        let reason = format!("{reason}; return it first, or name the other nodes and use --force");
+        return Err(refuse(ctx, reason));
+    }
+    Ok(nodes)
+}
+
+/// Edits the unfinished rolling reboot for a user. The closure also receives its current node.
+async fn edit_unfinished<T>(
+    ctx: &Ctx,
+    edit: impl Fn(&mut RollingReboot, &str, &mut Cib) -> Done<T>,
+) -> Done<T> {
+    let edit_cib = |cib: &mut Cib| {
+        let old = records::reboot(cib).unwrap_or_default();
+        let node = old.node().ok_or_else(|| refuse(ctx, "no rolling reboot is under way"))?;
+        let mut run = old.clone();
+        let result = edit(&mut run, node, cib)?;
+        if run != old {
+            store(cib, run, ctx.now());
+        }
+        Ok(result)
+    };
+    update_cib(ctx, edit_cib).await
+}
+
+/// Edits the rolling reboot unless it differs from `old`, for example after a cancellation. Returns the new state.
+async fn edit_if_unchanged(
+    ctx: &Ctx,
+    old: &RollingReboot,
+    edit: impl Fn(&mut RollingReboot, &mut Cib),
+) -> Done<Option<RollingReboot>> {
+    let edit_cib = |cib: &mut Cib| {
+        let Some(mut run) = records::reboot(cib).filter(|run| run == old) else { return Ok(None) };
+        edit(&mut run, cib);
+        store(cib, run, ctx.now());
+        Ok(records::reboot(cib))
+    };
+    let new = update_cib(ctx, edit_cib).await?;
+    if let Some(run) = &new {
+        tracing::info!("rolling reboot: {}", run.progress());
+    }
+    Ok(new)
+}
+
+/// Writes the state to the first node of the rolling reboot that still exists, and removes it from all others.
+fn store(cib: &mut Cib, mut run: RollingReboot, now: i64) {
+    run.step_since = now;
+    run.known_problems = run.node().and(run.known_problems.clone());
+    let configured: Vec<String> = records::nodes(cib).map(|(node, _)| node.to_owned()).collect();
+    let holder = run.nodes.iter().find(|node| configured.contains(node));
+    for node in configured.iter().filter(|node| Some(*node) != holder) {
+        records::set(cib, node, REBOOT, "");
+    }
+    if let Some(holder) = holder {
+        records::write(cib, holder, REBOOT, &run);
+    }
+}
+
+/// Ends the standby of a node, if it is that of a rolling reboot. `refusal` is the gate's, if that is the reason.
+fn end_standby_of_reboot(cib: &mut Cib, node: &str, refusal: Option<&Refusal>, hold: &Hold) {
+    match (drain::active_drain(cib, node).filter(|_| records::claim(cib, node).is_none()), refusal) {
+        (Some(record), Some(refusal)) => drain::undo(cib, node, record, refusal, hold),
+        (Some(_), None) => returning::begin(cib, node, hold),
+        (None, _) => {}
+    }
+}

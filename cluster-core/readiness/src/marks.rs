@@ -1,0 +1,28 @@
+//! The ids and phrases by which planned work recognises a result of pcsd's probes.
+
+use rhapsody_api::readiness::{Evidence, ResourceProblem};
+
+/// The code of the finding about a file that is newer than the service's process.
+pub const CHANGED_SINCE_START: &str = "changed-since-start";
+/// The end of the fix of a loss that a comparison predicts. The evidence has no field that tells those from the results
+/// of other probes.
+pub const COMPARED_AGAIN: &str = "'rhapsody cluster check' compares it again";
+
+/// The id of the finding about a replica that could not be asked.
+pub fn replica_unknown_id(id: &str, node: &str) -> String {
+    format!("replica-unknown@{id}@{node}")
+}
+
+/// The id of the finding about the only replica of a service that needs one.
+pub fn needs_replica_id(id: &str, node: &str) -> String {
+    format!("needs-replica@{id}@{node}")
+}
+
+/// Removes the losses that the comparisons have added to the evidence.
+pub fn remove_losses(evidence: &mut Evidence) {
+    for probed in evidence.nodes.values_mut() {
+        probed.resources.retain(|_, problem| {
+            !matches!(problem, ResourceProblem::Missing { fix, .. } if fix.ends_with(COMPARED_AGAIN))
+        });
+    }
+}

@@ -1,0 +1,92 @@
+//! The commands that begin or change a drain, a rolling reboot or a rehearsal. Each needs an unrestricted user.
+
+use super::{background_ctx, own_name};
+use crate::commands::preview::Scenario;
+use crate::commands::readiness::planned::authorize;
+use crate::commands::{Ctx, Done, cib, lifecycle};
+use rhapsody_cib::Cib;
+use rhapsody_procedures::runner::Cluster as _;
+use rhapsody_procedures::{self as procedures, records};
+use rhapsody_rest::Nothing;
+use rhapsody_rest::cluster::Where;
+use rhapsody_rest::rolling::{
+    CommandEnded, NodeDrain, NodeReboot, NodeReturn, RebootRequest, RehearsalRequest, Rehearse,
+    RehearsedMove, RollingReboot,
+};
+use rhapsody_rest::wait::Wait;
+use std::time::Instant;
+
+pub async fn drain(ctx: &Ctx, params: NodeDrain) -> Done {
+    authorize(ctx).await?;
+    procedures::drain_node(ctx, params).await
+}
+
+pub async fn preview_drain(ctx: &Ctx, _: &Cib, params: NodeDrain) -> Done<Scenario> {
+    authorize(ctx).await?;
+    procedures::preview_drain(ctx, params).await.map(Scenario::new)
+}
+
+/// Starts the cluster on the node if needed, and returns the node.
+pub async fn return_node(ctx: &Ctx, params: NodeReturn) -> Done {
+    let wait = procedures::timeout(params.wait_timeout);
+    let (here, deadline) = (own_name(&ctx.app).await, Instant::now() + wait);
+    let node = params.node.unwrap_or_else(|| here.clone());
+    let force = params.force_flags.force();
+
+    // The CIB cannot be read while the cluster is stopped on this node. The ACLs are then checked after the start.
+    let view = background_ctx(&ctx.app).view().await;
+    if view.is_ok() {
+        authorize(ctx).await?;
+    }
+    // After a reboot the cluster is stopped, unless it is enabled at boot.
+    let is_stopped = match view {
+        Ok(view) => view.members().any(|member| member == node) && !view.is_online(&node),
+        Err(_) => node == here,
+    };
+    if is_stopped && !force {
+        // An empty list selects the local node.
+        let nodes = if node == here { Vec::new() } else { vec![node.clone()] };
+        lifecycle::start(ctx, Where { nodes, wait: Wait::For(wait), ..Where::default() }).await?;
+    }
+
+    authorize(ctx).await?;
+    ctx.reports.cancellation.defer(true);
+    let returned = procedures::return_node(ctx, &node, force, deadline).await;
+    ctx.reports.cancellation.defer(false);
+    returned
+}
+
+pub async fn reboot(ctx: &Ctx, request: RebootRequest) -> Done<Vec<NodeReboot>> {
+    authorize(ctx).await?;
+    procedures::start_reboot(ctx, request).await
+}
+
+/// Returns the last rolling reboot, even if it has ended.
+pub async fn reboot_status(ctx: &Ctx, _: Nothing) -> Done<Option<RollingReboot>> {
+    Ok(records::reboot(&cib::current(ctx).await?))
+}
+
+pub async fn resume_reboot(ctx: &Ctx, _: Nothing) -> Done {
+    authorize(ctx).await?;
+    procedures::resume_reboot(ctx).await
+}
+
+pub async fn cancel_reboot(ctx: &Ctx, _: Nothing) -> Done {
+    authorize(ctx).await?;
+    procedures::cancel_reboot(ctx).await
+}
+
+pub async fn end_reboot_command(ctx: &Ctx, request: CommandEnded) -> Done {
+    authorize(ctx).await?;
+    procedures::end_reboot_command(ctx, request).await
+}
+
+pub async fn plan_rehearsal(ctx: &Ctx, request: RehearsalRequest) -> Done<Vec<RehearsedMove>> {
+    authorize(ctx).await?;
+    procedures::plan_rehearsal(ctx, request).await
+}
+
+pub async fn rehearse(ctx: &Ctx, request: Rehearse) -> Done<Vec<RehearsedMove>> {
+    authorize(ctx).await?;
+    procedures::rehearse(ctx, request).await
+}

@@ -1,0 +1,107 @@
+//! The file in which this node keeps the record of the unfinished procedure on files, and its exchange with the others.
+
+use crate::app::App;
+use crate::commands::{Ctx, Done, on_nodes};
+use crate::peers::PeerError;
+use rhapsody_api::{Message, messages};
+use rhapsody_host::{Paths, files};
+use rhapsody_procedures::files::{Entry, Reply};
+use rhapsody_rest::CLUSTER_PROCEDURE_PART;
+use rhapsody_rest::readiness::Document;
+use rhapsody_status::Warning;
+use serde_json::json;
+use std::path::PathBuf;
+use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
+
+const TIMEOUT: Duration = Duration::from_secs(5);
+
+/// `cluster destroy` removes it with the rest of this directory.
+fn path(paths: &Paths) -> PathBuf {
+    paths.state().join("procedure.json")
+}
+
+pub fn load(paths: &Paths) -> Result<Entry, String> {
+    let path = path(paths);
+    let entry = files::read_optional(&path)
+        .and_then(|bytes| bytes.map_or(Ok(Entry::default()), |bytes| Ok(serde_json::from_slice(&bytes)?)));
+    entry.map_err(|error| format!("cannot read {}: {error}", path.display()))
+}
+
+/// Stores the entry unless this node has a newer one, and returns the one that it has then.
+fn offer(paths: &Paths, entry: Entry) -> Result<Entry, String> {
+    static STORING: Mutex<()> = Mutex::new(());
+    let _storing = STORING.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some(stored) = load(paths).ok().filter(|stored| !entry.replaces(stored)) {
+        return Ok(stored);
+    }
+    let path = path(paths);
+    // A host that is no node needs no number.
+    let written = if entry.record.is_none() && !paths.corosync_conf().exists() {
+        files::remove(&path).map(drop)
+    } else {
+        files::write_whole(&path, json!(entry).to_string().as_bytes(), 0o600)
+    };
+    written.map(|()| entry).map_err(|error| format!("cannot write {}: {error}", path.display()))
+}
+
+pub async fn handle_request(ctx: &Ctx, request: Document) -> Done<Document> {
+    let app = ctx.app.clone();
+    let answer =
+        move |entry: Option<Entry>| entry.map_or_else(|| load(&app.paths), |entry| offer(&app.paths, entry));
+    on_nodes::serve(ctx, request, answer).await
+}
+
+pub(super) async fn exchange(ctx: &Ctx, nodes: &[String], offer: Option<&Entry>) -> Vec<(String, Reply)> {
+    let unknown = messages::command_unknown(CLUSTER_PROCEDURE_PART.name).message;
+    let reply = |response: Result<Result<Entry, String>, PeerError>| match response {
+        Ok(Ok(entry)) => Reply::Has(Box::new(entry)),
+        Ok(Err(reason)) => Reply::Failed(reason),
+        Err(PeerError::Refused(text)) if text == unknown => Reply::KeepsNone,
+        // pcs's pcsd refuses the request in a form of its own.
+        Err(PeerError::Refused(text)) if text.starts_with('{') => Reply::KeepsNone,
+        Err(PeerError::UnexpectedStatus(404)) => Reply::KeepsNone,
+        Err(error) => Reply::Failed(error.to_string()),
+    };
+    let responses =
+        on_nodes::run(ctx, nodes, CLUSTER_PROCEDURE_PART, json!(offer), ctx.timeout_at_least(TIMEOUT)).await;
+    responses.into_iter().map(|(node, response)| (node, reply(response))).collect()
+}
+
+/// Names the unfinished procedure and the command that ends it.
+pub fn unfinished(app: &App) -> Option<Message> {
+    let mut text = match load(&app.paths) {
+        Ok(entry) => entry.record?.describe(),
+        Err(reason) => format!(
+            "it is not known whether a change of the nodes' files is unfinished ({reason}); \
+             if this stays, run 'rhapsody cluster sync'"
+        ),
+    };
+    text.get_mut(..1)?.make_ascii_uppercase();
+    Some(messages::procedure_unfinished(&text))
+}
+
+/// Like [`unfinished`], as a warning of the status.
+pub fn warning(app: &App) -> Option<Warning> {
+    Some(Warning { code: "PROCEDURE_UNFINISHED", text: unfinished(app)?.message })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_newer_entry_replaces_an_older_or_a_damaged_one() {
+        let root = tempfile::tempdir().unwrap();
+        let paths = Paths::below(root.path());
+        files::write_whole(&paths.corosync_conf(), b"", 0o644).unwrap();
+        let offered = |serial: u64| {
+            offer(&paths, serde_json::from_value(json!({"serial": serial})).unwrap()).unwrap();
+            load(&paths).unwrap().serial
+        };
+        assert_eq!([5, 4, 6].map(offered), [5, 5, 6]);
+        std::fs::write(path(&paths), "").unwrap();
+        assert!(load(&paths).unwrap_err().contains("procedure.json"));
+        assert_eq!(offered(2), 2);
+    }
+}
