@@ -48,6 +48,7 @@ pub struct Machine {
     pub incarnation: u64,
     /// The administrator wants the cluster to run on this machine.
     pub enabled: bool,
+    pub starts_at_boot: bool,
     pub disk: Disk,
     pub watchdog: Watchdog,
     /// The protocol versions that its program supports.
@@ -143,6 +144,7 @@ impl Machine {
             process_id: 0,
             incarnation: 0,
             enabled: true,
+            starts_at_boot: true,
             disk: Disk::with_configuration(document),
             watchdog: Watchdog::default(),
             speaks: SPEAKS,

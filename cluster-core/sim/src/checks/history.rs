@@ -71,6 +71,11 @@ impl Checks {
         self.token_ms = self.token_ms.max(token_ms);
     }
 
+    /// Records that a corosync.conf with `two_node` has been written, after a removal has left two nodes.
+    pub(crate) fn may_have_two_nodes(&mut self, is_two_node: bool) {
+        self.two_node |= is_two_node;
+    }
+
     /// Records that the machine has been switched on.
     pub fn booted(&mut self, m: usize) {
         let machine = &mut self.machines[m];

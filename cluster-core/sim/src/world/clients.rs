@@ -26,6 +26,19 @@ impl World {
         id
     }
 
+    /// Gives node `m` the input for a new request id, and keeps its response for [`World::take_response`].
+    pub(crate) fn ask(&mut self, m: usize, input: impl FnOnce(u64) -> Input) -> u64 {
+        let id = self.next_request;
+        self.next_request += 1;
+        self.awaited.insert(id, None);
+        self.drive(m, input(id));
+        id
+    }
+
+    pub(crate) fn take_response(&mut self, id: u64) -> Option<Response> {
+        self.awaited.get_mut(&id)?.take()
+    }
+
     /// A client adds a marker property, which must never be lost once it is acknowledged.
     pub(super) fn run_client(&mut self, m: usize, tries: u32) {
         if self.machines[m].process.is_some() {
@@ -82,6 +95,10 @@ impl World {
 
     /// Handles the response of node `m` to the request `id`.
     pub(super) fn handle_response(&mut self, m: usize, id: u64, response: Response) {
+        if let Some(awaited) = self.awaited.get_mut(&id) {
+            *awaited = Some(response);
+            return;
+        }
         let Some(marker) = self.pending_changes.remove(&(m, id)) else {
             return self.log_line(m, || format!("response: {response:?}"));
         };

@@ -86,6 +86,8 @@ pub struct World {
     queue: Queue,
     /// The marker of each pending change, by machine and request id.
     pub(crate) pending_changes: BTreeMap<(usize, u64), String>,
+    /// The responses that clients wait for, by request id.
+    awaited: BTreeMap<u64, Option<rhapsody_protocol::Response>>,
     /// The id of the next request of a client.
     next_request: u64,
     /// The number of clients that are still retrying a change or waiting for a paused node.
@@ -130,6 +132,7 @@ impl World {
             fingerprint: Fingerprint::from_env().filter(|_| plan.bug.is_none()),
             queue: Queue::default(),
             pending_changes: BTreeMap::new(),
+            awaited: BTreeMap::new(),
             next_request: UNTRACKED_REQUEST + 1,
             waiting_clients: 0,
             plan,

@@ -20,7 +20,7 @@ impl World {
         machine.powered = true;
         machine.boot += 1;
         machine.booted_at = self.now;
-        machine.enabled = true;
+        machine.enabled = machine.starts_at_boot;
         if machine.boot > 1 {
             self.tally.count(Fault::Restart);
         }

@@ -5,6 +5,7 @@
 
 #[cfg(debug_assertions)]
 mod bugs;
+mod procedures;
 
 use rhapsody_node::QuorumConfig;
 use rhapsody_sim::plan::{Plan, PlannedFault};

@@ -1,0 +1,101 @@
+//! Runs the shipped procedures with a fault at each step, and checks that the runs would detect planted bugs.
+//!
+//! The variables of the other random runs apply here too. `RHAPSODY_BUG=NAME` plants a bug in a replayed seed.
+
+use super::from_env;
+use rhapsody_sim::procedures::{Fault, PROCEDURES, Report, run};
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+/// Runs the seeds on all cores.
+fn run_all(seeds: Range<u64>, bug: Option<&'static str>) -> Vec<(u64, Report)> {
+    let cores = std::thread::available_parallelism().map_or(1, usize::from);
+    std::thread::scope(|scope| {
+        let share = |core| {
+            let seeds = seeds.clone().skip(core).step_by(cores);
+            scope.spawn(move || seeds.map(|seed| (seed, run(seed, bug, false))).collect::<Vec<_>>())
+        };
+        let threads: Vec<_> = (0..cores).map(share).collect();
+        threads.into_iter().flat_map(|thread| thread.join().unwrap()).collect()
+    })
+}
+
+#[test]
+fn procedures_survive_a_fault_at_any_step() {
+    if let Some(seed) = from_env("RHAPSODY_SEED") {
+        let report = run(seed, std::env::var("RHAPSODY_BUG").ok().map(|name| &*name.leak()), true);
+        println!("{}", report.log.join("\n"));
+        return assert_eq!(report.violations, [""; 0]);
+    }
+    let (first, count) =
+        (from_env("RHAPSODY_FIRST_SEED").unwrap_or(1), from_env("RHAPSODY_SEEDS").unwrap_or(500));
+    let reports = run_all(first..first + count, None);
+    let failed = reports.iter().filter(|(_, report)| !report.violations.is_empty());
+    let failed: Vec<String> = failed
+        .map(|(seed, report)| {
+            format!("{seed} {:?} {:?}: {}", report.procedure, report.hit, report.violations[0])
+        })
+        .collect();
+    assert!(
+        failed.is_empty(),
+        "{} seeds failed; replay one with RHAPSODY_SEED:\n{}",
+        failed.len(),
+        failed.join("\n")
+    );
+
+    let hits = reports.iter().filter_map(|(_, report)| Some((report.procedure, report.hit.clone()?)));
+    let hits: BTreeSet<_> = hits.map(|(procedure, (fault, step))| (procedure, step, fault)).collect();
+    let hit_count = reports.iter().filter(|(_, report)| report.hit.is_some()).count();
+    println!(
+        "{count} runs with procedures; {hit_count} had their fault, in {} combinations with a step",
+        hits.len()
+    );
+    assert!(hit_count as u64 > count / 2);
+    if count >= 20_000 {
+        for (procedure, _) in PROCEDURES {
+            let steps: BTreeSet<&String> =
+                hits.iter().filter(|hit| hit.0 == procedure).map(|hit| &hit.1).collect();
+            assert!(steps.len() > 1, "{procedure:?}");
+            for (step, fault) in steps.into_iter().flat_map(|step| Fault::ALL.map(|fault| (step, fault))) {
+                assert!(
+                    hits.contains(&(procedure, step.clone(), fault)),
+                    "no {fault:?} at {step} of {procedure:?}"
+                );
+            }
+        }
+    }
+}
+
+#[test]
+fn a_seed_gives_one_run() {
+    for seed in 1..=4 {
+        assert_eq!(run(seed, None, true).log, run(seed, None, true).log);
+    }
+}
+
+/// The known seed avoids a search as long as its run does not change.
+#[cfg(debug_assertions)]
+#[test]
+fn a_planted_bug_in_each_rule_is_noticed() {
+    for (bug, check, known) in [
+        ("KeepsNoRecord", "P1", 1),
+        ("UndoesNothing", "P1", 1),
+        ("CancelsAnywhere", "P1", 1),
+        ("PredictsNoLoss", "P2", 1),
+        ("IgnoresOtherProcedures", "P", 1),
+        ("ErasesFirst", "P3", 1),
+        ("ContinuesByItself", "P4", 1),
+        ("IgnoresLostLock", "P5", 1),
+        ("TakesNothingOver", "P6", 1),
+    ] {
+        let notices =
+            |seed: &u64| run(*seed, Some(bug), false).violations.iter().any(|text| text.contains(check));
+        let seed = [known]
+            .into_iter()
+            .chain(1..=3000)
+            .find(notices)
+            .unwrap_or_else(|| panic!("{bug} went unnoticed"));
+        assert_eq!(run(seed, None, false).violations, [""; 0], "seed {seed} fails without {bug} too");
+        println!("{bug}: seed {seed}");
+    }
+}
