@@ -4,23 +4,32 @@ use crate::child;
 use crate::ocf::is_true;
 use rhapsody_cib::{Cib, Element, nvpair};
 use std::process::{Command, Stdio};
+use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
 /// A monitor makes several calls, and they must fit into its timeout.
 const TOOL_TIMEOUT: Duration = Duration::from_secs(3);
+/// Reading the CIB and running the scheduler take longer in a large or busy cluster.
+const QUESTION_TIMEOUT: Duration = Duration::from_secs(10);
 /// The spellings of false in the CIB.
 const FALSE_VALUES: [&str; 5] = ["false", "no", "n", "off", "0"];
 
-pub fn run_tool(name: &str, args: &[&str]) -> Result<String, String> {
-    run_with_input(name, args, "")
+/// No tool runs beyond this time.
+static DEADLINE: OnceLock<Instant> = OnceLock::new();
+
+/// Keeps slow tools from running into the operation's timeout, which would count as a failure of the service.
+pub fn end_calls_within(timeout: Duration) {
+    let _ = DEADLINE.set(Instant::now() + timeout - (timeout / 8).min(Duration::from_millis(500)));
 }
 
-fn run_with_input(name: &str, args: &[&str], input: &str) -> Result<String, String> {
-    child::run(
-        Command::new(name).args(args).stdout(Stdio::piped()).stderr(Stdio::null()),
-        input,
-        TOOL_TIMEOUT,
-    )
+pub fn run_tool(name: &str, args: &[&str]) -> Result<String, String> {
+    run_with_input(name, args, "", TOOL_TIMEOUT)
+}
+
+fn run_with_input(name: &str, args: &[&str], input: &str, timeout: Duration) -> Result<String, String> {
+    let left = DEADLINE.get().map_or(timeout, |deadline| deadline.saturating_duration_since(Instant::now()));
+    let mut command = Command::new(name);
+    child::run(command.args(args).stdout(Stdio::piped()).stderr(Stdio::null()), input, timeout.min(left))
 }
 
 /// Prints the reason of a failure for the log.
@@ -39,12 +48,13 @@ pub fn notice_attribute(check: &str) -> String {
 }
 
 pub fn read_cib() -> Option<Cib> {
-    logged(run_tool("cibadmin", &["--query"]).and_then(|text| Cib::parse(&text).map_err(|e| e.to_string())))
+    let text = run_with_input("cibadmin", &["--query"], "", QUESTION_TIMEOUT);
+    logged(text.and_then(|text| Cib::parse(&text).map_err(|e| e.to_string())))
 }
 
 /// The output of the scheduler for a CIB.
 pub fn simulate(cib: &Cib) -> Option<String> {
-    logged(run_with_input("crm_simulate", &["--xml-pipe", "--run"], &cib.to_xml()))
+    logged(run_with_input("crm_simulate", &["--xml-pipe", "--run"], &cib.to_xml(), QUESTION_TIMEOUT))
 }
 
 pub fn resource(cib: &Cib, id: &str) -> Option<Element> {

@@ -93,6 +93,9 @@ struct Check<'a> {
 
 impl Check<'_> {
     fn run(&self, action: &str) -> Outcome {
+        if let Some(timeout) = self.env.operation_timeout() {
+            cluster::end_calls_within(timeout);
+        }
         // Read on demand, because a probe and a stop must work with invalid parameters.
         let settings = || Settings::read(self.env, self.kind);
         match action {

@@ -19,7 +19,10 @@ pub fn start(check: &Check, settings: &Settings) {
 pub fn monitor(check: &Check, settings: &Settings) {
     let before = check.store().load();
     let mut record = Record { state: before.state.after(&settings.attempt(), settings.limits), ..before };
-    decide_on_ban(check, settings, &mut record, before.state.is_down && !before.is_open);
+    let is_banned = before.state.is_down && !before.is_open;
+    // This stands if the scheduler gives no answer, so that a slow one stops nothing.
+    record.is_open = !is_banned;
+    decide_on_ban(check, settings, &mut record, is_banned);
     record.state.is_published &=
         record.is_open == before.is_open && is_within(REPUBLISH_INTERVAL, record.published_at_ms);
     check.publish_and_save(settings, record);

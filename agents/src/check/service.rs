@@ -4,6 +4,8 @@
 //! leave the service without a node. The check is then *open*: it runs, and only its notice tells that it is down.
 //!
 //! A failed start leaves its notice behind as the mark of a node that was tried. The first pass removes all marks.
+//!
+//! If the cluster does not tell in time whether there is another node, the service stays, and the next monitor asks again.
 
 use super::cluster::{self, FailCountWatch};
 use super::record::{Record, is_within, now_ms};
@@ -52,11 +54,10 @@ impl Subject {
         forecast::can_move(cib, &self.service, &self.check, &self.node)
     }
 
-    /// Without an answer the start fails. If that stops the service, pcsd tries it again.
     fn verdict(&self, fails_open: bool) -> Verdict {
         if cluster::is_unmanaged(&self.service) {
             Verdict::Unmanaged
-        } else if fails_open && self.can_move() == Some(false) {
+        } else if fails_open && self.can_move() != Some(true) {
             Verdict::Open
         } else {
             Verdict::Fail
@@ -75,7 +76,12 @@ impl Subject {
 }
 
 pub fn start(check: &Check, settings: &Settings) -> Result<(), Failure> {
-    let record = match await_pass(check, settings) {
+    let result = if is_still_open(check, settings) {
+        settings.attempt().map_err(|reason| (Verdict::Open, reason))
+    } else {
+        await_pass(check, settings)
+    };
+    let record = match result {
         Ok(()) => {
             if settings.fails_open {
                 remove_marks(check);
@@ -86,7 +92,7 @@ pub fn start(check: &Check, settings: &Settings) -> Result<(), Failure> {
         Err((Verdict::Unmanaged, _)) => Record::default(),
         Err((Verdict::Open, reason)) => {
             let state = State::down(&reason, settings.limits.fall);
-            Record { state, is_open: true, asked_at_ms: now_ms(), ..Record::default() }
+            Record { state, is_open: true, ..Record::default() }
         }
         Err((Verdict::Fail, reason)) => {
             if settings.fails_open {
@@ -97,6 +103,13 @@ pub fn start(check: &Check, settings: &Settings) -> Result<(), Failure> {
     };
     check.publish_and_save(settings, record);
     Ok(())
+}
+
+/// Whether an open check is started without a stop, as after a cleanup. Its service has then had its time to start.
+fn is_still_open(check: &Check, settings: &Settings) -> bool {
+    let store = check.store();
+    let record = (settings.fails_open && store.file.exists()).then(|| store.load());
+    record.is_some_and(|record| record.is_open && is_within(DEFAULT_START_TIMEOUT, record.asked_at_ms))
 }
 
 /// Repeats the attempt until it passes. Gives up if the service fails or the operation is about to time out.
@@ -127,7 +140,9 @@ fn await_pass(check: &Check, settings: &Settings) -> Result<(), (Verdict, String
             Err(latest) => reason = latest,
         }
     }
-    let verdict = verdict.and_then(|verdict| verdict.recv_timeout(margin / 4).ok()).unwrap_or(Verdict::Fail);
+    let unanswered = if settings.fails_open { Verdict::Open } else { Verdict::Fail };
+    let verdict =
+        verdict.map_or(Verdict::Fail, |verdict| verdict.recv_timeout(margin / 4).unwrap_or(unanswered));
     Err((verdict, format!("the check did not pass within {} s: {reason}", (timeout - margin).as_secs())))
 }
 
@@ -199,16 +214,18 @@ fn tolerate(check: &Check, settings: &Settings, before: Record, down: State) -> 
             return Some(Record { state: down, ..before });
         }
         // A node may have become available that was not tried yet.
-        return (subject.can_move() != Some(true)).then(|| Record {
-            state: down,
-            asked_at_ms: now_ms(),
-            ..before
-        });
+        if subject.can_move() == Some(true) {
+            ban_this_node(check);
+            return None;
+        }
+        return Some(Record { state: down, asked_at_ms: now_ms(), ..before });
     }
     if cluster::is_unmanaged(&subject.service) {
         return Some(Record { state: down, ..before });
     }
-    let cib = cluster::read_cib()?;
+    let Some(cib) = cluster::read_cib() else {
+        return settings.fails_open.then_some(Record { state: down, ..before });
+    };
     let start_timeout = restart::start_timeout(&cib, &subject.check).unwrap_or(DEFAULT_START_TIMEOUT);
     // Only one restart since the last pass counts, or a service that keeps crashing would never move.
     let starting_until_ms = match before.starting_until_ms {
@@ -222,6 +239,19 @@ fn tolerate(check: &Check, settings: &Settings, before: Record, down: State) -> 
     {
         return Some(Record { starting_until_ms, ..before });
     }
-    let is_open = settings.fails_open && forecast::would_stop(cib, &subject.service, &subject.node)?;
-    is_open.then(|| Record { state: down, is_open, asked_at_ms: now_ms(), ..before })
+    if !settings.fails_open {
+        return None;
+    }
+    match forecast::would_stop(cib, &subject.service, &subject.node) {
+        Some(false) => None,
+        Some(true) => Some(Record { state: down, is_open: true, asked_at_ms: now_ms(), ..before }),
+        None => Some(Record { state: down, ..before }),
+    }
+}
+
+/// Makes the coming failure of the monitor move the service. Otherwise it would first be restarted here, and be given
+/// its whole time to start.
+fn ban_this_node(check: &Check) {
+    let interval_ms = check.env.get("CRM_meta_interval").unwrap_or("0");
+    cluster::set_attribute(&format!("fail-count-{}#monitor_{interval_ms}", check.id()), Some("INFINITY"));
 }
