@@ -35,6 +35,18 @@ pub fn failing(cib: &Cib) -> Vec<FailingCheck> {
     Notice::all(cib).into_iter().filter(|notice| !notice.is_of_alert).filter_map(read).collect()
 }
 
+/// Whether a check leaves its resource running on the last node. One with an `on-fail` of its own does not.
+pub fn fails_open(cib: &Cib, check: Element) -> bool {
+    let default =
+        cib.op_defaults().and_then(|defaults| nvpair::value(cib, defaults, "meta_attributes", "on-fail"));
+    let is_examining =
+        |op: &Element| cib.name(*op) == "op" && matches!(cib.attr(*op, "name"), Some("start" | "monitor"));
+    let mut responses =
+        cib.descendants(check).filter(is_examining).filter_map(|op| cib.attr(op, "on-fail").or(default));
+    parameter(cib, check, "fail_open").is_some_and(boolean::is_true)
+        && responses.all(|response| response.starts_with("restart"))
+}
+
 pub(crate) fn findings(cib: &Cib, now: i64) -> Vec<Finding> {
     let mut findings = Vec::new();
     for FailingCheck { id, node, text, .. } in failing(cib).into_iter().filter(|check| check.is_down) {
@@ -100,7 +112,7 @@ fn services_without_retry(cib: &Cib) -> Vec<Finding> {
 }
 
 /// The checks of both kinds, with their ids.
-fn checks(cib: &Cib) -> impl Iterator<Item = (&str, Element)> {
+pub(crate) fn checks(cib: &Cib) -> impl Iterator<Item = (&str, Element)> {
     let is_check = |element: &Element| {
         cib.attr(*element, "provider") == Some("rhapsody")
             && matches!(cib.attr(*element, "type"), Some("ServiceCheck" | "NodeCheck"))
@@ -109,7 +121,7 @@ fn checks(cib: &Cib) -> impl Iterator<Item = (&str, Element)> {
     elements.filter(is_check).filter_map(|check| Some((cib.attr(check, "id")?, check)))
 }
 
-fn service_of(cib: &Cib, check: Element) -> Option<&str> {
+pub(crate) fn service_of(cib: &Cib, check: Element) -> Option<&str> {
     nvpair::value(cib, check, "meta_attributes", "container")
 }
 

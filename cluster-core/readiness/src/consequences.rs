@@ -6,10 +6,10 @@ use crate::fencing::Attempt;
 use crate::services::{Names, ResourceOnNode, Service};
 use crate::state::{Broken, Events, State};
 use crate::verdict::{self, NOT_RUN};
-use crate::{causes, injection, proofs, settle, text};
+use crate::{causes, fail_open, injection, proofs, settle, text};
 use rhapsody_api::readiness::{LossCause, PredictedFailure, Recovery};
 use rhapsody_cib::Cib;
-use rhapsody_scheduler::Cluster;
+use rhapsody_scheduler::{Cluster, unpack};
 use std::collections::BTreeMap;
 
 type Services = BTreeMap<String, Service>;
@@ -25,6 +25,29 @@ pub struct Consequences {
 /// Simulates `broken` on `cib`, which is the baseline's CIB or a component of it. `cluster` describes that CIB, and
 /// `before` are the services that run in it.
 pub fn simulate(
+    base: &Baseline,
+    cib: Cib,
+    cluster: &Cluster,
+    before: &Services,
+    broken: &Broken,
+) -> Consequences {
+    let copy = fail_open::applies(&cib, broken).then(|| cib.clone());
+    let strict = simulate_once(base, cib, cluster, before, broken);
+    let Some(mut cib) = copy else { return strict };
+    let mut broken = broken.clone();
+    let Some(opened) = fail_open::open(&mut cib, &mut broken, &strict.failure.lost) else { return strict };
+    let cluster = unpack(&cib, base.site.now);
+    let mut lenient = simulate_once(base, cib, &cluster, before, &broken);
+    let (lost, strictly_lost) = (&lenient.failure.lost, &strict.failure.lost);
+    if lost.len() >= strictly_lost.len() || lost.iter().any(|id| !strictly_lost.contains(id)) {
+        return strict;
+    }
+    opened.annotate(base, &mut lenient.failure, strictly_lost);
+    lenient
+}
+
+/// Like [`simulate`], as if no check failed open.
+fn simulate_once(
     base: &Baseline,
     mut cib: Cib,
     cluster: &Cluster,

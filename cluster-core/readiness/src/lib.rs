@@ -21,6 +21,7 @@ mod consequences;
 mod constraints;
 mod definitions;
 mod durations;
+mod fail_open;
 mod fault;
 mod fencing;
 mod findings;

@@ -804,3 +804,58 @@ fn a_clone_is_not_proven_if_its_only_other_instance_is_doubted() {
         [Verdict::Ready, Verdict::NotProven]
     );
 }
+
+#[test]
+fn a_clone_that_runs_everywhere_need_not_wait_for_fencing() {
+    for (meta, is_reported) in [("", false), ("clone-max=1", true), ("promotable=true", true)] {
+        let hook = dummy("hook", "{meta_attributes requires=nothing}");
+        let cluster = Cluster::with(|c| {
+            c.resources += &format!("<clone id='hooks'>{{meta_attributes {meta}}}{hook}</clone>")
+        });
+        assert_eq!(
+            cluster.check().findings.iter().any(|finding| finding.id == "no-fencing-wait@hook"),
+            is_reported,
+            "{meta}"
+        );
+    }
+}
+
+fn health_check(agent: &str, fails_open: bool, inside: &str) -> String {
+    primitive("c", agent, &format!("{{instance_attributes fail_open={fails_open}}}{inside}"))
+        .replace("heartbeat", "rhapsody")
+}
+
+#[test]
+fn a_check_that_fails_open_loses_no_service() {
+    let checked = |fails_open| {
+        Cluster::with(|c| {
+            c.resources += &health_check("ServiceCheck", fails_open, "{meta_attributes container=svc}");
+            c.attributes = vec![("n2", "fail-count-c#start_0", "INFINITY")];
+        })
+    };
+    checked(false).loses("c", &[]);
+    let failure = checked(true).fail("c");
+    assert!(failure.lost.is_empty() && failure.notes[0].contains("runs on n1 although"), "{failure:?}");
+
+    checked(false).loses("n1", &[]);
+    checked(true).loses("stop:n1", &[]);
+    let failure = checked(true).fail("n1");
+    assert!(failure.lost.is_empty() && failure.recoveries[0].after_ms > 10_000, "{failure:?}");
+    assert!(failure.unknown[0].ends_with("on n2: the check c has failed there"), "{failure:?}");
+}
+
+#[test]
+fn steering_that_fails_open_loses_no_service() {
+    let steered = |fails_open| {
+        Cluster::with(|c| {
+            c.resources +=
+                &format!("<clone id='checks'>{}</clone>", health_check("NodeCheck", fails_open, ""));
+            c.constraints = "<rsc_location id='ban' rsc='svc'><rule id='r' score='-INFINITY'>\
+                             <expression id='e' attribute='passes-c' operation='eq' value='0'/></rule></rsc_location>"
+                .to_owned();
+            c.attributes = vec![("n2", "passes-c", "0")];
+        })
+    };
+    steered(false).loses("n1", &[]);
+    assert!(steered(true).fail("n1").lost.is_empty());
+}

@@ -63,10 +63,15 @@ fn unsafe_settings(base: &Baseline) -> Vec<Finding> {
 }
 
 /// Whether the primitive is a service whose `requires` does not include fencing. That is normal for the connection to
-/// a remote node, which the embedded engine treats as an ordinary resource.
+/// a remote node, which the embedded engine treats as an ordinary resource. A clone that runs on all nodes anyway has
+/// nowhere to start.
 fn starts_without_fencing(config: &Config, primitive: ResourceIdx) -> bool {
     let resource = &config[primitive];
+    let is_everywhere = config.clone_of(primitive).is_some_and(|(_, clone)| {
+        !clone.promotable && !resource.unique && clone.max as usize >= config.nodes.len()
+    });
     matches!(resource.requires, Requires::Nothing | Requires::Quorum)
+        && !is_everywhere
         && services::name(config, primitive) == Some(resource.name.as_str())
         && resource.agent().is_some_and(|agent| agent.name != "remote")
 }
