@@ -4,10 +4,13 @@
 //! That concerns the failed starts of a resource with `retry-start=true`, and the failures of a check with
 //! `fail_open=true`. A `failure-timeout` would not do: it also lifts the ban of a bad node while the service runs well
 //! on another.
+//!
+//! [`stuck`] does the same for a service that runs, and whose check has failed open.
 
 mod plan;
+mod stuck;
 #[cfg(test)]
-mod tests;
+pub(super) mod tests;
 
 use super::simulate;
 use crate::app::App;
@@ -17,11 +20,12 @@ use crate::commands::sink::Sink;
 use crate::commands::{Ctx, Done, cib, cluster};
 use plan::{Clearing, Retry};
 use rhapsody_cib::Cib;
-use rhapsody_engine::{Scope, VersionKey, node_state};
+use rhapsody_engine::{AttributeUpdate, Scope, VersionKey, node_state};
 use rhapsody_ops::resource::check::{FAIL_OPEN, RETRY_START};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
+use stuck::{MARK_PREFIX, Spare};
 use tokio::time::Instant;
 
 const TICK: Duration = Duration::from_secs(1);
@@ -54,6 +58,7 @@ struct Watch {
     has_none: bool,
     next_due: Option<Instant>,
     outages: BTreeMap<String, Outage>,
+    stuck: stuck::Outages,
 }
 
 /// Runs for as long as pcsd does.
@@ -64,7 +69,8 @@ pub async fn run(app: Arc<App>) {
         tokio::time::sleep_until(watch.next_due.filter(|due| *due > now).map_or(tick, |due| due.min(tick)))
             .await;
         let Ok(version) = app.engine().version().await else {
-            watch = Watch::default();
+            // The pauses of a stuck service must not begin anew whenever the engine is slow.
+            watch = Watch { stuck: watch.stuck, ..Watch::default() };
             continue;
         };
         if watch.is_current(version) {
@@ -88,16 +94,18 @@ impl Watch {
         let text = cib::snapshot(ctx).await?.cib;
         self.has_none = !text.contains(RETRY_START) && !text.contains(FAIL_OPEN);
         self.next_due = None;
-        if self.has_none || !text.contains("fail-count-") {
+        if self.has_none || !(text.contains("fail-count-") || text.contains(MARK_PREFIX)) {
+            self.stuck = stuck::Outages::default();
             return Ok(());
         }
         let here = crate::cluster_files::own_name(&ctx.app);
         let find = move || {
             let cib = Cib::parse(&text).map_err(|error| error.to_string())?;
-            Ok((plan::retries(&cib), node_state::dc(&cib) == Some(here.as_str())))
+            Ok((plan::retries(&cib), stuck::surveys(&cib), node_state::dc(&cib) == Some(here.as_str())))
         };
-        let (retries, is_dc) = simulate(ctx, find).await?;
+        let (retries, surveys, is_dc) = simulate(ctx, find).await?;
         let now = Instant::now();
+        let lag = if is_dc { Duration::ZERO } else { TAKEOVER_DELAY };
         self.outages.retain(|_, outage| now < outage.due + OUTAGE_GAP);
         for Retry { service, failures, clearings } in retries {
             let outage = self.outages.entry(service.clone()).or_insert(Outage {
@@ -108,8 +116,7 @@ impl Watch {
             let is_due = outage.failures == failures && now >= outage.due;
             if is_due || outage.failures != failures {
                 outage.failures = failures;
-                outage.due =
-                    now + delay(now - outage.began) + if is_dc { Duration::ZERO } else { TAKEOVER_DELAY };
+                outage.due = now + delay(now - outage.began) + lag;
             }
             self.next_due = self.next_due.into_iter().chain([outage.due]).min();
             if is_due {
@@ -121,8 +128,31 @@ impl Watch {
                 }
             }
         }
+        for (due, spare) in self.stuck.plan(surveys, now) {
+            let is_due = now >= due + lag;
+            // A clearing that fails changes no version, and must be repeated all the same.
+            let next = if is_due { now + DELAY_MIN } else { due + lag };
+            self.next_due = self.next_due.into_iter().chain([next]).min();
+            if is_due {
+                tracing::info!("giving {} another chance, because {} still fails", spare.node, spare.check);
+                if reopen(ctx, spare).await.is_err() {
+                    tracing::warn!("cannot clear the failures on that node");
+                }
+            }
+        }
         Ok(())
     }
+}
+
+async fn reopen(ctx: &Ctx, Spare { check, node, clearings, .. }: Spare) -> Done {
+    clear(ctx, clearings).await?;
+    let mark = AttributeUpdate {
+        node: Some(node),
+        name: format!("{MARK_PREFIX}{check}"),
+        value: None,
+        dampen_ms: None,
+    };
+    ctx.app.engine().set_attribute(mark).await.map_err(|error| cluster::refused(ctx, &error))
 }
 
 /// Makes at once the retry that is pending for `id`, if there is one. `cib` is the state before its restart.

@@ -5,8 +5,9 @@ use crate::commands::resource::cleanup::forget_failures;
 use rhapsody_cib::{Cib, Element, boolean, nvpair};
 use rhapsody_engine::node_state;
 use rhapsody_host::unix_seconds;
-use rhapsody_ops::resource::check::{self, FAIL_OPEN, RETRY_START};
+use rhapsody_ops::resource::check::{self, RETRY_START};
 use rhapsody_ops::resource::tree;
+use rhapsody_readiness::checks::fails_open;
 use rhapsody_rest::resource::Cleanup;
 use rhapsody_status::effects::{self, Touch};
 use std::collections::BTreeMap;
@@ -29,11 +30,18 @@ pub struct Clearing {
     pub operation: Option<&'static str>,
 }
 
-type Actions = BTreeMap<String, Touch>;
+pub type Actions = BTreeMap<String, Touch>;
 
-struct Service {
-    members: Vec<String>,
-    checks: Vec<String>,
+/// A group, or a primitive that is in none.
+pub struct Service {
+    pub members: Vec<String>,
+    pub checks: Vec<String>,
+    /// Whether a member has `retry-start=true`.
+    pub is_retried: bool,
+    /// The failures of its checks that fail open.
+    pub of_checks: Vec<Clearing>,
+    /// Those, and the failed starts that may be retried.
+    pub of_all: Vec<Clearing>,
 }
 
 pub fn retries(cib: &Cib) -> Vec<Retry> {
@@ -43,24 +51,7 @@ pub fn retries(cib: &Cib) -> Vec<Retry> {
 }
 
 fn retry(cib: &Cib, resource: Element) -> Option<Retry> {
-    let is_set =
-        |owner, kind, name| nvpair::value(cib, owner, kind, name).and_then(boolean::parse) == Some(true);
-    let (members, checks) = (tree::primitives_in(cib, resource), check::within(cib, resource));
-    let open_checks = checks.iter().filter(|check| is_set(**check, "instance_attributes", FAIL_OPEN));
-    let of_checks: Vec<Clearing> = open_checks.flat_map(|check| failures(cib, *check, None)).collect();
-    let is_retried = |member: &&Element| {
-        [resource, **member].iter().any(|owner| is_set(*owner, "meta_attributes", RETRY_START))
-            && !has_own_response(cib, **member)
-    };
-    let of_starts =
-        members.iter().filter(is_retried).flat_map(|member| failures(cib, *member, Some("start")));
-    let of_all: Vec<Clearing> = of_starts.chain(of_checks.clone()).collect();
-    if of_all.is_empty() {
-        return None;
-    }
-
-    let ids = |elements: &[Element]| elements.iter().map(|element| tree::id(cib, *element)).collect();
-    let service = Service { members: ids(&members), checks: ids(&checks) };
+    let service = Some(Service::read(cib, resource)).filter(|service| !service.of_all.is_empty())?;
     let is_stopped = |member: &String| crate::commands::resource::active_nodes(cib, member).is_empty();
     if !service.members.iter().any(is_stopped) {
         return None;
@@ -71,38 +62,63 @@ fn retry(cib: &Cib, resource: Element) -> Option<Retry> {
     }
     // A node where only the check has failed comes first. If the nodes that cannot start the service were cleared too,
     // the check would take them for a way out, and send the service there again.
-    let mut choices =
-        [of_checks, of_all].into_iter().map(|clearings| service.useful(cib, &pending, clearings));
+    let mut choices = [&service.of_checks, &service.of_all]
+        .into_iter()
+        .map(|clearings| service.useful(cib, &pending, clearings));
     let clearings = choices.find(|clearings| !clearings.is_empty())?;
     let failures = clearings.iter().map(|clearing| identify(cib, clearing)).collect();
     Some(Retry { service: tree::id(cib, resource), failures, clearings })
 }
 
 impl Service {
+    pub fn read(cib: &Cib, resource: Element) -> Service {
+        let (members, checks) = (tree::primitives_in(cib, resource), check::within(cib, resource));
+        let open_checks = checks.iter().filter(|check| fails_open(cib, **check));
+        let of_checks: Vec<Clearing> = open_checks.flat_map(|check| failures(cib, *check, None)).collect();
+        let asks =
+            |owner| nvpair::value(cib, owner, "meta_attributes", RETRY_START).is_some_and(boolean::is_true);
+        let is_retried =
+            |member: &&Element| (asks(resource) || asks(**member)) && !has_own_response(cib, **member);
+        let retried: Vec<&Element> = members.iter().filter(is_retried).collect();
+        let of_starts = retried.iter().flat_map(|member| failures(cib, **member, Some("start")));
+        let ids = |elements: &[Element]| elements.iter().map(|element| tree::id(cib, *element)).collect();
+        Service {
+            members: ids(&members),
+            checks: ids(&checks),
+            is_retried: !retried.is_empty(),
+            of_all: of_starts.chain(of_checks.clone()).collect(),
+            of_checks,
+        }
+    }
+
+    /// Whether `actions` would interrupt another resource, which the `pending` ones would not.
+    pub fn interrupts_others(&self, actions: &Actions, pending: &Actions) -> bool {
+        actions.iter().any(|(id, touch)| {
+            let is_part = self.members.contains(id) || self.checks.contains(id);
+            !is_part && touch.stops + touch.demotes > 0 && pending.get(id) != Some(touch)
+        })
+    }
+
     /// Keeps the clearings of each node where the service would then start, without an interruption of anything else.
-    fn useful(&self, cib: &Cib, pending: &Actions, clearings: Vec<Clearing>) -> Vec<Clearing> {
+    fn useful(&self, cib: &Cib, pending: &Actions, clearings: &[Clearing]) -> Vec<Clearing> {
         let mut by_node: BTreeMap<String, Vec<Clearing>> = BTreeMap::new();
         for clearing in clearings {
-            by_node.entry(clearing.node.clone()).or_default().push(clearing);
+            by_node.entry(clearing.node.clone()).or_default().push(clearing.clone());
         }
         let is_useful = |clearings: &Vec<Clearing>| {
             let Some(actions) = actions(&cleared(cib, clearings)) else { return false };
             let starts = |id| actions.get(id).is_some_and(|touch| touch.starts > touch.stops);
-            let interrupts = |(id, touch): (&String, &Touch)| {
-                let is_part = self.members.contains(id) || self.checks.contains(id);
-                !is_part && touch.stops + touch.demotes > 0 && pending.get(id) != Some(touch)
-            };
-            self.members.iter().any(starts) && !actions.iter().any(interrupts)
+            self.members.iter().any(starts) && !self.interrupts_others(&actions, pending)
         };
         by_node.into_values().filter(is_useful).flatten().collect()
     }
 }
 
-fn actions(cib: &Cib) -> Option<Actions> {
+pub fn actions(cib: &Cib) -> Option<Actions> {
     effects::of(cib.document(), unix_seconds() as i64).ok().map(|effects| effects.touched)
 }
 
-fn cleared(cib: &Cib, clearings: &[Clearing]) -> Cib {
+pub fn cleared(cib: &Cib, clearings: &[Clearing]) -> Cib {
     let mut copy = cib.clone();
     for Clearing { resource, node, operation } in clearings.iter().cloned() {
         let (resource, node, operation) = (Some(resource), Some(node), operation.map(str::to_owned));
@@ -134,7 +150,7 @@ fn failures(cib: &Cib, primitive: Element, operation: Option<&'static str>) -> V
         .collect()
 }
 
-fn identify(cib: &Cib, clearing: &Clearing) -> String {
+pub fn identify(cib: &Cib, clearing: &Clearing) -> String {
     let times: Vec<&str> = attributes(cib, clearing, "last-failure").collect();
     format!("{}@{}@{}", clearing.resource, clearing.node, times.join(","))
 }

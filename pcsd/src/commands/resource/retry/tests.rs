@@ -2,6 +2,7 @@
 
 use super::*;
 use rhapsody_cib::nvpair;
+use rhapsody_engine::migration::set_attribute;
 use rhapsody_readiness::{Site, outlook};
 
 const AGENT: &str = "class='ocf' provider='heartbeat' type='Dummy'";
@@ -9,7 +10,7 @@ const RETRIED: &str = "<nvpair id='r' name='retry-start' value='true'/>";
 const UNIT_FAILED: [(&str, &str); 2] = [("unit#start_0", "n1"), ("unit#start_0", "n2")];
 
 /// The settled cluster of the group `shop`, its check and `db`, in which these operations have failed for good.
-fn cluster(meta: &str, constraints: &str, failures: &[(&str, &str)]) -> Cib {
+pub fn cluster(meta: &str, constraints: &str, failures: &[(&str, &str)]) -> Cib {
     let cib = Cib::parse(&format!(
         "<cib validate-with='pacemaker-3.9' epoch='1' admin_epoch='0' num_updates='0'><configuration><crm_config>\
          <cluster_property_set id='o'><nvpair id='f' name='stonith-enabled' value='false'/></cluster_property_set>\
@@ -82,4 +83,88 @@ fn a_retry_does_not_move_another_resource() {
 #[test]
 fn the_delay_grows_with_the_outage_and_stays_below_a_minute() {
     assert_eq!([0, 100, 86_400].map(|seconds| delay(Duration::from_secs(seconds)).as_secs()), [10, 25, 45]);
+}
+
+#[test]
+fn a_check_with_its_own_response_keeps_its_bans() {
+    let mut cib = cluster("", "", &[("check#start_0", "n1"), ("check#start_0", "n2")]);
+    assert_eq!(cleared(&cib).len(), 2);
+    let check = rhapsody_ops::ids::find(&cib, "check").unwrap();
+    let operations = cib.append(check, "operations");
+    let monitor = cib.append(operations, "op");
+    for (name, value) in [("id", "op"), ("name", "monitor"), ("interval", "10s"), ("on-fail", "stop")] {
+        cib.set_attr(monitor, name, value);
+    }
+    assert!(cleared(&cib).is_empty());
+}
+
+/// The cluster in which `failure` bans n2, and the check is down on `nodes`. The service runs on n1.
+fn failing(meta: &str, constraints: &str, failure: &str, nodes: &[&str]) -> Cib {
+    let mut cib = cluster(meta, constraints, &[(failure, "n2")]);
+    for node in nodes {
+        set_attribute(&mut cib, node, "#check-failing-check", "3/3 no answer");
+    }
+    cib
+}
+
+/// In how many seconds after `now` n2 gets a new chance.
+fn chance(outages: &mut stuck::Outages, cib: &Cib, now: Instant) -> Option<u64> {
+    let planned = outages.plan(stuck::surveys(cib), now);
+    assert!(planned.iter().all(|(_, spare)| spare.node == "n2"));
+    planned.first().map(|(due, _)| (*due - now).as_secs())
+}
+
+fn first_chance(cib: &Cib) -> Option<u64> {
+    chance(&mut stuck::Outages::default(), cib, Instant::now())
+}
+
+#[test]
+fn a_ban_from_before_the_outage_is_lifted_at_once() {
+    assert_eq!(first_chance(&failing(RETRIED, "", "unit#start_0", &["n1"])), Some(0));
+    assert_eq!(first_chance(&failing("", "", "check#start_0", &["n1"])), Some(0));
+    assert_eq!(first_chance(&failing(RETRIED, "", "unit#start_0", &[])), None, "the service works");
+    assert_eq!(first_chance(&failing("", "", "unit#start_0", &["n1"])), None, "Pacemaker's rule");
+}
+
+#[test]
+fn a_ban_stays_if_the_service_would_not_move() {
+    let ban = "<rsc_location id='l' rsc='shop' node='n2' score='-INFINITY'/>";
+    assert_eq!(first_chance(&failing(RETRIED, ban, "unit#start_0", &["n1"])), None);
+    for (name, value) in [("is-managed", "false"), ("maintenance", "true")] {
+        let mut cib = failing(RETRIED, "", "unit#start_0", &["n1"]);
+        let meta = rhapsody_ops::ids::find(&cib, "m").unwrap();
+        nvpair::set(&mut cib, meta, name, value);
+        assert_eq!(first_chance(&cib), None, "{name}");
+    }
+}
+
+#[test]
+fn a_start_that_fails_again_is_no_old_failure() {
+    let (mut outages, now) = (stuck::Outages::default(), Instant::now());
+    let mut cib = failing(RETRIED, "", "unit#start_0", &["n1"]);
+    assert_eq!(chance(&mut outages, &cib, now), Some(0));
+    set_attribute(&mut cib, "n2", "last-failure-unit#start_0", &rhapsody_host::unix_seconds().to_string());
+    assert_eq!(chance(&mut outages, &cib, now), Some(40));
+}
+
+#[test]
+fn a_tried_node_is_tried_again_after_pauses_that_grow_until_the_check_passes() {
+    let on = |nodes| failing(RETRIED, "", "check#start_0", nodes);
+    let (stuck, moving, healthy) = (on(&["n1", "n2"]), on(&["n2"]), on(&[]));
+    let (mut outages, mut now) = (stuck::Outages::default(), Instant::now());
+    for pause_s in [40, 80, 240, 720] {
+        assert_eq!(chance(&mut outages, &stuck, now), Some(pause_s));
+        now += Duration::from_secs(pause_s);
+        assert_eq!(chance(&mut outages, &moving, now), None);
+    }
+    assert_eq!(chance(&mut outages, &healthy, now), None);
+    assert_eq!(chance(&mut outages, &stuck, now), Some(40));
+}
+
+#[test]
+fn a_tried_node_is_tried_again_only_on_request_and_if_nothing_else_is_interrupted() {
+    assert_eq!(first_chance(&failing("", "", "check#start_0", &["n1", "n2"])), None);
+    let follower = "<rsc_colocation id='w' rsc='db' with-rsc='shop' score='INFINITY'/>";
+    assert_eq!(first_chance(&failing(RETRIED, follower, "check#start_0", &["n1", "n2"])), None);
+    assert_eq!(first_chance(&failing(RETRIED, follower, "check#start_0", &["n1"])), Some(0));
 }
