@@ -47,3 +47,17 @@ pub fn check_command_has_shell_syntax(character: char) -> Message {
     );
     Message::new(code::CHECK_COMMAND_HAS_SHELL_SYNTAX, text).with("character", character.to_string())
 }
+
+/// `part` is a member of the resource, or a check of one.
+pub fn resource_part_is_disabled(id: &str, part: &str) -> Message {
+    let text = format!(
+        "not all of '{id}' runs, because '{part}' is disabled; see 'rhapsody resource enable {part}'"
+    );
+    Message::new(code::RESOURCE_PART_IS_IDLE, text).with("resource_id", id).with("part_id", part)
+}
+
+/// As [`resource_part_is_disabled`], for a check whose monitor is paused.
+pub fn resource_check_is_in_maintenance(id: &str, check: &str) -> Message {
+    let text = format!("it is not known whether '{id}' works, because its check '{check}' is in maintenance");
+    Message::new(code::RESOURCE_PART_IS_IDLE, text).with("resource_id", id).with("part_id", check)
+}

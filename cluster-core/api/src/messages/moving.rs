@@ -95,6 +95,22 @@ pub fn resource_move_not_affecting_resource(id: &str) -> Message {
     resource_message(code::RESOURCE_MOVE_NOT_AFFECTING_RESOURCE, id, text)
 }
 
+/// As [`resource_move_not_affecting_resource`], when the fail counts of the `failed` resources keep it off `nodes`.
+pub fn resource_move_blocked_by_failures(
+    id: &str,
+    nodes: &BTreeSet<String>,
+    failed: &BTreeSet<String>,
+) -> Message {
+    let text = format!(
+        "Resource '{id}' cannot move, because of the fail count of {} on {}; after the repair, run \
+         'rhapsody resource cleanup {}'",
+        quoted(failed),
+        node_phrase(nodes),
+        failed.first().map_or(id, String::as_str)
+    );
+    resource_message(code::RESOURCE_MOVE_NOT_AFFECTING_RESOURCE, id, text)
+}
+
 /// As [`resource_move_not_affecting_resource`], when an earlier move has left its constraint.
 pub fn resource_move_not_affecting_resource_again(id: &str) -> Message {
     let text =

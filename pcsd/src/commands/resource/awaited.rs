@@ -34,6 +34,8 @@ pub struct Expectation {
     resources: Vec<Awaited>,
     /// True if the command names the resources. Their location is then reported on success too.
     are_named: bool,
+    /// The resource of a restart, whose members are in `resources`.
+    restarted: Option<String>,
 }
 
 /// The outcome for one resource.
@@ -51,12 +53,13 @@ struct Evaluation {
     /// How long it is worth waiting for the shortfalls to end by themselves. It is zero if one of them will not.
     grace: Duration,
     running_units: Vec<units::RunningUnit>,
+    warnings: Vec<Message>,
 }
 
 impl Expectation {
     /// Expects only an idle cluster.
     pub fn nothing() -> Expectation {
-        Expectation { old: Cib::empty(), resources: Vec::new(), are_named: false }
+        Expectation { old: Cib::empty(), resources: Vec::new(), are_named: false, restarted: None }
     }
 
     /// The expectation of a command that turns `old` into `new`.
@@ -65,7 +68,7 @@ impl Expectation {
             return Expectation::of_difference(old, new);
         }
         let resources = rhapsody_ops::awaited(&step.command, step.params.clone(), new);
-        Expectation { old: old.clone(), resources, are_named: true }
+        Expectation { old: old.clone(), resources, are_named: true, restarted: None }
     }
 
     /// The expectation of a command that names one resource.
@@ -74,6 +77,7 @@ impl Expectation {
             old: old.clone(),
             resources: vec![Awaited { resource: id.to_owned(), wish }],
             are_named: true,
+            restarted: None,
         }
     }
 
@@ -90,7 +94,7 @@ impl Expectation {
             Some(Awaited { resource, wish })
         };
         let resources = before.primitives(id).into_iter().filter_map(awaited).collect();
-        Expectation { old: old.clone(), resources, are_named: true }
+        Expectation { old: old.clone(), resources, are_named: true, restarted: Some(id.to_owned()) }
     }
 
     /// The expectation for the resources that `new` adds or changes.
@@ -101,14 +105,14 @@ impl Expectation {
         let after = top_level(new).map(|resource| definition(new, resource));
         let changed = after.filter(|(id, xml)| before.get(id) != Some(xml));
         let resources = changed.map(|(resource, _)| Awaited { resource, wish: Wish::Any }).collect();
-        Expectation { old: old.clone(), resources, are_named: false }
+        Expectation { old: old.clone(), resources, are_named: false, restarted: None }
     }
 
     /// The expectation of a file that describes the whole configuration. A failure of an unchanged resource counts too.
     pub fn of_configuration(old: &Cib, new: &Cib) -> Expectation {
         let resources =
             top_level(new).map(|resource| Awaited { resource: tree::id(new, resource), wish: Wish::Any });
-        Expectation { old: old.clone(), resources: resources.collect(), are_named: false }
+        Expectation { old: old.clone(), resources: resources.collect(), are_named: false, restarted: None }
     }
 
     /// Waits for an idle cluster and reports where the resources are. Fails if one is not in its requested state.
@@ -151,9 +155,10 @@ impl Expectation {
         let shared = Arc::new(self);
         loop {
             let (expectation, cib) = (shared.clone(), current(ctx).await?);
-            let Evaluation { mut findings, grace, running_units } =
+            let Evaluation { mut findings, grace, running_units, warnings } =
                 simulate(ctx, move || Ok(expectation.evaluate(&cib))).await?;
             if Instant::now() + POLL_INTERVAL > deadline.min(idle_since + grace) {
+                warnings.into_iter().for_each(|warning| ctx.warning(warning));
                 units::watch(ctx, running_units, &mut findings).await;
                 return Ok(findings);
             }
@@ -182,8 +187,17 @@ impl Expectation {
             let reason = explanation::reason(&after, &shortfall, resource, may_schedule);
             findings.push(Finding { location: after.location(subject), reason: Some(reason) });
         }
+        let to_run = self
+            .resources
+            .iter()
+            .filter(|awaited| matches!(awaited.wish, Wish::Running | Wish::Moved { .. }));
+        let warnings = match &self.restarted {
+            Some(id) => after.idle_parts(id),
+            None => to_run.flat_map(|awaited| after.idle_parts(&awaited.resource)).collect(),
+        };
         Evaluation {
             findings,
+            warnings,
             grace: graces.into_iter().min().unwrap_or_default(),
             running_units: units::running(&self.resources, cib),
         }

@@ -2,19 +2,25 @@
 //! removed.
 
 use super::awaited::Expectation;
+use super::cleanup::forget_failures;
 use super::undo_log::UndoEntry;
-use super::{Consequences, Roles, Step, Trial, constraint_ids, effects_of, nodes_in_roles, primitives_of};
+use super::{
+    Consequences, Roles, Step, Trial, constraint_ids, effects_of, nodes_in_roles, primitives_of, simulate,
+};
 use crate::commands::cib::current;
 use crate::commands::preview::Scenario;
 use crate::commands::rolling::advice;
 use crate::commands::{Ctx, Done, Stop, commit, wait};
-use rhapsody_api::messages;
+use rhapsody_api::{Message, messages};
 use rhapsody_cib::Cib;
+use rhapsody_engine::node_state;
+use rhapsody_host::unix_seconds;
 use rhapsody_ops::awaited::Wish;
 use rhapsody_ops::resource::moving::Request;
 use rhapsody_ops::table;
-use rhapsody_rest::resource::Move;
+use rhapsody_rest::resource::{Cleanup, Move};
 use rhapsody_rest::wait::Wait;
+use rhapsody_status::effects;
 use std::collections::BTreeSet;
 
 pub async fn autoclean(ctx: &Ctx, params: Move) -> Done {
@@ -112,13 +118,10 @@ async fn simulate_move(
     let Consequences { affected, effects } = trial.simulate(ctx).await?;
     let after_move =
         Cib::parse(&effects.after.to_xml()).map_err(|error| ctx.stop(messages::cib_simulate_error(error)))?;
-    let predicted_nodes = nodes_of_moved_role(&after_move, params);
-    let moves = match &params.node {
-        Some(node) => predicted_nodes.contains(node),
-        None => predicted_nodes != *current_nodes && !predicted_nodes.is_empty(),
-    };
-    if !moves {
-        return Err(ctx.stop(messages::resource_move_not_affecting_resource(id)));
+    if !has_moved(&after_move, params, current_nodes) {
+        let (cib, nodes) = (trial.new.clone(), current_nodes.clone());
+        let params = Move { resource_id: id.clone(), node: params.node.clone(), ..*params };
+        return Err(ctx.stop(simulate(ctx, move || Ok(why_not_moved(&cib, &params, &nodes))).await?));
     }
     let others: BTreeSet<String> = affected.into_keys().filter(|other| !requested.contains(other)).collect();
     if params.strict && !others.is_empty() {
@@ -127,8 +130,60 @@ async fn simulate_move(
     Ok(after_move)
 }
 
+fn has_moved(after: &Cib, params: &Move, current_nodes: &BTreeSet<String>) -> bool {
+    let nodes = nodes_of_moved_role(after, params);
+    match &params.node {
+        Some(node) => nodes.contains(node),
+        None => nodes != *current_nodes && !nodes.is_empty(),
+    }
+}
+
+/// Names fail counts as the cause if the resource would move without them. `cib` has the move's constraint.
+fn why_not_moved(cib: &Cib, params: &Move, current_nodes: &BTreeSet<String>) -> Message {
+    let id = &params.resource_id;
+    let mut cleaned = cib.clone();
+    forget_failures(&mut cleaned, &Cleanup::default(), None);
+    let after = effects::of(cleaned.document(), unix_seconds() as i64).ok();
+    let after = after.and_then(|effects| Cib::parse(&effects.after.to_xml()).ok());
+    let moved = after.filter(|after| has_moved(after, params, current_nodes));
+    let targets = &moved.map(|after| nodes_of_moved_role(&after, params)).unwrap_or_default() - current_nodes;
+    let states = targets.iter().filter_map(|node| cib.node_state(node));
+    let failed: BTreeSet<String> = states
+        .flat_map(|state| node_state::attributes(cib, state))
+        .filter_map(|(name, _)| Some(name.strip_prefix("fail-count-")?.split(['#', ':']).next()?.to_owned()))
+        .collect();
+    if failed.is_empty() {
+        return messages::resource_move_not_affecting_resource(id);
+    }
+    // Without failures of its own, it follows a resource that has some.
+    let own = &failed & &primitives_of(cib, std::slice::from_ref(id));
+    messages::resource_move_blocked_by_failures(id, &targets, if own.is_empty() { &failed } else { &own })
+}
+
 /// The id of the location constraint that only `new` has.
 fn new_constraint(old: &Cib, new: &Cib) -> Option<String> {
     let existing: BTreeSet<String> = constraint_ids(old).into_iter().collect();
     constraint_ids(new).into_iter().filter(|id| !existing.contains(id)).min()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::retry::tests::cluster;
+    use super::*;
+
+    #[test]
+    fn a_fail_count_is_blamed_only_if_it_is_the_cause() {
+        let refusal = |constraints: &str, failure: &str| {
+            let cib = cluster("", constraints, &[(failure, "n2"), ("db#monitor_10000", "n2")]);
+            let params =
+                Move { resource_id: "shop".to_owned(), node: Some("n2".to_owned()), ..Move::default() };
+            why_not_moved(&cib, &params, &BTreeSet::from(["n1".to_owned()])).message
+        };
+        let location = |score| format!("<rsc_location id='l' rsc='shop' node='n2' score='{score}'/>");
+        for id in ["unit", "check"] {
+            let text = refusal(&location("INFINITY"), &format!("{id}#start_0"));
+            assert!(text.contains(&format!("fail count of '{id}' on node 'n2'")), "{text}");
+        }
+        assert!(refusal(&location("-INFINITY"), "unit#start_0").contains("another constraint"));
+    }
 }

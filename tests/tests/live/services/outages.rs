@@ -41,7 +41,8 @@ print(min(failed, default=0), max(failed, default=0))
 const SERVICES: [(&str, &str, u16); 2] = [("plain", "10.77.0.101", 8081), ("checked", "10.77.0.102", 8082)];
 const CHECK: &str = "url=http://127.0.0.1:8082/";
 const START_S: f64 = 3.0;
-/// The shortest pause before a failed start is tried again, and the time to notice that it is over.
+/// The shortest pause before a failed start is tried again, and the time to notice that it is over. A fault can end just
+/// after a start has failed, so an outage can be longer by this much.
 const RETRY_PAUSE_S: f64 = 12.0;
 
 fn site(name: &str, engine: &str, check_options: &str) -> Option<Cluster> {
@@ -223,6 +224,62 @@ fn a_service_stays_on_its_last_node(engine: &str) {
     assert!(c.view("n1").unwrap().running("checked-unit").is_empty());
 }
 
+fn a_service_reaches_a_repaired_node(engine: &str) {
+    let Some(c) = site("repaired", engine, "interval=1s timeout=1s start_timeout=10s") else { return };
+    let first = &holder(&c, "checked-unit");
+    let second = &c.other_than(&[first]);
+    let fails_on = |node: &str| {
+        c.shows("n1", "rhapsody cluster check", &[&format!("the check checked-check fails on {node}")])
+    };
+    let answers_from = |node: &str, limit_s: u64, what: &str| {
+        let began = Instant::now();
+        until(what, Duration::from_secs(limit_s), || {
+            let answer = c.on("client", "curl -s -m 1 -w %{http_code} http://10.77.0.102:8082/").all();
+            let is_there = c.view("n1")?.running("checked-unit") == [node];
+            if answer.contains("200") && is_there { Ok(()) } else { Err(answer) }
+        });
+        println!("{engine}: {what}: {:.1} s", began.elapsed().as_secs_f64());
+        rhapsody(&c, "resource enable checked --wait=60");
+    };
+    let only_bad = |node: &str| {
+        everywhere(&c, "rm -f /srv/bad");
+        c.ok(node, "touch /srv/bad");
+    };
+
+    only_bad(first);
+    answers_from(second, 60, "a hang, without a ban");
+    c.refused("n1", &format!("rhapsody resource move checked {first}"), &["fail count of 'checked-check'"]);
+    only_bad(second);
+    answers_from(first, 60, "a hang, with the check's old ban");
+
+    // The failed start on the other node is left behind, as after a retry.
+    rhapsody(&c, "resource cleanup checked");
+    rhapsody(&c, "status wait 60");
+    c.ok(second, "rm /srv/bad /srv/database; touch /srv/migrates");
+    c.refused("n1", &format!("rhapsody resource move checked {second}"), &["checked-unit"]);
+    c.ok(second, "touch /srv/database; rm /srv/migrates");
+    only_bad(first);
+    answers_from(second, 60, "a hang, with an old failed start");
+
+    rhapsody(&c, "resource cleanup checked");
+    rhapsody(&c, "status wait 60");
+    everywhere(&c, "rm -f /srv/bad /srv/database");
+    fails_on(first);
+    c.ok(second, "touch /srv/database");
+    answers_from(second, 60, "the backend returns for the other node");
+
+    // This leaves the check's failed monitor on the node where the service stays, so the cleanup starts the check again.
+    rhapsody(&c, "resource meta checked retry-start=false");
+    c.ok(first, "touch /srv/migrates");
+    rhapsody(&c, "resource cleanup checked");
+    c.refused("n1", &format!("rhapsody resource move checked {first}"), &["checked-unit"]);
+    c.ok(first, "touch /srv/database");
+    only_bad(second);
+    fails_on(second);
+    rhapsody(&c, "resource cleanup checked");
+    answers_from(first, 30, "a cleanup");
+}
+
 fn steering_can_fail_open(engine: &str) {
     let Some(c) = cluster("steer-open", engine) else { return };
     let reaches = |node: &str| drop(c.see("n1", node, 60, |v| v.running("vip") == [node]));
@@ -255,4 +312,9 @@ fn steering_can_fail_open(engine: &str) {
     reaches("n1");
 }
 
-on_both_engines!(a_check_makes_no_outage_worse, a_service_stays_on_its_last_node, steering_can_fail_open);
+on_both_engines!(
+    a_check_makes_no_outage_worse,
+    a_service_stays_on_its_last_node,
+    a_service_reaches_a_repaired_node,
+    steering_can_fail_open
+);

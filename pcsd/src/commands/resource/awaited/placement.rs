@@ -137,6 +137,26 @@ impl<'a> Placement<'a> {
         check::of_service(self.cib, id).into_iter().map(|check| tree::id(self.cib, check)).collect()
     }
 
+    /// The warnings about those parts of a running resource for which nothing waits.
+    pub fn idle_parts(&self, id: &str) -> Vec<Message> {
+        if !self.runs(id) || self.has_target_role(self.element(id), Role::Stopped) {
+            return Vec::new();
+        }
+        let (disabled, enabled): (Vec<_>, Vec<_>) =
+            self.primitives(id).into_iter().partition(|member| self.is_disabled(member));
+        // The first disabled member of a group stops those after it.
+        let mut warnings =
+            Vec::from_iter(disabled.first().map(|part| messages::resource_part_is_disabled(id, part)));
+        for check in enabled.iter().flat_map(|member| self.checks(member)) {
+            if self.is_disabled(&check) {
+                warnings.push(messages::resource_part_is_disabled(id, &check));
+            } else if self.instances(&check).iter().any(|instance| instance.maintenance) {
+                warnings.push(messages::resource_check_is_in_maintenance(id, &check));
+            }
+        }
+        warnings
+    }
+
     /// The state of a health check that runs, and does not pass.
     pub fn failing_check(&self, id: &str) -> Option<&FailingCheck> {
         self.failing_checks.iter().find(|check| check.id == id)

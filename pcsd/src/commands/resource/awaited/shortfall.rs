@@ -26,13 +26,18 @@ impl Shortfall {
 
     fn of_checks(awaited: &Awaited, after: &Placement) -> Option<Shortfall> {
         let members = after.primitives(&awaited.resource).into_iter();
-        let serving =
-            members.filter(|id| awaited.wish != Wish::Stopped && after.should_run(id) && after.runs(id));
+        // Only a command that asks for a running resource expects something of an unmanaged one.
+        let is_expected = |id: &String| match awaited.wish {
+            Wish::Stopped => false,
+            Wish::Running => !after.is_disabled(id),
+            _ => after.should_run(id),
+        };
+        let serving = members.filter(|id| is_expected(id) && after.runs(id));
         // The awaited resource may be a check itself.
         let checks = serving.flat_map(|id| after.checks(&id).into_iter().chain([id]));
-        checks.filter(|id| after.should_run(id)).find_map(|id| match after.failing_check(&id) {
+        checks.filter(is_expected).find_map(|id| match after.failing_check(&id) {
             Some(_) => Some(Shortfall::Failing(id)),
-            None => (!after.runs(&id)).then_some(Shortfall::Stopped(id)),
+            None => (after.should_run(&id) && !after.runs(&id)).then_some(Shortfall::Stopped(id)),
         })
     }
 

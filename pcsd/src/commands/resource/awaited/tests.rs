@@ -181,6 +181,42 @@ fn a_service_runs_only_if_its_check_passes() {
         let reason = first_reason(&Expectation::of_resource(id, wish, &failing), &failing);
         assert_eq!(reason.unwrap(), "the check c fails on n1: HTTP status 503");
     }
+
+    let mut unmanaged = failing;
+    let section = unmanaged.rsc_defaults_mut();
+    let defaults = rhapsody_cib::nvpair::block_mut(&mut unmanaged, section, "meta_attributes");
+    rhapsody_cib::nvpair::set(&mut unmanaged, defaults, "is-managed", "false");
+    let reason = |wish| first_reason(&Expectation::of_resource("g", wish, &unmanaged), &unmanaged);
+    assert_eq!(reason(Wish::Running).unwrap(), "the check c fails on n1: HTTP status 503");
+    assert_eq!(reason(Wish::Any), None);
+}
+
+#[test]
+fn a_part_that_is_not_awaited_is_named() {
+    let (disabled, paused) = (meta("target-role", "Stopped"), meta("maintenance", "true"));
+    let history = [started("a", "n1"), started("b", "n1"), started("c", "n1")];
+    for (of_member, of_check, running, expected) in [
+        ("", "", 3, None),
+        (disabled.as_str(), "", 1, Some("'b' is disabled")),
+        ("", disabled.as_str(), 2, Some("'c' is disabled")),
+        ("", paused.as_str(), 3, Some("'c' is in maintenance")),
+    ] {
+        let resources = format!(
+            "<group id='g'>{}<primitive id='b' {AGENT}>{of_member}</primitive></group>\
+             <primitive id='c' class='ocf' provider='rhapsody' type='ServiceCheck'>{}{of_check}</primitive>",
+            primitive("a"),
+            meta("container", "b")
+        );
+        let cib = cib(&resources, &history[..running]);
+        for expectation in [
+            Expectation::of_resource("g", Wish::Running, &cib),
+            Expectation::of_restart("g", Wish::Any, &cib),
+        ] {
+            let warnings = expectation.evaluate(&cib).warnings;
+            assert_eq!(warnings.len(), expected.iter().len(), "{expected:?}");
+            assert!(warnings.iter().zip(expected).all(|(warning, text)| warning.message.contains(text)));
+        }
+    }
 }
 
 #[test]
