@@ -20,6 +20,9 @@ use std::time::Duration;
 /// reported.
 const SEND_TIMEOUT: Duration = Duration::from_secs(20);
 
+/// A message that is older than this says so, because it describes the cluster as it was.
+const LATE_S: u64 = 10;
+
 /// Sends one alert.
 pub type Program = fn(&Alert) -> Result<(), Failed>;
 
@@ -49,6 +52,21 @@ impl Alert {
 
     /// The message for a human reader.
     fn text(&self) -> String {
+        self.text_at(rhapsody_host::unix_seconds())
+    }
+
+    fn text_at(&self, now_s: u64) -> String {
+        let text = self.event_text();
+        let age = match self.event_field("timestamp_epoch").parse().map(|time_s| now_s.saturating_sub(time_s))
+        {
+            Err(_) | Ok(..=LATE_S) => return text,
+            Ok(seconds @ ..120) => format!("{seconds} s"),
+            Ok(seconds) => format!("{} min", seconds / 60),
+        };
+        format!("{}. This message is {age} late.", text.trim_end_matches('.'))
+    }
+
+    fn event_text(&self) -> String {
         let node = self.event_field("node");
         let description = self.event_field("desc");
         match self.event_field("kind") {
@@ -98,5 +116,14 @@ mod tests {
         assert!(Alert::from_pairs(&[("CRM_alert_kind", "failover")]).is_selected());
         assert!(!Alert::from_pairs(&[("CRM_alert_kind", "node")]).is_selected());
         assert!(Alert::from_pairs(&[("CRM_alert_kind", "node"), ("events", "all")]).is_selected());
+    }
+
+    #[test]
+    fn a_message_that_was_held_back_tells_its_age() {
+        let variables = [("CRM_alert_desc", "shop is down."), ("CRM_alert_timestamp_epoch", "1000")];
+        let text_at = |now_s| Alert::from_pairs(&variables).text_at(now_s);
+        assert_eq!([text_at(5), text_at(1005)], ["shop is down."; 2]);
+        assert_eq!(text_at(1031), "shop is down. This message is 31 s late.");
+        assert_eq!(text_at(1300), "shop is down. This message is 5 min late.");
     }
 }

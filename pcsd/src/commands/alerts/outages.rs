@@ -58,7 +58,9 @@ impl Outages {
         have_worked.retain(|id| !matches!(services.states.get(id), None | Some(State::Unwatched)));
         self.outages.retain(|id, outage| match services.states.get(id) {
             None => false,
-            Some(State::Up { .. } | State::Unwatched) => outage.is_announced,
+            Some(State::Up { .. }) => outage.is_announced,
+            // Its cause would count as old if the outage began anew after a maintenance.
+            Some(State::Unwatched) => outage.is_announced || outage.cause.is_some(),
             Some(State::Doubtful | State::Down { .. }) => true,
         });
         for (id, state) in &services.states {
@@ -72,6 +74,9 @@ impl Outages {
             let Some(outage) = self.outages.get_mut(id) else { continue };
             outage.back_ms = matches!(state, State::Up { .. }).then(|| outage.back_ms.unwrap_or(now_ms));
             if let State::Down { cause, .. } = state {
+                if matches!(self.services.states.get(id), Some(State::Unwatched)) {
+                    outage.caused_ms = now_ms;
+                }
                 outage.note_cause(cause.as_ref(), have_worked.contains(id), now_ms);
                 // An earlier pcsd has reported what was down before this one began.
                 outage.is_announced |= is_first && outage.cause.is_some();
@@ -93,6 +98,13 @@ impl Outages {
         {
             outage.since_ms = outage.since_ms.min(Some(began_ms));
         }
+    }
+
+    /// Notes that a message has called this resource lost, so that the return of its service gets one too.
+    pub fn await_return(&mut self, resource: &str, began_ms: u64) {
+        let Some(service) = self.services.owners.get(resource) else { return };
+        let outage = Outage { since_ms: Some(began_ms), ..Outage::default() };
+        self.outages.entry(service.clone()).or_insert(outage).is_announced = true;
     }
 
     /// Whether there is something that deserves a message of its own.
@@ -201,7 +213,7 @@ fn shortened(mut sentences: Vec<String>, state: &str) -> Vec<String> {
 }
 
 /// The states are sampled, so there are no fractions of a second.
-pub fn duration(ms: u64) -> String {
+fn duration(ms: u64) -> String {
     match ms / 1000 {
         seconds @ ..600 => format!("{seconds} s"),
         seconds @ ..7200 => format!("{} min", seconds / 60),
@@ -284,6 +296,19 @@ pub mod tests {
     fn a_return_is_reported_after_a_restart_of_pcsd_and_after_a_repair() {
         let states = [down("broken"), down("broken"), down("broken"), State::Unwatched, up(), up()];
         assert_eq!(messages(states), ["150: shop is back on n1"]);
+    }
+
+    #[test]
+    fn an_outage_goes_on_through_a_maintenance() {
+        let failed = || State::Down {
+            is_running: false,
+            cause: Some(Cause { failed_at_ms: Some(110_000), ..Cause::new("broken".to_owned()) }),
+        };
+        let states = [up(), failed()].into_iter().chain((0..4).map(|_| State::Unwatched));
+        assert_eq!(
+            messages(states.chain([failed(), failed(), failed(), up(), up()])),
+            ["180: shop is down for 70 s: broken", "200: shop is back on n1 after 80 s"]
+        );
     }
 
     #[test]

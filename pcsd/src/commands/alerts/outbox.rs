@@ -1,7 +1,6 @@
 //! Delivers messages in the background. Each recipient has its own queue, so that it gets them in order, and delays
 //! nobody else while it is unreachable. The queues are in memory, and end with pcsd.
 
-use super::outages::duration;
 use super::programs::{self, Message};
 use super::watch::current_cib;
 use crate::app::App;
@@ -10,9 +9,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::mpsc::{self, UnboundedReceiver, UnboundedSender};
-
-/// A message that is older than this says so, because it describes the cluster as it was.
-const LATE_MS: u64 = 60_000;
 
 /// The queues by the id of their target. The rate limit of the messages bounds their length.
 #[derive(Default)]
@@ -54,10 +50,6 @@ async fn deliver(app: &App, Letter { mut target, message, posted }: Letter) {
             let mut current = programs::enabled_targets(cib, None).into_iter().filter(Target::is_built_in);
             let Some(current) = current.find(|current| current.id == target.id) else { return };
             target = current;
-        }
-        let mut message = message.clone();
-        if age_ms() > LATE_MS {
-            message.text += &format!(" This message is {} late.", duration(age_ms()));
         }
         let Some(attempt) = programs::run(app, &target, &message).await else { return };
         if let Some(cib) = &cib {

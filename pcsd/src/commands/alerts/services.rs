@@ -132,8 +132,10 @@ struct Reader<'a> {
     services: &'a Services,
 }
 
+/// The status shows a resource on its node as soon as its start is pending, although that may yet fail.
 fn is_working(resource: &Resource) -> bool {
     (!resource.failed || resource.failure_ignored)
+        && !matches!(resource.pending, Some("Starting" | "Promoting"))
         && resource.nodes.iter().any(|node| node.online && !node.unclean)
 }
 
@@ -265,6 +267,8 @@ mod tests {
         <primitive id='power' class='stonith' type='fence_ipmilan'/>";
     const ONLINE: &str = "in_ccm='true' crmd='online' join='member' expected='member'";
     const LOST: &str = "in_ccm='false' crmd='offline' join='down' expected='member'";
+    /// The exit code of an operation that has not finished.
+    const PENDING: i32 = 193;
     const RUNNING: &[(&str, &str, i32)] =
         &[("address", "start", 0), ("unit", "start", 0), ("check", "start", 0)];
 
@@ -277,10 +281,11 @@ mod tests {
         fencing: &[FenceEvent],
     ) -> String {
         let entry = |(id, task, rc): &(&str, &str, i32)| {
+            let status = if *rc == PENDING { -1 } else { 0 };
             format!(
                 "<lrm_resource id='{id}' class='ocf' provider='heartbeat' type='Dummy'>
                    <lrm_rsc_op id='{id}_last_0' operation_key='{id}_{task}_0' operation='{task}' call-id='1' rc-code='{rc}'
-                     op-status='0' interval='0' transition-key='1:1:0:x' last-rc-change='9' exit-reason='no login with hunter2'/>
+                     op-status='{status}' interval='0' transition-key='1:1:0:x' last-rc-change='9' exit-reason='no login with hunter2'/>
                  </lrm_resource>"
             )
         };
@@ -323,6 +328,14 @@ mod tests {
             describe(SHOP, ONLINE, &[RUNNING[0], ("unit", "start", 1)], "", &[]),
             "shop false: the start of unit has failed on n2 (no login with ****)"
         );
+    }
+
+    #[test]
+    fn a_start_that_is_pending_ends_no_outage() {
+        let of_unit = [RUNNING[0], ("unit", "start", PENDING)];
+        assert_eq!(describe(SHOP, ONLINE, &of_unit, "", &[]), "shop false: ");
+        let of_check = [RUNNING[0], RUNNING[1], ("check", "start", PENDING)];
+        assert_eq!(describe(SHOP, ONLINE, &of_check, "", &[]), "shop true: ");
     }
 
     #[test]

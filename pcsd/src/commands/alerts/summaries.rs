@@ -116,9 +116,7 @@ impl Summaries {
             sentences[0].insert_str(0, "Failover: ");
         }
         match failover.ended_ms() {
-            Some(ended_ms) => {
-                sentences.extend(self.describe_outcome(failover, ended_ms.saturating_sub(began_ms), &news))
-            }
+            Some(ended_ms) => sentences.extend(self.describe_outcome(failover, began_ms, ended_ms, &news)),
             None => sentences
                 .push("The failover is not complete after a minute; see 'rhapsody status'".to_owned()),
         }
@@ -128,11 +126,20 @@ impl Summaries {
     }
 
     /// The sentences about those resources of a finished failover of which `news` says nothing.
-    fn describe_outcome(&self, failover: &Failover, outage_ms: u64, news: &News) -> Vec<String> {
+    fn describe_outcome(
+        &mut self,
+        failover: &Failover,
+        began_ms: u64,
+        ended_ms: u64,
+        news: &News,
+    ) -> Vec<String> {
         let mut rest = failover.clone();
         rest.recovered.retain(|resource, _| !self.outages.is_covered(resource, news));
         rest.not_recovered
             .retain(|resource| !self.outages.is_covered(resource, news) && !self.outages.is_up(resource));
+        for resource in &rest.not_recovered {
+            self.outages.await_return(resource, began_ms);
+        }
         let mut sentences = Vec::new();
         if !rest.not_recovered.is_empty() {
             sentences
@@ -141,7 +148,7 @@ impl Summaries {
         if !rest.recovered.is_empty() {
             sentences.push(format!(
                 "Running again after {:.1} s: {}",
-                outage_ms as f64 / 1000.0,
+                ended_ms.saturating_sub(began_ms) as f64 / 1000.0,
                 rest.places()
             ));
         }
@@ -233,6 +240,7 @@ impl Summaries {
 #[cfg(test)]
 mod tests {
     use super::super::outages::tests::{down, shop, up};
+    use super::super::services::State;
     use super::*;
     use rhapsody_api::core::{Event, EventData};
     use rhapsody_story::failover::Tracker;
@@ -350,5 +358,21 @@ mod tests {
         let message = summaries.next_message(76_000).unwrap();
         assert_eq!(message.text, "Cluster web: shop is back on n1 after 60 s. Next failure: Ready: true.");
         assert_eq!(message.details["back"], json!([{"service": "shop", "duration_ms": 60_000}]));
+    }
+
+    #[test]
+    fn a_service_that_was_called_lost_during_a_maintenance_has_its_return_reported() {
+        let mut summaries = Summaries::new("web".to_owned(), 0);
+        summaries.observe(shop(up()), 0);
+        summaries.observe(shop(State::Unwatched), 34_000);
+        summaries.handle_failover(&failed_check(&[], &["unit"]), None, 38_000);
+        assert!(summaries.next_message(38_000).unwrap().text.contains("Not recovered: unit"));
+        summaries.observe(shop(up()), 70_000);
+        assert!(summaries.has_service_news(None, 76_000));
+        summaries.handle_services(None, 76_000);
+        assert_eq!(
+            summaries.next_message(76_000).unwrap().text,
+            "Cluster web: shop is back on n1 after 60 s."
+        );
     }
 }
