@@ -36,15 +36,19 @@ fn is_failure(cib: &Cib, entry: Element) -> bool {
 }
 
 /// The actions in a simulation's transition summary, such as `Stop web ( n2 )`. Those on fence devices are left out,
-/// because every engine starts the devices again.
+/// because every engine starts the devices again. So are the starts of service checks: no engine probes them, so they
+/// count as stopped after every switch.
 pub fn planned_actions(cib: &Cib, simulation: &str) -> Vec<String> {
-    let devices = fence_devices(cib);
+    let (devices, checks) = (fence_devices(cib), service_checks(cib));
     simulation
         .lines()
         .skip_while(|line| !line.starts_with("Transition Summary"))
         .skip(1)
         .map_while(|line| line.trim_start().strip_prefix("* "))
         .filter(|action| !resource_of(action).is_some_and(|id| devices.contains(id)))
+        .filter(|action| {
+            !(action.starts_with("Start") && resource_of(action).is_some_and(|id| checks.contains(id)))
+        })
         .map(|action| action.split_whitespace().collect::<Vec<_>>().join(" "))
         .collect()
 }
@@ -61,6 +65,14 @@ fn fence_devices(cib: &Cib) -> BTreeSet<&str> {
         cib.attr(template.unwrap_or(*element), "class") == Some("stonith")
     };
     resources::elements(cib).filter(is_device).filter_map(|device| cib.attr(device, "id")).collect()
+}
+
+fn service_checks(cib: &Cib) -> BTreeSet<&str> {
+    let is_check = |element: &Element| {
+        cib.attr(*element, "provider") == Some("rhapsody")
+            && cib.attr(*element, "type") == Some("ServiceCheck")
+    };
+    resources::elements(cib).filter(is_check).filter_map(|check| cib.attr(check, "id")).collect()
 }
 
 #[cfg(test)]
@@ -80,5 +92,13 @@ mod tests {
         );
         let cib = test_cib("<primitive id='fence' class='stonith'/>", "");
         assert_eq!(planned_actions(&cib, simulation), ["Stop web ( n2 )"]);
+    }
+
+    #[test]
+    fn only_the_start_of_a_service_check_is_left_out() {
+        let simulation =
+            "Transition Summary:\n  * Start  c ( n1 )\n  * Start  web ( n1 )\n  * Stop  c ( n2 )\n";
+        let cib = test_cib("<primitive id='c' class='ocf' provider='rhapsody' type='ServiceCheck'/>", "");
+        assert_eq!(planned_actions(&cib, simulation), ["Start web ( n1 )", "Stop c ( n2 )"]);
     }
 }
