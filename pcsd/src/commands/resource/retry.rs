@@ -69,7 +69,7 @@ pub async fn run(app: Arc<App>) {
         tokio::time::sleep_until(watch.next_due.filter(|due| *due > now).map_or(tick, |due| due.min(tick)))
             .await;
         let Ok(version) = app.engine().version().await else {
-            // The pauses of a stuck service must not begin anew whenever the engine is slow.
+            // The failures of an outage must not pass for old ones after the engine was slow.
             watch = Watch { stuck: watch.stuck, ..Watch::default() };
             continue;
         };

@@ -266,7 +266,8 @@ fn a_service_reaches_a_repaired_node(engine: &str) {
     everywhere(&c, "rm -f /srv/bad /srv/database");
     fails_on(first);
     c.ok(second, "touch /srv/database");
-    answers_from(second, 60, "the backend returns for the other node");
+    rhapsody(&c, "resource cleanup checked");
+    answers_from(second, 60, "a cleanup after the backend has returned for the other node");
 
     // This leaves the check's failed monitor on the node where the service stays, so the cleanup starts the check again.
     rhapsody(&c, "resource meta checked retry-start=false");

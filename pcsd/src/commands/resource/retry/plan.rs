@@ -36,8 +36,6 @@ pub type Actions = BTreeMap<String, Touch>;
 pub struct Service {
     pub members: Vec<String>,
     pub checks: Vec<String>,
-    /// Whether a member has `retry-start=true`.
-    pub is_retried: bool,
     /// The failures of its checks that fail open.
     pub of_checks: Vec<Clearing>,
     /// Those, and the failed starts that may be retried.
@@ -85,14 +83,13 @@ impl Service {
         Service {
             members: ids(&members),
             checks: ids(&checks),
-            is_retried: !retried.is_empty(),
             of_all: of_starts.chain(of_checks.clone()).collect(),
             of_checks,
         }
     }
 
     /// Whether `actions` would interrupt another resource, which the `pending` ones would not.
-    pub fn interrupts_others(&self, actions: &Actions, pending: &Actions) -> bool {
+    fn interrupts_others(&self, actions: &Actions, pending: &Actions) -> bool {
         actions.iter().any(|(id, touch)| {
             let is_part = self.members.contains(id) || self.checks.contains(id);
             !is_part && touch.stops + touch.demotes > 0 && pending.get(id) != Some(touch)

@@ -2,8 +2,8 @@
 //! clears what keeps the service off those nodes. The check then sees a way out, and moves it.
 //!
 //! Failures from before the outage say nothing about the present, and are cleared at once. A node that was tried in this
-//! outage may have been repaired too, but only a move can show that. Each move costs the clients a restart, so the
-//! pauses between them grow quickly.
+//! outage may have been repaired too, but only a move can show that. That is left to `resource cleanup`, because each move
+//! costs the clients of a service that may still serve them a restart.
 
 use super::plan::{self, Clearing, Service};
 use rhapsody_cib::Cib;
@@ -13,11 +13,7 @@ use rhapsody_ops::resource::{check, tree};
 use rhapsody_readiness::checks;
 use rhapsody_story::notice::Notice;
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 use tokio::time::Instant;
-
-/// This leaves time for a monitor and a start, so that the service is on the next node within a minute.
-const PAUSE_MIN: Duration = Duration::from_secs(40);
 
 /// The prefix of the attribute with a check's failures. Where the check has stopped, it marks a node that was tried.
 pub const MARK_PREFIX: &str = "#check-failing-";
@@ -39,8 +35,6 @@ pub struct Spare {
     is_marked: bool,
     /// Whether the service is stuck, and could move here after the clearings.
     is_way_out: bool,
-    /// Whether it may be sent here again and again: it has `retry-start=true`, and no other resource is interrupted.
-    is_repeatable: bool,
 }
 
 pub fn surveys(cib: &Cib) -> Vec<Survey> {
@@ -77,7 +71,6 @@ fn survey(cib: &Cib, check: &str, notices: &[Notice]) -> Option<Survey> {
             .and_then(|_| plan::actions(&sent_to(plan::cleared(cib, &clearings), member, node)));
         let moving =
             actions.filter(|actions| actions.get(member).is_some_and(|touch| touch.starts + touch.moves > 0));
-        let is_harmless = |(actions, pending)| !service.interrupts_others(actions, pending);
         Some(Spare {
             check: check.to_owned(),
             node: node.to_owned(),
@@ -85,8 +78,6 @@ fn survey(cib: &Cib, check: &str, notices: &[Notice]) -> Option<Survey> {
             clearings,
             is_marked,
             is_way_out: moving.is_some(),
-            is_repeatable: service.is_retried
-                && moving.as_ref().zip(pending.as_ref()).is_some_and(is_harmless),
         })
     };
     let spares = node_state::all(cib).filter_map(|(node, _)| spare(node)).collect();
@@ -115,8 +106,6 @@ struct Outage {
     /// The failures that unmarked nodes had when it began.
     old_failures: BTreeSet<String>,
     stuck_since: Option<Instant>,
-    /// How long the service was stuck before `stuck_since`.
-    waited: Duration,
 }
 
 impl Outages {
@@ -128,10 +117,10 @@ impl Outages {
             let outage = self.0.entry(check).or_insert_with(|| {
                 let unmarked = spares.iter().filter(|spare| !spare.is_marked);
                 let old_failures = unmarked.flat_map(|spare| spare.failures.clone()).collect();
-                Outage { old_failures, stuck_since: None, waited: Duration::ZERO }
+                Outage { old_failures, stuck_since: None }
             });
             if !is_stuck {
-                outage.waited += outage.stuck_since.take().map_or(Duration::ZERO, |since| now - since);
+                outage.stuck_since = None;
                 continue;
             }
             let since = *outage.stuck_since.get_or_insert(now);
@@ -140,8 +129,6 @@ impl Outages {
                     && spare.failures.iter().all(|failure| outage.old_failures.contains(failure))
                 {
                     planned.push((since, spare));
-                } else if spare.is_repeatable {
-                    planned.push((since + PAUSE_MIN.max(2 * outage.waited), spare));
                 }
             }
         }

@@ -144,27 +144,10 @@ fn a_start_that_fails_again_is_no_old_failure() {
     let mut cib = failing(RETRIED, "", "unit#start_0", &["n1"]);
     assert_eq!(chance(&mut outages, &cib, now), Some(0));
     set_attribute(&mut cib, "n2", "last-failure-unit#start_0", &rhapsody_host::unix_seconds().to_string());
-    assert_eq!(chance(&mut outages, &cib, now), Some(40));
+    assert_eq!(chance(&mut outages, &cib, now), None);
 }
 
 #[test]
-fn a_tried_node_is_tried_again_after_pauses_that_grow_until_the_check_passes() {
-    let on = |nodes| failing(RETRIED, "", "check#start_0", nodes);
-    let (stuck, moving, healthy) = (on(&["n1", "n2"]), on(&["n2"]), on(&[]));
-    let (mut outages, mut now) = (stuck::Outages::default(), Instant::now());
-    for pause_s in [40, 80, 240, 720] {
-        assert_eq!(chance(&mut outages, &stuck, now), Some(pause_s));
-        now += Duration::from_secs(pause_s);
-        assert_eq!(chance(&mut outages, &moving, now), None);
-    }
-    assert_eq!(chance(&mut outages, &healthy, now), None);
-    assert_eq!(chance(&mut outages, &stuck, now), Some(40));
-}
-
-#[test]
-fn a_tried_node_is_tried_again_only_on_request_and_if_nothing_else_is_interrupted() {
-    assert_eq!(first_chance(&failing("", "", "check#start_0", &["n1", "n2"])), None);
-    let follower = "<rsc_colocation id='w' rsc='db' with-rsc='shop' score='INFINITY'/>";
-    assert_eq!(first_chance(&failing(RETRIED, follower, "check#start_0", &["n1", "n2"])), None);
-    assert_eq!(first_chance(&failing(RETRIED, follower, "check#start_0", &["n1"])), Some(0));
+fn a_node_that_was_tried_in_this_outage_is_left_alone() {
+    assert_eq!(first_chance(&failing(RETRIED, "", "check#start_0", &["n1", "n2"])), None);
 }
