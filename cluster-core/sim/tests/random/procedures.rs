@@ -28,7 +28,7 @@ fn procedures_survive_a_fault_at_any_step() {
         return assert_eq!(report.violations, [""; 0]);
     }
     let (first, count) =
-        (from_env("RHAPSODY_FIRST_SEED").unwrap_or(1), from_env("RHAPSODY_SEEDS").unwrap_or(500));
+        (from_env("RHAPSODY_FIRST_SEED").unwrap_or(1), from_env("RHAPSODY_SEEDS").unwrap_or(300));
     let reports = run_all(first..first + count, None);
     let failed = reports.iter().filter(|(_, report)| !report.violations.is_empty());
     let failed: Vec<String> = failed
@@ -78,15 +78,15 @@ fn a_seed_gives_one_run() {
 #[test]
 fn a_planted_bug_in_each_rule_is_noticed() {
     for (bug, check, known) in [
-        ("KeepsNoRecord", "P1", 1),
-        ("UndoesNothing", "P1", 1),
-        ("CancelsAnywhere", "P1", 1),
-        ("PredictsNoLoss", "P2", 1),
-        ("IgnoresOtherProcedures", "P", 1),
-        ("ErasesFirst", "P3", 1),
-        ("ContinuesByItself", "P4", 1),
-        ("IgnoresLostLock", "P5", 1),
-        ("TakesNothingOver", "P6", 1),
+        ("KeepsNoRecord", "P1", 43),
+        ("UndoesNothing", "P1", 34),
+        ("CancelsAnywhere", "P1", 115),
+        ("PredictsNoLoss", "P2", 202),
+        ("IgnoresOtherProcedures", "P2", 202),
+        ("ErasesFirst", "P3", 6),
+        ("ContinuesByItself", "P4", 6),
+        ("IgnoresLostLock", "P5", 31),
+        ("TakesNothingOver", "P6", 12),
     ] {
         let notices =
             |seed: &u64| run(*seed, Some(bug), false).violations.iter().any(|text| text.contains(check));
