@@ -4,7 +4,7 @@
 use super::cluster;
 use super::record::now_ms;
 use super::state::State;
-use rhapsody_cib::{Cib, ClusterOptions, Element, nvpair};
+use rhapsody_cib::{Cib, ClusterOptions, constraints, nvpair};
 
 const THRESHOLD: &str = "migration-threshold";
 
@@ -61,12 +61,9 @@ pub fn needs_node(mut cib: Cib, check: &str, node: &str, is_banned: bool) -> Opt
 
 /// The ids in the resources that have a location rule on this node attribute.
 fn steered_resources(cib: &Cib, attribute: &str) -> Vec<String> {
-    let tests_attribute =
-        |location: &Element| cib.descendants(*location).any(|e| cib.attr(e, "attribute") == Some(attribute));
-    let locations = cib.constraints().into_iter().flat_map(|section| cib.children(section));
-    let resources = locations
-        .filter(tests_attribute)
-        .filter_map(|location| cluster::resource(cib, cib.attr(location, "rsc")?));
+    let resources = constraints::locations(cib)
+        .filter(|location| location.tested_attributes().any(|name| name == attribute))
+        .filter_map(|location| cluster::resource(cib, location.resource()?));
     let elements = resources.flat_map(|resource| cib.descendants(resource).chain([resource]));
     elements.filter_map(|element| cib.attr(element, "id")).map(str::to_owned).collect()
 }

@@ -1,7 +1,11 @@
 //! Finds the settings that the cluster would not read as they were meant: a value that does not fit its type in the
-//! table of options, or a name that is nearly one of the table's. Other names may belong to agents or to the site.
+//! table of options, or a name that is nearly one of the table's. Other names may belong to agents or to the site. It
+//! also finds fencing levels and patterns that cannot work.
 
 mod alerts;
+mod relations;
+
+pub use relations::of_levels;
 
 use crate::cib::RESOURCE_ELEMENTS;
 use crate::score::HEALTH_COLOURS;
@@ -22,7 +26,8 @@ const META_TABLES: &[&[Setting]] = &[PRIMITIVE_META, CLONE_META, OTHER_META];
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub struct Misread {
-    /// The id of the resource, alert or recipient, the name of the node, or `crm_config`, `rsc_defaults` or `op_defaults`.
+    /// The id of the resource, constraint, alert or recipient, the name of the node, or else that of the section, such
+    /// as `crm_config`.
     pub owner: String,
     pub name: String,
     /// One sentence, without its full stop.
@@ -58,6 +63,7 @@ pub fn all(cib: &Cib) -> Vec<Misread> {
     for alert in cib.alerts().into_iter().flat_map(|section| cib.children_named(section, "alert")) {
         search.check_alert(alert);
     }
+    search.misreads.extend(relations::all(cib));
     search.misreads
 }
 

@@ -20,6 +20,17 @@ pub enum NoQuorumPolicy {
     Fence,
 }
 
+/// The pair that gives a property its value.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Origin<'a> {
+    /// The id of its set.
+    pub set: &'a str,
+    /// The name under which the property is written.
+    pub name: &'a str,
+    pub value: &'a str,
+}
+
 /// A cheap view of the cluster properties. A property with two names can be looked up by either.
 pub struct ClusterOptions<'a> {
     cib: &'a Document,
@@ -52,7 +63,7 @@ impl<'a> ClusterOptions<'a> {
     pub fn possible_values(cib: &'a Cib, name: &str) -> Vec<&'a str> {
         let mut values = Vec::new();
         for set in sets_by_precedence(cib) {
-            let Some(value) = value_in(cib, set, name) else { continue };
+            let Some((_, value)) = pair_in(cib, set, name) else { continue };
             values.push(value);
             // A set without a rule always applies, and so hides the remaining ones.
             if cib.child(set, "rule").is_none() {
@@ -69,7 +80,17 @@ impl<'a> ClusterOptions<'a> {
 
     /// The configured text, without a default. A property's current name in any set overrides its former name.
     pub fn configured(&self, name: &str) -> Option<&'a str> {
-        let find = |name: &str| self.sets.iter().find_map(|set| value_in(self.cib, *set, name));
+        self.origin(name).map(|origin| origin.value)
+    }
+
+    /// The pair that [`ClusterOptions::configured`] reads.
+    pub fn origin(&self, name: &str) -> Option<Origin<'a>> {
+        let find = |name: &str| {
+            self.sets.iter().find_map(|set| {
+                let (name, value) = pair_in(self.cib, *set, name)?;
+                Some(Origin { set: self.cib.attr(*set, "id").unwrap_or_default(), name, value })
+            })
+        };
         match rhapsody_options::property(name) {
             Some(setting) => setting.names().find_map(find),
             None => find(name),
@@ -137,12 +158,12 @@ fn sets_by_precedence(cib: &Cib) -> Vec<Element> {
     nvpair::by_precedence(cib, &sets, Some(BOOTSTRAP_SET_ID))
 }
 
-/// The first value of a property in one set, with references followed.
-fn value_in<'a>(cib: &'a Document, set: Element, property: &str) -> Option<&'a str> {
+/// The name and the first value of a property in one set, with references followed.
+fn pair_in<'a>(cib: &'a Document, set: Element, property: &str) -> Option<(&'a str, &'a str)> {
     let mut first = None;
     nvpair::values_of(cib, set, &mut |name, value| {
         if first.is_none() && name == property {
-            first = Some(value);
+            first = Some((name, value));
         }
     });
     first

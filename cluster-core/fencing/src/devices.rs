@@ -2,8 +2,8 @@
 
 mod read;
 
-pub(crate) use read::resolved_values;
 pub use read::{device, devices, elements, kind};
+pub(crate) use read::{implicit_watchdog, is_disabled, read_device, resolved_values};
 
 use crate::FenceAction;
 use crate::agents::Agent;

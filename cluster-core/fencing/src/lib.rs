@@ -6,6 +6,7 @@
 mod action;
 pub mod agents;
 pub mod bans;
+pub mod coverage;
 pub mod devices;
 mod node_attributes;
 pub mod power;

@@ -2,8 +2,8 @@
 
 use super::FenceAction;
 use super::devices::Device;
-use regex::RegexBuilder;
-use rhapsody_cib::{Cib, Element, nvpair};
+use rhapsody_cib::levels::{self, Target};
+use rhapsody_cib::{Cib, nvpair};
 use std::collections::BTreeMap;
 
 /// Devices that must all succeed. A disabled or missing device always fails.
@@ -52,47 +52,34 @@ fn stays_off(device: &Device) -> bool {
 /// The device ids of a node's levels in the fencing topology, by index. Levels that target the node by name take
 /// precedence. Otherwise all levels of the first matching pattern or attribute apply.
 fn configured_levels<'a>(cib: &'a Cib, node: &str) -> BTreeMap<u32, Vec<&'a str>> {
-    let Some(topology) = cib.fencing_topology() else { return BTreeMap::new() };
-    let elements = || cib.children_named(topology, "fencing-level");
+    let targets = || levels::all(cib).filter_map(levels::Level::target);
     let by_name =
-        elements().find(|e| cib.attr(*e, "target").is_some_and(|name| name.eq_ignore_ascii_case(node)));
-    let Some(first) = by_name.or_else(|| elements().find(|e| matches_node(cib, *e, node))) else {
+        targets().find(|target| matches!(target, Target::Node(name) if name.eq_ignore_ascii_case(node)));
+    let Some(target) = by_name.or_else(|| targets().find(|target| matches_node(cib, *target, node))) else {
         return BTreeMap::new();
     };
-    let mut levels: BTreeMap<u32, Vec<&str>> = BTreeMap::new();
-    for level in elements().filter(|e| has_same_target(cib, *e, first)) {
+    let mut by_index: BTreeMap<u32, Vec<&str>> = BTreeMap::new();
+    for level in levels::all(cib).filter(|level| level.target() == Some(target)) {
         // A level without a valid index joins level 1 rather than being dropped.
-        let index = cib.attr(level, "index").and_then(|index| index.parse().ok()).unwrap_or(1);
-        let ids = cib.attr(level, "devices").unwrap_or_default().split(',').map(str::trim);
-        levels.entry(index).or_default().extend(ids.filter(|id| !id.is_empty()));
+        let index = level.index().value().and_then(|index| u32::try_from(index).ok()).unwrap_or(1);
+        by_index.entry(index).or_default().extend(level.devices());
     }
-    levels
+    by_index
 }
 
-fn has_same_target(cib: &Cib, level: Element, other: Element) -> bool {
-    let attributes = ["target", "target-pattern", "target-attribute", "target-value"];
-    attributes.iter().all(|name| cib.attr(level, name) == cib.attr(other, name))
-}
-
-/// Whether a regular expression matches `name`. An invalid or oversized expression matches nothing.
-pub(crate) fn matches_pattern(pattern: &str, name: &str) -> bool {
-    const COMPILED_BYTES_MAX: usize = 1 << 20;
-    RegexBuilder::new(pattern).size_limit(COMPILED_BYTES_MAX).build().is_ok_and(|regex| regex.is_match(name))
-}
-
-/// Whether a level targets the node by `target-pattern` or by `target-attribute`.
-fn matches_node(cib: &Cib, level: Element, node: &str) -> bool {
-    if let Some(pattern) = cib.attr(level, "target-pattern") {
-        return matches_pattern(pattern, node);
+/// Whether a pattern or an attribute selects the node.
+fn matches_node(cib: &Cib, target: Target<'_>, node: &str) -> bool {
+    match target {
+        Target::Pattern(pattern) => pattern.compile().is_some_and(|regex| regex.is_match(node)),
+        Target::Attribute(name, value) => {
+            let nodes = cib.nodes().into_iter().flat_map(|section| cib.children_named(section, "node"));
+            nodes
+                .filter(|e| cib.attr(*e, "uname") == Some(node))
+                .flat_map(|e| cib.children_named(e, "instance_attributes"))
+                .any(|set| nvpair::get(cib, set, name) == Some(value))
+        }
+        _ => false,
     }
-    let (Some(name), Some(value)) = (cib.attr(level, "target-attribute"), cib.attr(level, "target-value"))
-    else {
-        return false;
-    };
-    let Some(nodes) = cib.nodes() else { return false };
-    cib.children_named(nodes, "node").filter(|e| cib.attr(*e, "uname") == Some(node)).any(|e| {
-        cib.children_named(e, "instance_attributes").any(|set| nvpair::get(cib, set, name) == Some(value))
-    })
 }
 
 #[cfg(test)]

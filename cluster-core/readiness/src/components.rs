@@ -3,8 +3,7 @@
 
 use crate::baseline::Baseline;
 use crate::connected::{ConnectedSets, SetId};
-use crate::constraints;
-use rhapsody_cib::{Cib, Element};
+use rhapsody_cib::{Cib, Element, constraints};
 use rhapsody_scheduler::config::{Config, PlacementStrategy, ResourceIdx};
 use rhapsody_scheduler::observe::without_instance;
 use std::collections::BTreeMap;
@@ -65,9 +64,9 @@ impl<'a> Components<'a> {
             let set = id.and_then(|id| self.sets.containing(without_instance(id)));
             self.component_of_set(set).configuration.push(resource);
         }
-        for constraint in constraints::elements(cib) {
-            let set = self.sets.constrained_by(cib, constraint);
-            self.component_of_set(set).configuration.push(constraint);
+        for constraint in constraints::all(cib) {
+            let set = self.sets.constrained_by(constraint);
+            self.component_of_set(set).configuration.push(constraint.element());
         }
         // A tag that a constraint names lies within one component. Other tags have no effect on scheduling.
         for tag in cib.tags().into_iter().flat_map(|section| cib.children(section)) {

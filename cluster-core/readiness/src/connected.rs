@@ -1,7 +1,8 @@
 //! Finds the sets of resources that constraints connect, directly or indirectly.
 
 use crate::constraints;
-use rhapsody_cib::{Cib, Element};
+use rhapsody_cib::Cib;
+use rhapsody_cib::constraints::{Constraint, all};
 use rhapsody_scheduler::config::Config;
 
 /// Identifies a set by the lowest index of a top-level resource in it.
@@ -18,8 +19,8 @@ pub struct ConnectedSets<'a> {
 impl<'a> ConnectedSets<'a> {
     pub fn new(cib: &Cib, config: &'a Config) -> ConnectedSets<'a> {
         let mut sets = ConnectedSets { config, parents: (0..config.resources.len()).collect() };
-        for constraint in constraints::elements(cib) {
-            for pair in constrained_resources(cib, config, constraint).windows(2) {
+        for constraint in all(cib) {
+            for pair in constrained_resources(config, constraint).windows(2) {
                 let (left, right) = (sets.root(pair[0]), sets.root(pair[1]));
                 sets.parents[left.max(right)] = left.min(right);
             }
@@ -45,14 +46,14 @@ impl<'a> ConnectedSets<'a> {
     }
 
     /// The set that contains the resources of a constraint; `None` if it names none by id.
-    pub fn constrained_by(&self, cib: &Cib, constraint: Element) -> Option<SetId> {
-        constrained_resources(cib, self.config, constraint).first().map(|&top| SetId(self.parents[top]))
+    pub fn constrained_by(&self, constraint: Constraint<'_>) -> Option<SetId> {
+        constrained_resources(self.config, constraint).first().map(|&top| SetId(self.parents[top]))
     }
 }
 
 /// The indices of the top-level resources that a constraint names, also through tags and templates.
-fn constrained_resources(cib: &Cib, config: &Config, constraint: Element) -> Vec<usize> {
-    let ids = constraints::resource_ids(cib, config, constraint, &["rsc", "with-rsc", "first", "then"]);
+fn constrained_resources(config: &Config, constraint: Constraint<'_>) -> Vec<usize> {
+    let ids = constraints::expand(config, constraint.resources());
     let resources = ids.into_iter().filter_map(|id| config.resource_or_instance(id));
     resources.map(|rsc| config.outermost(rsc).index()).collect()
 }

@@ -8,6 +8,7 @@ pub use attempt::Attempt;
 pub use same_machine::same_machine;
 
 use crate::services::ResourceOnNode;
+use rhapsody_cib::constraints::Location;
 use rhapsody_cib::sbd::WATCHDOG_AGENT;
 use rhapsody_cib::{Cib, Element};
 use rhapsody_fencing::devices::{self, Device};
@@ -88,7 +89,7 @@ fn fencing_subset(cib: &Cib, devices: &[String]) -> Cib {
         let copy = subset.append(configuration, cib.name(section));
         let is_needed = |e: &Element| match cib.name(section) {
             "resources" => has_references || has_device_or_template(cib, *e, devices),
-            "constraints" => cib.name(*e) == "rsc_location",
+            "constraints" => Location::new(cib, *e).is_some(),
             _ => true,
         };
         for child in cib.children(section).filter(is_needed) {

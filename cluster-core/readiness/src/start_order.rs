@@ -2,6 +2,7 @@
 
 use crate::constraints;
 use rhapsody_cib::Cib;
+use rhapsody_cib::constraints::{colocations, orders};
 use rhapsody_scheduler::config::{Config, ResourceIdx};
 use std::collections::BTreeMap;
 
@@ -18,14 +19,12 @@ impl<'a> StartOrder<'a> {
     /// evaluated: each of its members counts as earlier than all the others.
     pub fn new(cib: &'a Cib, config: &'a Config) -> StartOrder<'a> {
         let mut earlier: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-        for constraint in constraints::elements(cib) {
-            let has_sets = constraints::set_members(cib, constraint).next().is_some();
-            let (attributes, is_directed) = match cib.name(constraint) {
-                "rsc_order" => (["first", "then"], true),
-                "rsc_colocation" => (["with-rsc", "rsc"], !has_sets),
-                _ => continue,
-            };
-            let ids = constraints::resource_ids(cib, config, constraint, &attributes);
+        let orders = orders(cib).map(|order| (*order, [order.first(), order.then()], true));
+        let colocations = colocations(cib)
+            .map(|pair| (*pair, [pair.primary(), pair.dependent()], pair.set_members().next().is_none()));
+        for (constraint, sides, is_directed) in orders.chain(colocations) {
+            let named = sides.into_iter().filter_map(|side| side.resource()).chain(constraint.set_members());
+            let ids = constraints::expand(config, named);
             for (position, &id) in ids.iter().enumerate() {
                 let before = if is_directed { &ids[..position] } else { &ids[..] };
                 earlier.entry(id).or_default().extend(before);

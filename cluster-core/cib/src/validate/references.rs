@@ -3,6 +3,7 @@
 use super::{Checker, truncated};
 use crate::cib::RESOURCE_ELEMENTS;
 use crate::ids;
+use crate::levels::{self, Level};
 use rhapsody_xml::{Document, Element};
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::cell::OnceCell;
@@ -19,10 +20,10 @@ pub(super) fn check(checker: &mut Checker) {
                 check_reference(checker, &definitions, e, id, target);
             }
         }
-        match cib.name(e) {
-            "obj_ref" => check_tag_member(checker, &definitions, e),
-            "fencing-level" => check_fencing_level(checker, &definitions, e),
-            _ => {}
+        if cib.name(e) == "obj_ref" {
+            check_tag_member(checker, &definitions, e);
+        } else if let Some(level) = Level::new(cib, e) {
+            check_fencing_level(checker, &definitions, level);
         }
         check_id_ref(checker, &definitions, e);
     }
@@ -138,24 +139,24 @@ fn check_tag_member(checker: &mut Checker, definitions: &Definitions, member: El
     }
 }
 
-fn check_fencing_level(checker: &mut Checker, definitions: &Definitions, level: Element) {
+fn check_fencing_level(checker: &mut Checker, definitions: &Definitions, level: Level<'_>) {
     let cib = checker.cib;
-    for device in cib.attr(level, "devices").unwrap_or("").split(',').map(str::trim) {
+    for device in level.devices() {
         // A primitive that uses a template has no class of its own, and is accepted.
         let primitive = definitions.element("primitive", device);
         let may_be_device =
             primitive.is_some_and(|primitive| matches!(cib.attr(primitive, "class"), None | Some("stonith")));
-        if !device.is_empty() && !may_be_device {
-            checker.warn(level, format!("there is no fence device `{}`", truncated(device)));
+        if !may_be_device {
+            checker.warn(level.element(), format!("there is no fence device `{}`", truncated(device)));
         }
     }
     // A remote node is named by the id of its resource. Without any nodes in the CIB, no name can be ruled out.
-    if let Some(target) = cib.attr(level, "target")
+    if let Some(levels::Target::Node(target)) = level.target()
         && !definitions.node_names.is_empty()
         && !definitions.node_names.contains(target)
         && !definitions.is_id_or_guest_name(target)
     {
-        checker.warn(level, format!("there is no node `{}`", truncated(target)));
+        checker.warn(level.element(), format!("there is no node `{}`", truncated(target)));
     }
 }
 

@@ -1,7 +1,7 @@
 //! Marks attribute events whose value has crossed a threshold. The thresholds need no configuration of their own:
 //! they come from the location rules with negative scores, such as `rule -inf: default_ping_set lt 100`.
 
-use rhapsody_cib::{Cib, Document, Element, RuleContext, Values, rules};
+use rhapsody_cib::{Cib, Document, Element, RuleContext, Values, constraints, rules};
 use rhapsody_protocol::{Event, EventData};
 
 /// Gives the event of an attribute the field `threshold`, if its value is beyond one.
@@ -15,7 +15,7 @@ pub fn annotate(event: &mut Event, cib: &Cib) {
 
 /// The text of the first expression in a rule with a negative score that this value satisfies.
 fn crossed_threshold(cib: &Cib, name: &str, value: &str) -> Option<String> {
-    let expression = negative_rules(cib, cib.constraints()?)
+    let expression = negative_rules(cib)
         .flat_map(|rule| cib.descendants(rule))
         .filter(|element| cib.attr(*element, "attribute") == Some(name) && cib.has_attr(*element, "value"))
         .find(|expression| is_satisfied(cib, *expression, name, value))?;
@@ -23,9 +23,9 @@ fn crossed_threshold(cib: &Cib, name: &str, value: &str) -> Option<String> {
 }
 
 /// The rules of location constraints that have a negative score.
-fn negative_rules(cib: &Cib, constraints: Element) -> impl Iterator<Item = Element> {
-    cib.children_named(constraints, "rsc_location")
-        .flat_map(move |location| cib.children_named(location, "rule"))
+fn negative_rules(cib: &Cib) -> impl Iterator<Item = Element> {
+    constraints::locations(cib)
+        .flat_map(|location| location.rules())
         .filter_map(move |rule| rules::referenced(cib, rule))
         .filter(move |rule| cib.attr(*rule, "score").is_some_and(|score| score.starts_with('-')))
 }

@@ -46,7 +46,7 @@ pub fn kind(cib: &Cib, resource: Element) -> Element {
 }
 
 /// The device that stands for `stonith-watchdog-timeout`, unless one is configured for it.
-fn implicit_watchdog(cib: &Cib, now: i64) -> Option<Device> {
+pub(crate) fn implicit_watchdog(cib: &Cib, now: i64) -> Option<Device> {
     sbd::watchdog_wait_ms(cib, now)?;
     let (id, agent) = (sbd::WATCHDOG_DEVICE, sbd::WATCHDOG_AGENT);
     let is_configured =
@@ -67,7 +67,7 @@ pub(crate) fn resolved_values(cib: &Cib, resource: Element, set_name: &str, cont
     values
 }
 
-fn read_device(cib: &Cib, primitive: Element, context: &RuleContext) -> Device {
+pub(crate) fn read_device(cib: &Cib, primitive: Element, context: &RuleContext) -> Device {
     let meta = resolved_values(cib, primitive, "meta_attributes", context);
     let params = resolved_values(cib, primitive, "instance_attributes", context);
     Device {
@@ -79,7 +79,7 @@ fn read_device(cib: &Cib, primitive: Element, context: &RuleContext) -> Device {
 }
 
 /// Whether the primitive or one of its ancestors has `target-role=Stopped`.
-fn is_disabled(cib: &Cib, primitive: Element, now: i64) -> bool {
+pub(crate) fn is_disabled(cib: &Cib, primitive: Element, now: i64) -> bool {
     let context = RuleContext::at(now);
     let mut lineage = std::iter::successors(Some(primitive), |e| cib.parent(*e));
     lineage.any(|resource| {

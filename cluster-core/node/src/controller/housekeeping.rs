@@ -5,7 +5,7 @@ use super::changes::ChangeRequest;
 use super::{Context, Controller, Reads};
 use crate::Cib;
 use crate::coverage::cover;
-use rhapsody_cib::{Element, ids, nvpair, patch};
+use rhapsody_cib::{Element, constraints, ids, nvpair, patch};
 
 /// The retry interval, since the change may be refused, for example by full disks.
 const RETRY_MS: u64 = 5_000;
@@ -58,8 +58,8 @@ impl Reads<'_> {
         let cib = self.cib();
         let absent = || self.config.corosync.nodes.iter().filter(|peer| !self.is_member(peer.id));
         let is_gone = |node_name: &str| absent().any(|peer| ids::sanitized_part(&peer.name) == node_name);
-        let constraints = cib.constraints().into_iter().flat_map(|section| cib.children(section));
-        constraints.filter(|e| cib.attr(*e, "id").and_then(ids::for_now_by).is_some_and(is_gone)).collect()
+        let orphaned = constraints::all(cib).filter(|ban| ids::for_now_by(ban.id()).is_some_and(is_gone));
+        orphaned.map(|ban| ban.element()).collect()
     }
 
     /// Adds the missing nodes, and sets the informational properties.

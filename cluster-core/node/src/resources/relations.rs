@@ -2,6 +2,7 @@
 
 use super::{primitives, top_level};
 use crate::Cib;
+use rhapsody_cib::constraints::{self, Action, Order, OrderKind};
 use rhapsody_cib::{Element, boolean, nvpair};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,8 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 /// family.
 pub(crate) fn families(cib: &Cib) -> BTreeMap<String, usize> {
     let tags = cib.configuration().and_then(|configuration| cib.child(configuration, "tags"));
-    let relations =
-        top_level(cib).chain(tags.into_iter().flat_map(|tags| cib.children(tags))).chain(orders(cib));
+    let orders = constraints::orders(cib).map(|order| order.element());
+    let relations = top_level(cib).chain(tags.into_iter().flat_map(|tags| cib.children(tags))).chain(orders);
     // A union-find over the numbers of the relations. Each links to a later one of its family, or to itself.
     let mut links = Vec::new();
     let mut numbers = BTreeMap::<String, usize>::new();
@@ -34,24 +35,22 @@ pub(crate) fn families(cib: &Cib) -> BTreeMap<String, usize> {
 
 /// The ids of the resources and tags in a top-level resource, a tag or an order constraint.
 fn named_ids(cib: &Cib, relation: Element) -> impl Iterator<Item = &str> {
-    cib.descendants(relation).flat_map(move |element| {
-        let attributes: &'static [&'static str] = match cib.name(element) {
-            "rsc_order" => &["first", "then"],
-            "primitive" | "group" | "clone" | "master" | "resource_ref" | "tag" | "obj_ref" => &["id"],
-            _ => &[],
-        };
-        attributes.iter().filter_map(move |attribute| cib.attr(element, attribute))
-    })
+    let in_order = Order::new(cib, relation).into_iter().flat_map(|order| order.resources());
+    let members = cib.descendants(relation).filter(move |element| {
+        matches!(cib.name(*element), "primitive" | "group" | "clone" | "master" | "tag" | "obj_ref")
+    });
+    in_order.chain(members.filter_map(move |element| cib.attr(element, "id")))
 }
 
 /// The resources whose operations exclude each other without depending on each other: by `Serialize`, or in an ordered
 /// clone.
 pub(crate) fn serialized(cib: &Cib) -> impl Iterator<Item = &str> {
-    let serializing_orders =
-        orders(cib).filter(|order| cib.descendants(*order).any(|e| cib.attr(e, "kind") == Some("Serialize")));
-    let in_orders = serializing_orders
-        .flat_map(|order| cib.descendants(order))
-        .filter_map(|e| cib.attr(e, "first").or(cib.attr(e, "id")));
+    let serializing_orders = constraints::orders(cib).filter(|order| {
+        let mut kinds = order.sets().map(|set| set.order_kind()).chain([order.order_kind()]);
+        kinds.any(|kind| kind.value() == Some(OrderKind::Serialize))
+    });
+    let in_orders =
+        serializing_orders.flat_map(|order| order.first().resource().into_iter().chain(order.set_members()));
     let by_default = cib.section("rsc_defaults").and_then(|defaults| is_ordered(cib, defaults));
     let ordered_clones = top_level(cib).filter(move |e| {
         matches!(cib.name(*e), "clone" | "master") && is_ordered(cib, *e).or(by_default) == Some(true)
@@ -83,9 +82,11 @@ fn stop_pairs(cib: &Cib) -> Vec<(&str, &str)> {
         // A group stops from its last member to its first.
         pairs.extend(child_ids(cib, group, "primitive").windows(2).map(|members| (members[1], members[0])));
     }
-    for order in orders(cib).filter(|order| cib.attr(*order, "kind") != Some("Serialize")) {
-        let is_symmetrical = cib.attr(order, "symmetrical").and_then(boolean::parse) != Some(false);
-        for (first, then) in steps(cib, order) {
+    for order in
+        constraints::orders(cib).filter(|order| order.order_kind().value() != Some(OrderKind::Serialize))
+    {
+        let is_symmetrical = order.symmetrical().value() != Some(false);
+        for (first, then) in steps(order) {
             if first.is_stop && then.is_stop {
                 pairs.push((first.id, then.id));
             } else if !first.is_stop && !then.is_stop && is_symmetrical {
@@ -105,22 +106,17 @@ struct Step<'a> {
 }
 
 /// The constraint as pairs of a `first` and a `then` step.
-fn steps(cib: &Cib, order: Element) -> Vec<(Step<'_>, Step<'_>)> {
-    let step = |id, action| Step { id, is_stop: matches!(action, Some("stop" | "demote")) };
-    let attr = |name| cib.attr(order, name);
-    if let Some((first, then)) = attr("first").zip(attr("then")) {
-        let action = attr("first-action");
-        return vec![(step(first, action), step(then, attr("then-action").or(action)))];
+fn steps(order: Order<'_>) -> Vec<(Step<'_>, Step<'_>)> {
+    let step = |id, action| Step { id, is_stop: matches!(action, Some(Action::Stop | Action::Demote)) };
+    if let Some((first, then)) = order.first().resource().zip(order.then().resource()) {
+        let action = order.first().action().value();
+        return vec![(step(first, action), step(then, order.then().action().value().or(action)))];
     }
     let (mut pairs, mut previous) = (Vec::new(), Vec::new());
-    for set in cib.children_named(order, "resource_set") {
-        let set_steps: Vec<Step> = child_ids(cib, set, "resource_ref")
-            .into_iter()
-            .map(|id| step(id, cib.attr(set, "action")))
-            .collect();
-        let is_sequential = cib.attr(set, "sequential").and_then(boolean::parse) != Some(false);
+    for set in order.sets() {
+        let set_steps: Vec<Step> = set.members().map(|id| step(id, set.action().value())).collect();
         // Each member of a sequential set is a stage of its own. Any other set is a single stage.
-        let stage_len = if is_sequential { 1 } else { usize::MAX };
+        let stage_len = if set.is_sequential() { 1 } else { usize::MAX };
         for stage in set_steps.chunks(stage_len) {
             pairs.extend(previous.iter().flat_map(|first| stage.iter().map(|then| (*first, *then))));
             previous = stage.to_vec();
@@ -149,10 +145,6 @@ fn primitives_by_id(cib: &Cib) -> BTreeMap<&str, Vec<&str>> {
 
 fn child_ids<'a>(cib: &'a Cib, parent: Element, kind: &str) -> Vec<&'a str> {
     cib.children_named(parent, kind).filter_map(|child| cib.attr(child, "id")).collect()
-}
-
-fn orders(cib: &Cib) -> impl Iterator<Item = Element> {
-    cib.constraints().into_iter().flat_map(|section| cib.children_named(section, "rsc_order"))
 }
 
 /// The meta attribute `ordered`, if it is set.

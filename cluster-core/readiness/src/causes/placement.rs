@@ -4,7 +4,7 @@ use super::{Diagnosis, Loss};
 use crate::constraints;
 use crate::services::Names;
 use crate::text::quote;
-use rhapsody_cib::Element;
+use rhapsody_cib::constraints::{Location, locations};
 use rhapsody_scheduler::Cluster;
 use rhapsody_scheduler::config::{INFINITY, NodeIdx, ResourceIdx};
 use rhapsody_scheduler::explain::{Cause, NodeReasons, Part};
@@ -141,14 +141,14 @@ impl Loss<'_> {
     /// Explains a ban by a location constraint.
     pub(super) fn diagnose_ban(&self, constraint: &str, resource: &str, node: NodeIdx) -> Diagnosis {
         let (cib, name) = (self.cib, &self.cluster.config[node].name);
-        let element = constraints::elements(cib).find(|e| cib.attr(*e, "id") == Some(constraint));
-        let tested_values = element.map(|e| self.tested_values(e, node)).unwrap_or_default();
+        let location = locations(cib).find(|location| location.id() == constraint);
+        let tested_values = location.map(|location| self.tested_values(location, node)).unwrap_or_default();
         if !tested_values.is_empty() {
             let text = format!("banned by the rule of {constraint}, because {}", tested_values.join(" and "));
             return Diagnosis::new("location", text, format!("correct the attribute on {name}"));
         }
         let fix = if constraint.starts_with(MANUAL_BAN_PREFIX) {
-            let resource = element.and_then(|e| cib.attr(e, "rsc")).unwrap_or(resource);
+            let resource = location.and_then(Location::resource).unwrap_or(resource);
             format!("rhapsody resource clear {resource} {}", quote(name))
         } else {
             // A ban may keep a service from a node that lacks its data.
@@ -158,11 +158,10 @@ impl Loss<'_> {
     }
 
     /// A phrase such as "pingd is 0" for each attribute of the node that the constraint's rules test.
-    fn tested_values(&self, constraint: Element, node: NodeIdx) -> Vec<String> {
+    fn tested_values(&self, location: Location<'_>, node: NodeIdx) -> Vec<String> {
         let state = &self.cluster.observed[node];
         let phrase = |name: &str| format!("{name} is {}", state.attr(name).unwrap_or("not set"));
-        let mut phrases: Vec<String> =
-            constraints::rule_attributes(self.cib, constraint).map(phrase).collect();
+        let mut phrases: Vec<String> = constraints::rule_attributes(location).map(phrase).collect();
         phrases.dedup();
         phrases
     }

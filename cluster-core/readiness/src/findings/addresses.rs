@@ -7,6 +7,7 @@ use crate::connected::{ConnectedSets, SetId};
 use crate::constraints;
 use rhapsody_api::readiness::Finding;
 use rhapsody_cib::Cib;
+use rhapsody_cib::constraints::locations;
 use rhapsody_scheduler::config::{Config, ResourceIdx};
 use std::collections::BTreeSet;
 
@@ -46,8 +47,8 @@ pub fn findings(base: &Baseline) -> Vec<Finding> {
 /// follows it without a colocation.
 fn sets_with_rule(cib: &Cib, sets: &ConnectedSets) -> Vec<Option<SetId>> {
     let with_rule =
-        constraints::elements(cib).filter(|&e| constraints::rule_attributes(cib, e).next().is_some());
-    with_rule.map(|constraint| sets.containing(cib.attr(constraint, "rsc")?)).collect()
+        locations(cib).filter(|location| constraints::rule_attributes(*location).next().is_some());
+    with_rule.map(|location| sets.containing(location.resource()?)).collect()
 }
 
 fn untied_address_warning(

@@ -2,8 +2,8 @@
 
 use super::{Config, ResourceIdx, Role};
 use crate::{Input, Issue};
-use rhapsody_cib::rules;
-use rhapsody_xml::{Document, Element};
+use rhapsody_cib::Field;
+use rhapsody_cib::constraints::{self, Ticket};
 use smol_str::SmolStr;
 
 /// The `loss-policy` of a constraint: the response when its ticket is revoked.
@@ -18,13 +18,12 @@ pub enum LossPolicy {
 }
 
 impl LossPolicy {
-    fn parse(text: &str) -> Option<LossPolicy> {
-        match text {
-            "stop" => Some(LossPolicy::Stop),
-            "demote" => Some(LossPolicy::Demote),
-            "fence" => Some(LossPolicy::Fence),
-            "freeze" => Some(LossPolicy::Freeze),
-            _ => None,
+    fn of(written: constraints::LossPolicy) -> LossPolicy {
+        match written {
+            constraints::LossPolicy::Demote => LossPolicy::Demote,
+            constraints::LossPolicy::Fence => LossPolicy::Fence,
+            constraints::LossPolicy::Freeze => LossPolicy::Freeze,
+            _ => LossPolicy::Stop,
         }
     }
 }
@@ -44,16 +43,15 @@ pub struct TicketDependency {
 /// A resource, tag or template that a constraint names.
 struct Reference<'a> {
     id: &'a str,
-    role: Option<&'a str>,
+    role: Field<'a, Role>,
 }
 
 /// Reads all `rsc_ticket` constraints. An invalid one is reported and ignored.
 pub(super) fn read(input: &Input, config: &Config, issues: &mut Vec<Issue>) -> Vec<TicketDependency> {
-    let doc = input.doc;
     let mut dependencies = Vec::new();
-    for element in input.entries("constraints").filter(|&e| doc.name(e) == "rsc_ticket") {
-        let id = doc.attr(element, "id").unwrap_or_default();
-        match read_constraint(doc, config, element, id, issues) {
+    for constraint in constraints::tickets(input.doc) {
+        let id = constraint.id();
+        match read_constraint(config, constraint, issues) {
             Ok(parsed) => dependencies.extend(parsed),
             Err(why) => issues.push(Issue::error(id, format!("Constraint '{id}' is ignored: {why}"))),
         }
@@ -62,16 +60,15 @@ pub(super) fn read(input: &Input, config: &Config, issues: &mut Vec<Issue>) -> V
 }
 
 fn read_constraint(
-    doc: &Document,
     config: &Config,
-    element: Element,
-    id: &str,
+    constraint: Ticket,
     issues: &mut Vec<Issue>,
 ) -> Result<Vec<TicketDependency>, String> {
-    let ticket = doc.attr(element, "ticket").ok_or("it names no ticket")?;
-    let references = references(doc, element)?;
+    let id = constraint.id();
+    let ticket = constraint.ticket().ok_or("it names no ticket")?;
+    let references = references(constraint)?;
     // An unknown `loss-policy` counts as unset, so that the resource still depends on its ticket.
-    let mut configured_policy = doc.attr(element, "loss-policy").and_then(LossPolicy::parse);
+    let mut configured_policy = constraint.loss_policy().value().map(LossPolicy::of);
     if configured_policy == Some(LossPolicy::Fence) && !config.settings.fencing {
         let text = format!("The loss-policy of '{id}' counts as 'stop' because fencing is disabled");
         issues.push(Issue::warning(id, text));
@@ -95,27 +92,23 @@ fn read_constraint(
 }
 
 /// The members of the constraint's sets, or else its `rsc`.
-fn references(doc: &Document, constraint: Element) -> Result<Vec<Reference<'_>>, String> {
+fn references(constraint: Ticket<'_>) -> Result<Vec<Reference<'_>>, String> {
     let mut references = Vec::new();
-    for set in doc.children_named(constraint, "resource_set").filter_map(|set| rules::referenced(doc, set)) {
-        let ids = doc.children_named(set, "resource_ref").filter_map(|member| doc.attr(member, "id"));
-        references.extend(ids.map(|id| Reference { id, role: doc.attr(set, "role") }));
+    for set in constraint.sets().filter_map(|set| set.resolved().ok()) {
+        let role = set.role();
+        references.extend(set.members().filter(|id| !id.is_empty()).map(|id| Reference { id, role }));
     }
     if references.is_empty() {
-        let id = doc.attr(constraint, "rsc").ok_or("it names no resource")?;
-        references.push(Reference { id, role: doc.attr(constraint, "rsc-role") });
+        let id = constraint.resource().ok_or("it names no resource")?;
+        references.push(Reference { id, role: constraint.role() });
     }
     Ok(references)
 }
 
-/// Parses the role that needs the ticket. `Started` stands for any role.
-fn required_role(text: Option<&str>) -> Result<Option<Role>, String> {
-    let Some(text) = text else { return Ok(None) };
-    match Role::parse(text) {
-        Some(Role::Started | Role::Unknown) => Ok(None),
-        Some(role) => Ok(Some(role)),
-        None => Err(format!("'{text}' is not a role")),
-    }
+/// The role that needs the ticket. `Started` stands for any role.
+fn required_role(role: Field<'_, Role>) -> Result<Option<Role>, String> {
+    let role = role.checked().map_err(|text| format!("'{text}' is not a role"))?;
+    Ok(role.filter(|role| !matches!(role, Role::Started | Role::Unknown)))
 }
 
 /// The resources that the id of a resource, a tag or a template stands for.

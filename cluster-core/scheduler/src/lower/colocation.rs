@@ -5,8 +5,7 @@ use super::references::{self, Set, ignored, unknown};
 use super::{Affinity, Sites, Source};
 use crate::config::{Config, NODE_NAME_ATTRIBUTE, NodeIdx, ResourceIdx, Role};
 use crate::{Cluster, Input, Issue};
-use rhapsody_cib::boolean;
-use rhapsody_xml::Element;
+use rhapsody_cib::constraints::{self, Colocation};
 use rustc_hash::FxHashMap;
 use std::sync::Arc;
 
@@ -38,20 +37,20 @@ impl Pair {
 
 /// Reads all `rsc_colocation` constraints. An invalid one is reported and ignored.
 pub fn read(input: &Input, cluster: &Cluster, issues: &mut Vec<Issue>) -> Vec<Affinity> {
-    let (doc, config) = (input.doc, &cluster.config);
+    let config = &cluster.config;
     let mut affinities = Vec::new();
     let mut sites_by_attribute: FxHashMap<&str, Arc<Sites>> = FxHashMap::default();
-    for element in input.entries("constraints").filter(|&e| doc.name(e) == "rsc_colocation") {
-        let id = doc.attr(element, "id").unwrap_or_default();
-        let pairs = pairs(input, cluster, element).unwrap_or_else(|reason| {
+    for colocation in constraints::colocations(input.doc) {
+        let id = colocation.id();
+        let pairs = pairs(input, cluster, colocation).unwrap_or_else(|reason| {
             issues.push(ignored(id, &reason));
             Vec::new()
         });
         issues.extend(self_reference_warning(config, id, &pairs));
-        let attribute = doc.attr(element, "node-attribute").filter(|&name| name != NODE_NAME_ATTRIBUTE);
+        let attribute = colocation.node_attribute().filter(|&name| name != NODE_NAME_ATTRIBUTE);
         let sites = attribute
             .map(|name| sites_by_attribute.entry(name).or_insert_with(|| sites(cluster, name)).clone());
-        let influence = doc.attr(element, "influence").and_then(boolean::parse);
+        let influence = colocation.influence().value();
         let effective_pairs = pairs.into_iter().filter(|pair| pair.score != 0 && !pair.is_self_reference());
         affinities.extend(effective_pairs.map(|Pair { dependent, primary, score }| Affinity {
             dependent: dependent.resource,
@@ -86,18 +85,17 @@ fn sites(cluster: &Cluster, attribute: &str) -> Arc<Sites> {
 }
 
 /// Expands a constraint into pairs. The error is the reason for ignoring it.
-fn pairs(input: &Input, cluster: &Cluster, constraint: Element) -> Result<Vec<Pair>, String> {
-    let score_of = |element: Element| {
-        input.doc.attr(element, "score").map(|text| references::score(&cluster.config, text)).transpose()
-    };
-    let score = score_of(constraint)?.unwrap_or(0);
-    let sets = references::sets(input, cluster, constraint)?;
-    if sets.is_empty() {
-        return pairs_without_sets(input, cluster, constraint, score);
+fn pairs(input: &Input, cluster: &Cluster, colocation: Colocation) -> Result<Vec<Pair>, String> {
+    let parse_score =
+        |text: Option<&str>| text.map(|text| references::score(&cluster.config, text)).transpose();
+    let score = parse_score(colocation.score())?.unwrap_or(0);
+    if !colocation.has_sets() {
+        return pairs_without_sets(cluster, colocation, score);
     }
+    let sets = references::sets(input, cluster, colocation.element())?;
     let mut pairs = Vec::new();
     for set in &sets {
-        pairs.extend(pairs_within_set(input, set, score_of(set.element)?.unwrap_or(score)));
+        pairs.extend(pairs_within_set(input, set, parse_score(set.view(input).score())?.unwrap_or(score)));
     }
     for adjacent in sets.windows(2) {
         pairs.extend(pairs_between_sets(input, &adjacent[0], &adjacent[1], score));
@@ -105,30 +103,18 @@ fn pairs(input: &Input, cluster: &Cluster, constraint: Element) -> Result<Vec<Pa
     Ok(pairs)
 }
 
-fn pairs_without_sets(
-    input: &Input,
-    cluster: &Cluster,
-    constraint: Element,
-    score: i32,
-) -> Result<Vec<Pair>, String> {
-    let dependents = read_side(input, cluster, constraint, "rsc", "rsc-role")?;
-    let primaries = read_side(input, cluster, constraint, "with-rsc", "with-rsc-role")?;
+fn pairs_without_sets(cluster: &Cluster, colocation: Colocation, score: i32) -> Result<Vec<Pair>, String> {
+    let dependents = read_side(cluster, colocation.dependent())?;
+    let primaries = read_side(cluster, colocation.primary())?;
     if dependents.is_tag_or_template && primaries.is_tag_or_template {
         return Err("two tags or templates cannot be colocated".to_owned());
     }
     Ok(product(&dependents.members, &primaries.members, score))
 }
 
-fn read_side(
-    input: &Input,
-    cluster: &Cluster,
-    constraint: Element,
-    id_attribute: &str,
-    role_attribute: &str,
-) -> Result<Side, String> {
-    let id =
-        input.doc.attr(constraint, id_attribute).ok_or_else(|| format!("'{id_attribute}' is missing"))?;
-    let role = references::role(input.doc.attr(constraint, role_attribute));
+fn read_side(cluster: &Cluster, side: constraints::Side) -> Result<Side, String> {
+    let id = side.resource().ok_or_else(|| format!("'{}' is missing", side.attribute()))?;
+    let role = references::limiting(side.role().value());
     let resources = references::resources(cluster, id).map_err(unknown)?;
     Ok(Side {
         members: resources.into_iter().map(|resource| ResourceInRole { resource, role }).collect(),
@@ -139,11 +125,11 @@ fn read_side(
 /// One member represents a sequential set, because the others are already colocated with it.
 fn pairs_between_sets(input: &Input, dependent_set: &Set, primary_set: &Set, score: i32) -> Vec<Pair> {
     let mut dependents = members_with_role(input, dependent_set);
-    if is_sequential(input, dependent_set) {
+    if dependent_set.view(input).is_sequential() {
         dependents.truncate(1);
     }
     let mut primaries = members_with_role(input, primary_set);
-    if is_sequential(input, primary_set) {
+    if primary_set.view(input).is_sequential() {
         primaries.drain(..primaries.len().saturating_sub(1));
     }
     product(&dependents, &primaries, score)
@@ -151,7 +137,7 @@ fn pairs_between_sets(input: &Input, dependent_set: &Set, primary_set: &Set, sco
 
 /// The members of a sequential set form a chain; with a negative score each avoids all before it.
 fn pairs_within_set(input: &Input, set: &Set, score: i32) -> Vec<Pair> {
-    if !is_sequential(input, set) {
+    if !set.view(input).is_sequential() {
         return Vec::new();
     }
     let mut members = members_with_role(input, set);
@@ -160,7 +146,7 @@ fn pairs_within_set(input: &Input, set: &Set, score: i32) -> Vec<Pair> {
         return (0..members.len()).flat_map(avoids_earlier).collect();
     }
     // With `ordering=group`, the default, each member follows the one before it. Otherwise it follows the next one.
-    if input.doc.attr(set.element, "ordering").is_some_and(|ordering| ordering != "group") {
+    if set.view(input).ordering().is_some_and(|ordering| ordering != "group") {
         members.reverse();
     }
     members.windows(2).map(|adjacent| Pair { dependent: adjacent[1], primary: adjacent[0], score }).collect()
@@ -172,10 +158,6 @@ fn product(dependents: &[ResourceInRole], primaries: &[ResourceInRole], score: i
 }
 
 fn members_with_role(input: &Input, set: &Set) -> Vec<ResourceInRole> {
-    let role = references::role(input.doc.attr(set.element, "role"));
+    let role = references::limiting(set.view(input).role().value());
     set.members.iter().map(|&resource| ResourceInRole { resource, role }).collect()
-}
-
-fn is_sequential(input: &Input, set: &Set) -> bool {
-    input.doc.attr(set.element, "sequential").and_then(boolean::parse).unwrap_or(true)
 }

@@ -5,8 +5,8 @@ use super::references::{self, ignored, unknown};
 use super::{Effect, NodeScores, Preference, Source};
 use crate::config::{Config, INFINITY, Kind, NodeIdx, ResourceIdx, Role};
 use crate::{Cluster, Input, Issue};
-use regex::Regex;
-use rhapsody_cib::{RuleContext, rules};
+use rhapsody_cib::constraints::{self, Discovery};
+use rhapsody_cib::{Pattern, RuleContext, rules};
 use rhapsody_xml::{Document, Element};
 use smol_str::SmolStr;
 
@@ -51,20 +51,24 @@ struct Subject<'a> {
 /// Reads all `rsc_location` constraints. An invalid one is reported and ignored.
 pub fn read(input: &Input, cluster: &Cluster, issues: &mut Vec<Issue>) -> Vec<Location> {
     let mut locations = Vec::new();
-    for element in input.entries("constraints").filter(|&e| input.doc.name(e) == "rsc_location") {
-        match read_constraint(input, cluster, element) {
+    for written in constraints::locations(input.doc) {
+        match read_constraint(input, cluster, written) {
             Ok(parsed) => locations.extend(parsed),
-            Err(reason) => issues.push(ignored(input.doc.attr(element, "id").unwrap_or_default(), &reason)),
+            Err(reason) => issues.push(ignored(written.id(), &reason)),
         }
     }
     locations
 }
 
-fn read_constraint(input: &Input, cluster: &Cluster, element: Element) -> Result<Vec<Location>, String> {
+fn read_constraint(
+    input: &Input,
+    cluster: &Cluster,
+    written: constraints::Location,
+) -> Result<Vec<Location>, String> {
     let (doc, config) = (input.doc, &cluster.config);
-    let constraint = Constraint::read(doc, element);
-    let subjects = subjects(input, cluster, element)?;
-    if let (Some(name), Some(score)) = (doc.attr(element, "node"), doc.attr(element, "score")) {
+    let constraint = Constraint::read(doc, written);
+    let subjects = subjects(input, cluster, written)?;
+    if let (Some(name), Some(score)) = (written.node(), written.score()) {
         let node = config.node(name).ok_or_else(|| format!("no node '{name}'"))?;
         let scores = NodeScores::from([(node, references::score(config, score)?)]);
         return Ok(subjects
@@ -73,7 +77,7 @@ fn read_constraint(input: &Input, cluster: &Cluster, element: Element) -> Result
             .collect());
     }
     let mut locations = Vec::new();
-    for rule in doc.children_named(element, "rule") {
+    for rule in written.rules() {
         let rule = rules::referenced(doc, rule)
             .ok_or_else(|| format!("no rule '{}'", doc.attr(rule, "id-ref").unwrap_or_default()))?;
         let reads_resource = may_read_resource(doc, rule);
@@ -92,14 +96,13 @@ fn read_constraint(input: &Input, cluster: &Cluster, element: Element) -> Result
 }
 
 impl<'a> Constraint<'a> {
-    fn read(doc: &'a Document, element: Element) -> Constraint<'a> {
-        let discovery = match doc.attr(element, "resource-discovery") {
-            Some(mode) if mode.eq_ignore_ascii_case("never") => DiscoveryMode::Never,
-            Some(mode) if mode.eq_ignore_ascii_case("exclusive") => DiscoveryMode::Exclusive,
+    fn read(doc: &'a Document, written: constraints::Location<'a>) -> Constraint<'a> {
+        let discovery = match written.discovery().value() {
+            Some(Discovery::Never) => DiscoveryMode::Never,
+            Some(Discovery::Exclusive) => DiscoveryMode::Exclusive,
             _ => DiscoveryMode::Always,
         };
-        let id = SmolStr::new(doc.attr(element, "id").unwrap_or_default());
-        Constraint { doc, id, role: doc.attr(element, "role"), discovery }
+        Constraint { doc, id: SmolStr::new(written.id()), role: written.role().text(), discovery }
     }
 
     /// The role of the rule takes precedence over that of the set, and that over the role of the constraint.
@@ -124,27 +127,31 @@ fn may_read_resource(doc: &Document, rule: Element) -> bool {
 }
 
 /// The resources that a constraint names with `rsc`, `rsc-pattern` or sets.
-fn subjects<'a>(input: &Input<'a>, cluster: &Cluster, element: Element) -> Result<Vec<Subject<'a>>, String> {
-    let doc = input.doc;
+fn subjects<'a>(
+    input: &Input<'a>,
+    cluster: &Cluster,
+    written: constraints::Location,
+) -> Result<Vec<Subject<'a>>, String> {
     let plain = |resource, role| Subject { resource, role, captures: Vec::new() };
     let mut subjects = Vec::new();
-    if let Some(id) = doc.attr(element, "rsc") {
+    if let Some(id) = written.resource() {
         let named = references::resources(cluster, id).map_err(unknown)?;
         subjects.extend(named.into_iter().map(|resource| plain(resource, None)));
     }
-    if let Some(pattern) = doc.attr(element, "rsc-pattern") {
+    if let Some(pattern) = written.pattern() {
         subjects.extend(subjects_matching(&cluster.config, pattern)?);
     }
-    for set in references::sets(input, cluster, element)? {
-        subjects.extend(set.members.iter().map(|&resource| plain(resource, doc.attr(set.element, "role"))));
+    for set in references::sets(input, cluster, written.element())? {
+        let role = set.view(input).role().text();
+        subjects.extend(set.members.iter().map(|&resource| plain(resource, role)));
     }
     Ok(subjects)
 }
 
 /// The top-level resources that `rsc-pattern` matches. A leading `!` inverts the pattern.
-fn subjects_matching(config: &Config, pattern: &str) -> Result<Vec<Subject<'static>>, String> {
-    let (inverted, expression) = pattern.strip_prefix('!').map_or((false, pattern), |rest| (true, rest));
-    let regex = Regex::new(expression).map_err(|_| format!("invalid pattern '{pattern}'"))?;
+fn subjects_matching(config: &Config, pattern: Pattern) -> Result<Vec<Subject<'static>>, String> {
+    let inverted = pattern.is_inverted();
+    let regex = pattern.compile().ok_or_else(|| format!("invalid pattern '{}'", pattern.text()))?;
     let subject = |&resource: &ResourceIdx| {
         let captures = match regex.captures(&config[resource].id) {
             Some(groups) if !inverted => {

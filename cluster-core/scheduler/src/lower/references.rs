@@ -3,8 +3,8 @@
 
 use crate::config::{Config, ResourceIdx, Role};
 use crate::{Cluster, Input, Issue};
-use rhapsody_cib::rules;
-use rhapsody_xml::{Document, Element};
+use rhapsody_cib::constraints::{Constraint, ResourceSet};
+use rhapsody_xml::Element;
 
 /// Finds a resource by id. The id of a clone's primitive selects the clone, if a history is recorded under that id.
 pub fn resource(cluster: &Cluster, id: &str) -> Option<ResourceIdx> {
@@ -35,22 +35,26 @@ pub struct Set {
     pub members: Vec<ResourceIdx>,
 }
 
-/// The sets of a constraint. The error is the reason for ignoring the constraint.
-pub fn sets(input: &Input, cluster: &Cluster, constraint: Element) -> Result<Vec<Set>, String> {
-    let doc = input.doc;
-    doc.children_named(constraint, "resource_set").map(|set| read_set(doc, cluster, set)).collect()
+impl Set {
+    /// The set's options.
+    pub(crate) fn view<'a>(&self, input: &Input<'a>) -> ResourceSet<'a> {
+        ResourceSet::new(input.doc, self.element)
+    }
 }
 
-fn read_set(doc: &Document, cluster: &Cluster, set: Element) -> Result<Set, String> {
-    let Some(element) = rules::referenced(doc, set) else {
-        return Err(format!("no resource set '{}'", doc.attr(set, "id-ref").unwrap_or_default()));
-    };
+/// The sets of a constraint. The error is the reason for ignoring the constraint.
+pub fn sets(input: &Input, cluster: &Cluster, constraint: Element) -> Result<Vec<Set>, String> {
+    let sets = Constraint::new(input.doc, constraint).into_iter().flat_map(Constraint::sets);
+    sets.map(|set| read_set(cluster, set)).collect()
+}
+
+fn read_set(cluster: &Cluster, set: ResourceSet<'_>) -> Result<Set, String> {
+    let set = set.resolved().map_err(|id| format!("no resource set '{id}'"))?;
     let mut members = Vec::new();
-    for reference in doc.children_named(element, "resource_ref") {
-        let id = doc.attr(reference, "id").unwrap_or_default();
+    for id in set.members() {
         members.extend(resources(cluster, id).map_err(unknown)?);
     }
-    Ok(Set { element, members })
+    Ok(Set { element: set.element(), members })
 }
 
 /// Parses the score of a constraint, set or rule. The error is the reason for ignoring the constraint.
@@ -70,5 +74,10 @@ pub fn ignored(constraint: &str, reason: &str) -> Issue {
 
 /// The role that a constraint is limited to; `Started` limits nothing.
 pub fn role(text: Option<&str>) -> Option<Role> {
-    text.and_then(Role::parse).filter(|role| matches!(role, Role::Promoted | Role::Unpromoted))
+    limiting(text.and_then(Role::parse))
+}
+
+/// As [`role`], for one that is already parsed.
+pub(super) fn limiting(role: Option<Role>) -> Option<Role> {
+    role.filter(|role| matches!(role, Role::Promoted | Role::Unpromoted))
 }

@@ -5,8 +5,9 @@ use crate::config::{Config, ResourceIdx};
 use crate::lower::references;
 use crate::steps::Verb;
 use crate::{Cluster, Input, Issue};
-use rhapsody_cib::boolean;
-use rhapsody_xml::{Document, Element};
+use rhapsody_cib::constraints::{self, Action, OrderKind, ResourceSet, Side};
+use rhapsody_cib::{Field, boolean};
+use rhapsody_xml::Element;
 use smol_str::SmolStr;
 
 /// An action of a resource, as one side of an order constraint names it.
@@ -79,22 +80,22 @@ struct Set {
     options: OrderOptions,
 }
 
-/// The valid values of `kind`.
-const KINDS: [&str; 3] = ["Mandatory", "Optional", "Serialize"];
-
 /// Reads all order constraints. One that cannot be used is left out as a whole, and reported.
 pub fn read_orders(input: &Input, cluster: &Cluster) -> (Orders, Vec<Issue>) {
-    let doc = input.doc;
     let (mut orders, mut issues) = (Orders::default(), Vec::new());
-    for constraint in input.entries("constraints").filter(|&element| doc.name(element) == "rsc_order") {
-        let id = doc.attr(constraint, "id").unwrap_or_default();
-        if let Some(kind) = doc.attr(constraint, "kind").filter(|kind| !KINDS.contains(kind)) {
+    for constraint in constraints::orders(input.doc) {
+        let id = constraint.id();
+        if let Err(kind) = constraint.order_kind().checked() {
             let text = format!("Order '{id}' has the unknown kind '{kind}' and is taken as mandatory");
             issues.push(Issue::error(id, text));
         }
-        let read = if doc.child(constraint, "resource_set").is_some() { read_sets } else { read_pair };
         let first_new = orders.pairs.len();
-        if let Err(problem) = read(input, cluster, constraint, &mut orders) {
+        let read = if constraint.has_sets() {
+            read_sets(input, cluster, constraint, &mut orders)
+        } else {
+            read_pair(cluster, constraint, &mut orders)
+        };
+        if let Err(problem) = read {
             issues.push(references::ignored(id, &problem));
         }
         if let Some(order) = orders.pairs[first_new..].iter().find(|order| order.first == order.then) {
@@ -106,20 +107,15 @@ pub fn read_orders(input: &Input, cluster: &Cluster) -> (Orders, Vec<Issue>) {
 }
 
 /// Reads a constraint that names `first` and `then`.
-fn read_pair(
-    input: &Input,
-    cluster: &Cluster,
-    constraint: Element,
-    orders: &mut Orders,
-) -> Result<(), String> {
-    let (doc, config) = (input.doc, &cluster.config);
-    let first_verb = read_verb(doc, constraint, "first-action", Verb::Start)?;
-    let firsts = read_side(doc, cluster, constraint, "first", first_verb)?;
-    let then_verb = read_verb(doc, constraint, "then-action", first_verb)?;
-    let thens = read_side(doc, cluster, constraint, "then", then_verb)?;
-    let options = read_options(doc, config, constraint, None);
+fn read_pair(cluster: &Cluster, constraint: constraints::Order, orders: &mut Orders) -> Result<(), String> {
+    let config = &cluster.config;
+    let first_verb = read_verb(constraint.first().action(), Verb::Start)?;
+    let firsts = read_side(cluster, constraint.first(), first_verb)?;
+    let then_verb = read_verb(constraint.then().action(), first_verb)?;
+    let thens = read_side(cluster, constraint.then(), then_verb)?;
+    let options = read_options(config, constraint, None);
     // For a clone, `require-all=false` means the same as `clone-min=1`.
-    let least_instances = u32::from(read_flag(doc, constraint, "require-all") == Some(false));
+    let least_instances = u32::from(constraint.require_all().value() == Some(false));
     for &first in &firsts {
         let needed = config[first.resource].as_clone().map_or(0, |clone| clone.min.max(least_instances));
         if needed == 0 {
@@ -128,7 +124,7 @@ fn read_pair(
         }
         let instances = config[first.resource].children.iter();
         orders.barriers.push(Barrier {
-            id: doc.attr(constraint, "id").unwrap_or_default().into(),
+            id: constraint.id().into(),
             counts_instances: true,
             alternatives: instances.map(|&resource| Change { resource, ..first }).collect(),
             needed,
@@ -140,17 +136,11 @@ fn read_pair(
     Ok(())
 }
 
-/// The changes that the attribute `side`, which is `first` or `then`, names. A tag or template yields several.
-fn read_side(
-    doc: &Document,
-    cluster: &Cluster,
-    constraint: Element,
-    side: &str,
-    verb: Verb,
-) -> Result<Vec<Change>, String> {
-    let id = doc.attr(constraint, side).ok_or_else(|| format!("it has no '{side}'"))?;
+/// The changes that one side names. A tag or template yields several.
+fn read_side(cluster: &Cluster, side: Side, verb: Verb) -> Result<Vec<Change>, String> {
+    let id = side.resource().ok_or_else(|| format!("it has no '{}'", side.attribute()))?;
     let mut resources = references::resources(cluster, id).map_err(references::unknown)?;
-    if let Some(number) = doc.attr(constraint, &format!("{side}-instance")) {
+    if let Some(number) = side.instance().text() {
         for resource in &mut resources {
             *resource = numbered_instance(&cluster.config, *resource, number)
                 .ok_or_else(|| format!("'{id}' has no instance '{number}'"))?;
@@ -168,18 +158,18 @@ fn numbered_instance(config: &Config, clone: ResourceIdx, number: &str) -> Optio
 fn read_sets(
     input: &Input,
     cluster: &Cluster,
-    constraint: Element,
+    constraint: constraints::Order,
     orders: &mut Orders,
 ) -> Result<(), String> {
-    let (doc, config) = (input.doc, &cluster.config);
+    let config = &cluster.config;
     let mut sets = Vec::new();
-    for set in references::sets(input, cluster, constraint)? {
-        sets.push(read_set(doc, config, constraint, set)?);
+    for set in references::sets(input, cluster, constraint.element())? {
+        sets.push(read_set(config, constraint, set.view(input), set.members)?);
     }
     for set in &sets {
         orders.add_within_set(config, set);
     }
-    let options = read_options(doc, config, constraint, None);
+    let options = read_options(config, constraint, None);
     for (earlier, later) in sets.iter().zip(sets.iter().skip(1)) {
         orders.add_between_sets(config, earlier, later, options);
     }
@@ -187,49 +177,52 @@ fn read_sets(
 }
 
 fn read_set(
-    doc: &Document,
     config: &Config,
-    constraint: Element,
-    set: references::Set,
+    constraint: constraints::Order,
+    set: ResourceSet,
+    members: Vec<ResourceIdx>,
 ) -> Result<Set, String> {
-    let references::Set { element, members } = set;
-    let verb = read_verb(doc, element, "action", Verb::Start)?;
+    let verb = read_verb(set.action(), Verb::Start)?;
     Ok(Set {
-        id: doc.attr(element, "id").unwrap_or_default().into(),
+        id: set.id().into(),
         members: members.into_iter().map(|resource| Change { resource, verb }).collect(),
-        sequential: read_flag(doc, element, "sequential").unwrap_or(true),
-        require_all: read_flag(doc, element, "require-all").unwrap_or(true),
-        options: read_options(doc, config, constraint, Some(element)),
+        sequential: set.is_sequential(),
+        require_all: set.require_all().value().unwrap_or(true),
+        options: read_options(config, constraint, Some(set)),
     })
 }
 
 /// The options of a constraint, or of one of its sets, which may override them.
-fn read_options(doc: &Document, config: &Config, constraint: Element, set: Option<Element>) -> OrderOptions {
-    let elements = || set.into_iter().chain([constraint]);
-    // `score` is the deprecated way to give the kind.
-    let kind_by_score =
-        |score| if config.settings.score(score) == Some(0) { "Optional" } else { "Mandatory" };
-    let kind = elements().find_map(|element| {
-        doc.attr(element, "kind").or_else(|| doc.attr(element, "score").map(kind_by_score))
-    });
-    let serialize = kind == Some("Serialize");
-    let symmetrical =
-        !serialize && elements().find_map(|element| read_flag(doc, element, "symmetrical")).unwrap_or(true);
+fn read_options(config: &Config, constraint: constraints::Order, set: Option<ResourceSet>) -> OrderOptions {
+    let kind_of = |kind: Field<OrderKind>, score: Option<&str>| match kind.checked() {
+        Ok(Some(kind)) => Some(kind),
+        Err(_) => Some(OrderKind::Mandatory),
+        // `score` is the deprecated way to give the kind.
+        Ok(None) if config.settings.score(score?) == Some(0) => Some(OrderKind::Optional),
+        Ok(None) => Some(OrderKind::Mandatory),
+    };
+    let kind = set
+        .and_then(|set| kind_of(set.order_kind(), set.score()))
+        .or_else(|| kind_of(constraint.order_kind(), constraint.score()));
+    let serialize = kind == Some(OrderKind::Serialize);
+    let symmetrical = set.and_then(|set| set.symmetrical().value()).or(constraint.symmetrical().value());
+    let symmetrical = !serialize && symmetrical.unwrap_or(true);
     let strength = match kind {
-        Some("Optional" | "Serialize") => Strength::Optional,
+        Some(OrderKind::Optional | OrderKind::Serialize) => Strength::Optional,
         _ if symmetrical => Strength::Mandatory,
         _ => Strength::OneWay,
     };
-    OrderOptions { strength, symmetrical, serialize, source: constraint }
+    OrderOptions { strength, symmetrical, serialize, source: constraint.element() }
 }
 
-fn read_flag(doc: &Document, element: Element, attribute: &str) -> Option<bool> {
-    doc.attr(element, attribute).and_then(boolean::parse)
-}
-
-fn read_verb(doc: &Document, element: Element, attribute: &str, default: Verb) -> Result<Verb, String> {
-    let Some(text) = doc.attr(element, attribute) else { return Ok(default) };
-    Verb::parse(text).ok_or_else(|| format!("'{text}' is not an action that can be ordered"))
+fn read_verb(action: Field<Action>, default: Verb) -> Result<Verb, String> {
+    Ok(match action.checked().map_err(|text| format!("'{text}' is not an action that can be ordered"))? {
+        None => default,
+        Some(Action::Stop) => Verb::Stop,
+        Some(Action::Promote) => Verb::Promote,
+        Some(Action::Demote) => Verb::Demote,
+        Some(_) => Verb::Start,
+    })
 }
 
 impl Orders {

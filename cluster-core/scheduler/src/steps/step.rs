@@ -160,10 +160,6 @@ impl Verb {
     /// In the order in which a restart goes through them.
     pub const ALL: [Verb; 4] = [Verb::Demote, Verb::Stop, Verb::Start, Verb::Promote];
 
-    pub fn parse(name: &str) -> Option<Verb> {
-        Verb::ALL.into_iter().find(|verb| verb.name().eq_ignore_ascii_case(name))
-    }
-
     pub fn name(self) -> &'static str {
         match self {
             Verb::Demote => "demote",

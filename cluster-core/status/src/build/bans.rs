@@ -1,7 +1,7 @@
 //! Builds the list of bans: the location constraints with a negative score.
 
 use crate::types::Ban;
-use rhapsody_cib::{Cib, Element, Role, RuleContext, Score, rules};
+use rhapsody_cib::{Cib, Element, Role, RuleContext, Score, constraints, rules};
 use rhapsody_scheduler::Cluster;
 use rhapsody_scheduler::config::NodeIdx;
 
@@ -10,24 +10,27 @@ use rhapsody_scheduler::config::NodeIdx;
 /// Only constraints that name a single resource in `rsc` are listed, not those with `rsc-pattern` or resource sets. Of
 /// several rules only the first is read, and a rule with `score-attribute` instead of `score` gives no ban.
 pub fn bans(cib: &Cib, cluster: &Cluster) -> Vec<Ban> {
-    let Some(constraints) = cib.constraints() else { return Vec::new() };
     let mut bans = Vec::new();
-    for location in cib.children_named(constraints, "rsc_location") {
-        let Some(resource) = cib.attr(location, "rsc") else { continue };
-        let rule = cib.child(location, "rule");
+    for location in constraints::locations(cib) {
+        let Some(resource) = location.resource() else { continue };
         // If there is a rule, it supplies the id and the score, and may supply the role.
-        let scored = rule.unwrap_or(location);
-        let score = cib.attr(scored, "score").and_then(Score::read).map_or(0, |score| score.0);
+        let rule = location.rules().next();
+        let (id, score) = match rule {
+            Some(rule) => (cib.attr(rule, "id").unwrap_or_default(), cib.attr(rule, "score")),
+            None => (location.id(), location.score()),
+        };
+        let score = score.and_then(Score::read).map_or(0, |score| score.0);
         if score >= 0 {
             continue;
         }
-        let role = cib.attr(scored, "role").or(cib.attr(location, "role")).and_then(Role::parse);
+        let role =
+            rule.and_then(|rule| cib.attr(rule, "role")).or(location.role().text()).and_then(Role::parse);
         let nodes = match rule {
             Some(rule) => matching_nodes(cib, cluster, rule),
-            None => Vec::from_iter(cib.attr(location, "node").and_then(|name| cluster.config.node(name))),
+            None => Vec::from_iter(location.node().and_then(|name| cluster.config.node(name))),
         };
         bans.extend(nodes.into_iter().map(|node| Ban {
-            id: cib.attr(scored, "id").unwrap_or_default().to_owned(),
+            id: id.to_owned(),
             resource: resource.to_owned(),
             node: cluster.config[node].name.to_string(),
             weight: score,

@@ -1,7 +1,7 @@
 //! Builds the list of tickets.
 
 use crate::types::Ticket;
-use rhapsody_cib::Cib;
+use rhapsody_cib::{Cib, constraints};
 use rhapsody_scheduler::Cluster;
 use std::collections::BTreeMap;
 
@@ -11,9 +11,7 @@ const TYPED_ATTRIBUTES: &[&str] = &["id", "standby", "last-granted"];
 /// The tickets that have a recorded state, and those that constraints depend on, sorted by id.
 pub fn tickets(cib: &Cib, cluster: &Cluster) -> Vec<Ticket> {
     let mut tickets = recorded_tickets(cluster);
-    let constraints =
-        cib.constraints().into_iter().flat_map(|section| cib.children_named(section, "rsc_ticket"));
-    for id in constraints.filter_map(|constraint| cib.attr(constraint, "ticket")) {
+    for id in constraints::tickets(cib).filter_map(|constraint| constraint.ticket()) {
         if !tickets.iter().any(|ticket| ticket.id == id) {
             tickets.push(never_granted(id));
         }
