@@ -27,6 +27,7 @@ mod crm_verify;
 mod crmadmin;
 mod daemons;
 pub mod exit;
+mod fence_metadata;
 mod install;
 mod iso8601;
 mod live_attributes;

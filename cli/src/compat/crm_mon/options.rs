@@ -53,7 +53,8 @@ const OPTIONS: &[Opt] = &[
 
 pub const HELP: &str = "Usage: crm_mon [OPTIONS]
 
-Shows the state of the cluster: once with -1, otherwise after each change ('?' lists the keys).
+Shows the state of the cluster after each change ('?' lists the keys). With -1 or another
+format than the console it shows it once, unless it runs in the background.
 
 Content:
     -I, --include=SECTIONS   -U, --exclude=SECTIONS     'list' prints the section names
@@ -150,6 +151,7 @@ impl Config {
                  --external-agent",
             ));
         }
+        let is_console = format == Format::Text && matches!(args.value("output-as"), None | Some("console"));
         let interval = args.value("interval").map_or(Ok(DEFAULT_INTERVAL), parse_interval)?;
         let selection = Selection::from_args(args, format)?;
         Ok(Config {
@@ -167,9 +169,9 @@ impl Config {
             output_file,
             cib_file: owned_value("xml-file"),
             simple_status: args.has("simple-status"),
-            // XML and HTML are written only once, except with `--daemonize`.
-            one_shot: args.has_any(&["one-shot", "xml-file"]) || (format != Format::Text && !daemonize),
-            interactive: !args.has("disable-ncurses") && args.value("output-as") != Some("text"),
+            // Only the console is refreshed, except with `--daemonize`.
+            one_shot: args.has_any(&["one-shot", "xml-file"]) || !(is_console || daemonize),
+            interactive: is_console && !args.has("disable-ncurses"),
             interval: interval.max(MIN_INTERVAL),
             daemonize,
             pid_file: owned_value("pid-file"),
@@ -189,7 +191,7 @@ fn output_format(args: &Args) -> Result<Format, Problem> {
         return Ok(Format::Html);
     }
     match args.value("output-as") {
-        None | Some("text" | "console") => Ok(Format::Text),
+        None | Some("text" | "console" | "none") => Ok(Format::Text),
         Some("html") => Ok(Format::Html),
         Some("xml") => Ok(Format::Xml),
         Some(other) => {
@@ -216,5 +218,24 @@ fn level_of_detail(args: &Args) -> Show {
         every_fencing: args.value("fence-history") == Some("3"),
         brief: args.has("brief"),
         ..Show::default()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_console_and_a_daemon_keep_running() {
+        for (line, one_shot) in [
+            ("--output-as=text", true),
+            ("--output-as=xml", true),
+            ("--output-as=console", false),
+            ("--output-as=text --daemonize --output-to=file", false),
+        ] {
+            let words = Vec::from_iter(line.split(' ').map(str::to_owned));
+            let Ok(Action::Status(config)) = parse(&words) else { panic!("{line}") };
+            assert_eq!(config.one_shot, one_shot, "{line}");
+        }
     }
 }

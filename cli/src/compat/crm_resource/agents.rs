@@ -5,7 +5,7 @@ use crate::agents_dir::RecordedAgents;
 use crate::compat::args::Args;
 use crate::compat::exit::{Exit, Outcome, Problem};
 use crate::compat::xml::{self, add, add_agent_stderr, add_text, print_xml_result, print_xml_result_with};
-use crate::compat::{install, option_lists};
+use crate::compat::{fence_metadata, install, option_lists};
 use crate::{settings, target_file};
 use rhapsody_agents_catalog::{AgentName, Described, Validation};
 use rhapsody_agents_run::installed::Installed;
@@ -144,6 +144,7 @@ fn show_metadata(agent: &str, words: &[String]) -> Outcome {
     };
     let text =
         text.map_err(|error| Problem::no_such_object(format!("Metadata query for {agent} failed: {error}")))?;
+    let text = if name.is_stonith() { fence_metadata::with_start_and_stop(text) } else { text };
     xml::print_text(TOOL, words, "metadata", &text)
 }
 

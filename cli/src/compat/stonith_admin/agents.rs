@@ -3,6 +3,7 @@
 use super::TOOL;
 use crate::compat::args::Args;
 use crate::compat::exit::{Exit, Outcome, Problem};
+use crate::compat::fence_metadata;
 use crate::compat::xml::{self, add, add_agent_stderr, print_xml_result_with};
 use crate::target_file;
 use rhapsody_agents_catalog::{AgentName, Validation};
@@ -19,7 +20,7 @@ pub fn print_metadata(args: &Args, words: &[String]) -> Outcome {
     let text = Installed::system()
         .metadata_text(&AgentName::stonith(name))
         .map_err(|reason| unavailable(name, &reason))?;
-    xml::print_text(TOOL, words, "metadata", &text)
+    xml::print_text(TOOL, words, "metadata", &fence_metadata::with_start_and_stop(text))
 }
 
 /// Lets the agent check the parameters of `--option` and `--env-option`.
