@@ -209,7 +209,7 @@ watchdog: programs
 
 .PHONY: recovery
 recovery: setup programs
-	RHAPSODY_REQUIRE_ALL=1 $(CARGO) test -q -p rhapsody-tests --test live -- --ignored service_events:: fence_test:: permits:: readiness:: secrets::
+	RHAPSODY_REQUIRE_ALL=1 $(CARGO) test -q -p rhapsody-tests --test live -- --ignored service_events:: fence_test:: guards:: permits:: readiness:: secrets::
 
 .PHONY: installed
 installed: setup programs

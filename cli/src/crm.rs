@@ -6,7 +6,7 @@ mod sbd;
 mod secrets;
 
 use crate::compat::exit::{Exit, Outcome, Problem};
-use crate::compat::store::Store;
+use crate::compat::store::{Store, guards};
 use crate::failure::Failure;
 use crate::live::Live;
 use crate::{compat, target_conf, target_file};
@@ -14,10 +14,7 @@ use pcsd::REQUEST_TIMEOUT;
 use rhapsody_agents_catalog::Agents;
 use rhapsody_cib::Cib;
 use rhapsody_crm::{Input, Node, Sbd};
-use rhapsody_engine::link_addresses::ServiceAddresses;
-use rhapsody_host::Paths;
 use rhapsody_ops::Call;
-use rhapsody_ops::property::set::risk_of_quorum_policy;
 use rhapsody_rest as rest;
 use rhapsody_rest::Nothing;
 use rhapsody_rest::files::ConfOf;
@@ -26,6 +23,7 @@ use rhapsody_rest::resource::Removed;
 use rhapsody_rest::secrets::{DeleteSecret, SecretName, SetSecret};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use std::cell::Cell;
 use std::net::UdpSocket;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -37,7 +35,8 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(2 * 60 * 60);
 /// Runs crm's command line. If `file` is given, it replaces the live cluster, as `CIB_file` does.
 pub fn run(file: Option<&str>, words: &[String]) -> u8 {
     let file = file.map(PathBuf::from).or_else(cib_file);
-    let mut host = LocalHost { file: file.clone(), base_file: file, agents: target_file::agents() };
+    let (agents, is_reviewed) = (target_file::agents(), Cell::new(false));
+    let mut host = LocalHost { file: file.clone(), base_file: file, agents, is_reviewed };
     rhapsody_crm::run(words, &mut host)
 }
 
@@ -60,14 +59,8 @@ struct LocalHost {
     /// The file that replaces the live cluster while no shadow copy is in use. `None` means the real cluster.
     base_file: Option<PathBuf>,
     agents: Box<dyn Agents>,
-}
-
-/// The work that remains after a change of the CIB has been stored.
-#[derive(Default)]
-struct FollowUp {
-    warning: Option<String>,
-    /// The old names of secrets that have been copied to their renamed resources.
-    unused_secrets: Vec<SecretName>,
+    /// The objections to the next change have been shown, so its health checks need no second trial.
+    is_reviewed: Cell<bool>,
 }
 
 impl LocalHost {
@@ -91,20 +84,12 @@ impl LocalHost {
         pcsd::run(&Live::local().map_err(|error| error.to_string())?, call, request, timeout)
     }
 
-    /// Replaces `cib` with `after`. For a live cluster, first copies the secrets of renamed resources.
-    fn replace_cib(&self, cib: &mut Cib, after: Cib) -> Result<FollowUp, String> {
-        let mut follow_up = FollowUp::default();
-        if self.file.is_none() {
-            follow_up.unused_secrets = self.copy_secrets(cib, &after)?;
-        } else {
-            // For a live cluster, `Store::change` itself warns of a risky quorum policy.
-            let policy = after.property("no-quorum-policy");
-            if policy != cib.property("no-quorum-policy") {
-                follow_up.warning = risk_of_quorum_policy(&after, policy).map(|risk| risk.message);
-            }
-        }
+    /// Replaces `cib` with `after`. For a live cluster, first copies the secrets of renamed resources, and returns their
+    /// old names.
+    fn replace_cib(&self, cib: &mut Cib, after: Cib) -> Result<Vec<SecretName>, String> {
+        let unused_secrets = if self.file.is_none() { self.copy_secrets(cib, &after)? } else { Vec::new() };
         *cib = after;
-        Ok(follow_up)
+        Ok(unused_secrets)
     }
 
     /// Copies the secrets of renamed resources to their new names. Returns the old names that can be deleted after the
@@ -156,8 +141,8 @@ impl rhapsody_crm::Host for LocalHost {
         if self.file().is_some() {
             return Vec::new();
         }
-        let conflicts = ServiceAddresses::only_in(after, before).conflicts(&Paths::from_env());
-        conflicts.into_iter().map(|conflict| conflict.message).collect()
+        self.is_reviewed.set(true);
+        guards::objections(before, after).into_iter().map(|objection| objection.message).collect()
     }
 
     fn read(&mut self) -> Result<Cib, String> {
@@ -166,14 +151,11 @@ impl rhapsody_crm::Host for LocalHost {
 
     fn write(&mut self, change: &dyn Fn(&Cib) -> Result<Cib, String>) -> Result<(), String> {
         let apply = |cib: &mut Cib| {
-            let follow_up = change(cib).and_then(|after| self.replace_cib(cib, after));
-            follow_up.map_err(|text| Problem::new(Exit::Error, text))
+            let replaced = change(cib).and_then(|after| self.replace_cib(cib, after));
+            replaced.map_err(|text| Problem::new(Exit::Error, text))
         };
-        let follow_up = self.store()?.change(apply).map_err(|problem| problem.text)?;
-        if let Some(warning) = follow_up.warning {
-            rhapsody_crm::say::warning(warning);
-        }
-        for secret in follow_up.unused_secrets {
+        let changed = self.store()?.change_reviewed(self.is_reviewed.take(), apply);
+        for secret in changed.map_err(|problem| problem.text)? {
             self.delete_secret(secret);
         }
         Ok(())
@@ -241,6 +223,7 @@ impl rhapsody_crm::Host for LocalHost {
         if let Some(file) = self.file.as_ref().filter(|_| words.first() != Some(&"simulate")) {
             line.splice(0..0, ["-f".to_owned(), file.to_string_lossy().into_owned()]);
         }
+        crate::output::reports::forget_printed();
         crate::run(line)
     }
 

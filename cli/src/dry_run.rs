@@ -20,7 +20,7 @@ pub fn run(context: &mut Context, verb: &Verb, words: &[String]) -> Done {
     context.hold()?;
     (verb.run)(context, words)?;
     context.verify_held().map_err(|_| Failure::Reported)?;
-    context.warn_about_held_changes();
+    context.review_without_commit()?;
     if context.options.value("--output-format") == Some("json") {
         // The command's JSON output already contains the changes and the moves.
         return Ok(());

@@ -9,6 +9,7 @@ use crate::output::reports;
 use crate::target::{Response, Target};
 use crate::target_file::FileTarget;
 use crate::target_live::LiveTarget;
+use rhapsody_api::Report;
 use rhapsody_cib::Cib;
 use rhapsody_ops::batch::Batch;
 use rhapsody_ops::cluster::cib_push;
@@ -86,15 +87,21 @@ impl Context {
         })
     }
 
-    /// Prints the warnings that a commit would cause: of values that the cluster would not interpret as they are
-    /// written, and of conflicting addresses. It is for commands that never commit, such as a dry run.
-    pub fn warn_about_held_changes(&self) {
-        let Some((before, after)) = self.held() else { return };
-        reports::print(&rhapsody_ops::misread_since(before, after), false);
+    /// Prints the findings of the guards about the held changes, and fails if one refuses them.
+    fn review_held(&self) -> Result<(), Failure> {
+        let Some(Target::File(file)) = &self.target else { return Ok(()) };
+        let findings = file.review(self.options.force());
+        reports::print(&findings, false);
+        if findings.iter().any(Report::is_error) { Err(Failure::Reported) } else { Ok(()) }
+    }
+
+    /// Reports what the guards would say to a commit. It is for commands that never commit, such as a dry run.
+    pub fn review_without_commit(&self) -> Result<(), Failure> {
         let is_local_cluster = self.origin.is_some() && !self.options.has("--host");
-        if is_local_cluster {
+        if is_local_cluster && let Some((before, after)) = self.held() {
             reports::warn_of_addresses(before, after);
         }
+        self.review_held()
     }
 
     /// Returns whether the copy differs from the original in more than its version.
@@ -112,12 +119,12 @@ impl Context {
             return Ok(false);
         }
         self.verify_held().map_err(|_| Failure::Reported)?;
+        self.review_held()?;
         if self.options.has("--dry-run") {
             return Ok(true);
         }
         let wait = self.wait()?;
         let Some((before, after)) = self.held() else { return Ok(false) };
-        reports::print(&rhapsody_ops::misread_since(before, after), false);
         let removed = Removed { ids: removed_primitives(before, after) };
         let (before, after) = (before.to_xml(), after.to_xml());
         let Some(mut live) = self.origin.take() else {

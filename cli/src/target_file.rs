@@ -7,6 +7,7 @@ use crate::target::Response;
 use crate::{settings, target_conf};
 use rhapsody_agents_catalog::Agents;
 use rhapsody_agents_run::Installed;
+use rhapsody_api::Report;
 use rhapsody_cib::Cib;
 use rhapsody_host::text_file::{self, Lock};
 use rhapsody_ops::Env;
@@ -118,6 +119,11 @@ impl FileTarget {
     /// Validates the changes that are held in memory.
     pub fn verify(&self) -> Result<(), Invalid> {
         self.batch.as_ref().map_or(Ok(()), |batch| batch.verify(&self.cib, &self.env()))
+    }
+
+    /// The findings of the guards about the changes that are held in memory.
+    pub fn review(&self, force: bool) -> Vec<Report> {
+        self.batch.as_ref().map(|batch| batch.review(&self.cib, &self.env(), force)).unwrap_or_default()
     }
 
     /// Makes the CIB match `wanted`, in memory.

@@ -25,3 +25,16 @@ fn a_change_of_the_status_keeps_what_the_user_cannot_see() {
     let written = std::fs::read_to_string(&file).unwrap();
     assert!(written.contains("green") && written.contains("hidden"), "{written}");
 }
+
+#[test]
+fn a_reader_cannot_change_the_status() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let cib = CIB.replace(r#"<role id="writer"/>"#, "");
+    std::fs::write(&file, &cib).unwrap();
+    for line in ["crm_attribute -N n1 -l reboot -n colour -v green", "crm_ticket -t green --grant --force"] {
+        let mut tool = Command::new(env!("CARGO_BIN_EXE_rhapsody"));
+        tool.arg("tools").args(line.split(' ')).env("CIB_file", file.path()).env("CIB_user", "joe");
+        assert!(!tool.output().unwrap().status.success(), "{line}");
+        assert_eq!(std::fs::read_to_string(&file).unwrap(), cib, "{line}");
+    }
+}

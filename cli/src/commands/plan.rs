@@ -55,16 +55,16 @@ fn show(context: &mut Context, words: &[String]) -> Done {
     let changed = context.has_changed();
     if is_json {
         let summary = summarize(context, commands);
-        context.warn_about_held_changes();
+        context.review_without_commit()?;
         print_json(context, &summary);
     } else if changed {
         let consequences = dry_run::consequences(context);
-        context.warn_about_held_changes();
+        context.review_without_commit()?;
         commands.iter().for_each(|command| context.line(command));
         context.line("");
         consequences.iter().for_each(|line| context.line(line));
     } else {
-        context.warn_about_held_changes();
+        context.review_without_commit()?;
         context.line(NO_CHANGE);
     }
     if changed && context.options.has("--exit-code") { Err(Failure::Code(DRIFT)) } else { Ok(()) }

@@ -5,6 +5,7 @@ use rhapsody_api::report::Level;
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
 use rhapsody_engine::link_addresses::ServiceAddresses;
+use rhapsody_ops::guards;
 use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
 
@@ -41,21 +42,30 @@ fn applies_only_to_pcs(report: &Report) -> bool {
 /// its copy and again by pcsd.
 fn repetition_key(report: &Report) -> Option<String> {
     let message = &report.message;
-    match message.code.as_str() {
-        "SETTING_MISREAD" => Some(message.payload.get("reason").map(ToString::to_string).unwrap_or_default()),
-        code if code == messages::read_without_quorum().code => Some(code.to_owned()),
-        _ => None,
+    if message.code == messages::read_without_quorum().code {
+        return Some(message.code.clone());
     }
+    // The planner puts a place in front of the text, and leaves the reason as it is.
+    let reason = message.payload.get("reason").and_then(|reason| reason.as_str());
+    (report.severity.level == Level::Warning && guards::is_finding(message))
+        .then(|| reason.unwrap_or(&message.message).to_owned())
 }
+
+/// The keys of the warnings that have been printed.
+static PRINTED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
 
 /// Records that the warning with this key is printed. Returns false if it has been printed before.
 fn mark_as_printed(key: String) -> bool {
-    static PRINTED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
     PRINTED.lock().unwrap_or_else(PoisonError::into_inner).insert(key)
 }
 
-/// Warns if a service address that `new` adds conflicts with another address. It is for changes to this host's cluster
-/// that do not pass through pcsd, which makes the same check.
+/// Lets the next command in this process print every warning again.
+pub fn forget_printed() {
+    PRINTED.lock().unwrap_or_else(PoisonError::into_inner).clear();
+}
+
+/// Warns if a service address that `new` adds conflicts with another address. It is for a dry run on a copy of
+/// this host's cluster, which pcsd does not see.
 pub fn warn_of_addresses(old: &Cib, new: &Cib) {
     let conflicts = ServiceAddresses::only_in(new, old).conflicts(&rhapsody_host::Paths::from_env());
     print(&Vec::from_iter(conflicts.into_iter().map(Report::warning)), false);

@@ -22,12 +22,23 @@ pub use carry_over::{
 pub use checks::{Findings, check, unsupported_resources};
 pub use simulation::{planned_actions, shutting_down, without_failures};
 
+use crate::Capabilities;
+use rhapsody_api::{Message, messages};
 use rhapsody_cib::{Cib, Element, boolean, nvpair};
 
 /// The name of the cluster property that stops resource management during the switch.
 pub const MAINTENANCE: &str = "maintenance-mode";
 /// The id of the default set of cluster properties.
 const BOOTSTRAP_SET: &str = "cib-bootstrap-options";
+
+/// A warning for each resource that `new` adds and that this engine will not run.
+pub fn newly_unsupported(engine: &Capabilities, old: &Cib, new: &Cib) -> Vec<Message> {
+    let before = std::cell::LazyCell::new(|| unsupported_resources(engine, old));
+    let added = unsupported_resources(engine, new).into_iter().filter(|resource| !before.contains(resource));
+    added
+        .map(|(subject, feature)| messages::needs_pacemaker_engine(&subject, feature.description()))
+        .collect()
+}
 
 /// Whether the cluster property `maintenance-mode` is true.
 pub fn is_in_maintenance(cib: &Cib) -> bool {

@@ -1,9 +1,11 @@
 //! Many operations on one CIB, in time proportional to their number.
 //!
 //! [`crate::run`] copies, validates and compares the whole CIB for each operation. A [`Batch`] edits in place
-//! and validates once, in [`Batch::verify`]. It records the changes, so that it can rebuild the CIB after an
+//! and validates once, in [`Batch::verify`]. The guards judge only its result, in [`Batch::review`].
+//! It records the changes, so that it can rebuild the CIB after an
 //! operation that failed halfway, and find the change that made the CIB invalid.
 
+use crate::guards::{self, Refusals};
 use crate::work::{Env, Work};
 use crate::{Outcome, execute, outcome, table};
 use rhapsody_api::Report;
@@ -14,8 +16,15 @@ use serde_json::Value;
 pub struct Batch {
     base: Cib,
     changes: Vec<Change>,
+    shared: Shared,
+}
+
+/// What each operation of a batch takes over from the one before it.
+#[derive(Default)]
+struct Shared {
     /// How often agents have validated their options without `--agent-validation`. The limit is for the whole batch.
     unrequested_validations: usize,
+    refusals: Refusals,
 }
 
 /// An operation that changed the CIB.
@@ -36,7 +45,7 @@ pub struct Invalid {
 impl Batch {
     /// Starts a batch without changes.
     pub fn new(base: &Cib) -> Batch {
-        Batch { base: base.clone(), changes: Vec::new(), unrequested_validations: 0 }
+        Batch { base: base.clone(), changes: Vec::new(), shared: Shared::default() }
     }
 
     /// The CIB before the first operation.
@@ -53,7 +62,7 @@ impl Batch {
     pub fn run(&mut self, name: &str, params: Value, cib: &mut Cib, env: &Env<'_>) -> Outcome {
         let params_json = params.to_string();
         let revision = cib.revision();
-        let outcome = run_in_place(name, params, &params_json, cib, env, &mut self.unrequested_validations);
+        let outcome = run_in_place(name, params, &params_json, cib, env, &mut self.shared);
         if outcome.changed {
             self.changes.push(Change { name: name.to_owned(), params_json });
         } else if cib.revision() != revision {
@@ -77,42 +86,51 @@ impl Batch {
         Err(Invalid { change, reports: work.into_reports() })
     }
 
+    /// The findings of the guards about the result. It must not be written if one is an error, which `force` prevents.
+    pub fn review(&self, cib: &Cib, env: &Env<'_>, force: bool) -> Vec<Report> {
+        if force {
+            return guards::warnings(&self.base, cib, env.now);
+        }
+        guards::review(&self.base, cib, env.now, &self.shared.refusals)
+    }
+
     /// Rebuilds the CIB from the base and the first `count` changes.
     fn replay(&self, count: usize, env: &Env<'_>) -> Cib {
         let mut cib = self.base.clone();
-        let mut validations = 0;
+        let mut shared = Shared::default();
         for Change { name, params_json } in self.changes.iter().take(count) {
             // The text was serialized from a `Value`, so it parses.
             let params = serde_json::from_str(params_json).unwrap_or_default();
-            run_in_place(name, params, params_json, &mut cib, env, &mut validations);
+            run_in_place(name, params, params_json, &mut cib, env, &mut shared);
         }
         cib
     }
 }
 
-/// Runs one operation without copying `cib`, and leaves it half edited on failure. `params_json` is `params` as text,
-/// and `validations` counts the batch's unrequested validations.
+/// Runs one operation without copying `cib`, and leaves it half edited on failure. `params_json` is `params` as text.
 fn run_in_place(
     name: &str,
     params: Value,
     params_json: &str,
     cib: &mut Cib,
     env: &Env<'_>,
-    validations: &mut usize,
+    shared: &mut Shared,
 ) -> Outcome {
     // Two kinds of request need the old CIB as well as the new one, so they run on a copy: one that replaces the
     // whole CIB, and one with a masked secret (`****`), whose real value is restored from the old CIB.
     if table::declaration(name).is_some_and(|command| command.replaces_cib)
         || params_json.contains(secrets::HIDDEN)
     {
-        return crate::run(name, params, cib, env);
+        return crate::run_on_copy(name, params, cib, env, Some(&mut shared.refusals));
     }
     cib.index_for_edits();
     let revision = cib.revision();
     let mut work = Work::new(std::mem::replace(cib, Cib::empty()), env);
-    work.unrequested_validations = *validations;
+    work.unrequested_validations = shared.unrequested_validations;
+    work.refusals = std::mem::take(&mut shared.refusals);
     let result = execute(name, params, &mut work);
-    *validations = work.unrequested_validations;
+    shared.unrequested_validations = work.unrequested_validations;
+    shared.refusals = std::mem::take(&mut work.refusals);
     let may_have_changed = result.is_ok() && table::find(name).is_some_and(table::Row::is_edit);
     let changed = may_have_changed && work.advance_version(work.cib.revision() != revision);
     std::mem::swap(cib, &mut work.cib);

@@ -1,5 +1,6 @@
 //! The state of a running operation: a copy of the CIB, its environment and its reports.
 
+use crate::guards::{Harm, Refusals};
 use crate::reports::Reports;
 pub use crate::request::{ForceFlags, Nothing};
 use rhapsody_agents_catalog::Agents;
@@ -46,6 +47,8 @@ pub struct Work<'a> {
     exact_version: Option<Version>,
     /// The number of automatic validations, including those of earlier operations in the same batch.
     pub(crate) unrequested_validations: usize,
+    /// The harms that the guards refuse, including those of earlier operations in the same batch.
+    pub(crate) refusals: Refusals,
 }
 
 impl<'a> Work<'a> {
@@ -58,6 +61,7 @@ impl<'a> Work<'a> {
             touched: false,
             exact_version: None,
             unrequested_validations: 0,
+            refusals: Refusals::default(),
         }
     }
 
@@ -82,6 +86,11 @@ impl<'a> Work<'a> {
     /// Adds an error, or a warning if `force` is set.
     pub fn forceable(&mut self, force: bool, message: Message) {
         self.reports.forceable(force, message);
+    }
+
+    /// Makes the guards refuse a result with this harm, of which they otherwise warn, unless `force` is set.
+    pub(crate) fn refuse(&mut self, harm: Harm, force: bool) {
+        self.refusals.add(harm, force);
     }
 
     /// Adds an error and ends the operation.

@@ -5,7 +5,7 @@
 
 use super::view::{Placement, promotion_score_attribute};
 use crate::Ctx;
-use rhapsody_cib::{Cib, Element, ids, time};
+use rhapsody_cib::{Cib, Element, constraints, ids, time};
 use rhapsody_ops::values::role_for_schema;
 use std::time::Duration;
 
@@ -72,9 +72,10 @@ pub fn find(cib: &Cib, work: &str) -> Vec<Element> {
     let is_of_work = |id: &str| {
         id.strip_prefix(work).is_some_and(|rest| rest.starts_with('-')) && ids::for_now_by(id).is_some()
     };
-    let locations =
-        cib.constraints().into_iter().flat_map(|section| cib.children_named(section, "rsc_location"));
-    locations.filter(|location| cib.attr(*location, "id").is_some_and(is_of_work)).collect()
+    constraints::locations(cib)
+        .filter(|location| is_of_work(location.id()))
+        .map(|location| location.element())
+        .collect()
 }
 
 /// Removes the constraints of a drain or of a rehearsal.

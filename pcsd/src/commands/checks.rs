@@ -10,7 +10,7 @@ use rhapsody_agents_catalog::AgentName;
 use rhapsody_agents_run::by_hand::Call;
 use rhapsody_agents_run::exec::End;
 use rhapsody_api::{Message, Report, messages};
-use rhapsody_cib::{Cib, Element};
+use rhapsody_cib::{Cib, Element, constraints};
 use rhapsody_engine::{AttributeUpdate, node_state};
 use rhapsody_ops::nvset;
 use rhapsody_ops::resource::check::{self, FAIL_OPEN, NODE_CHECK, SERVICE_CHECK};
@@ -46,18 +46,16 @@ enum Outcome {
     Fails(String),
 }
 
-/// Tries the checks that `new` adds or changes, and refuses the change for their problems unless it is `forced`. It
-/// also warns of resources that do not wait for a check, which is all that a dry run does.
-pub async fn before_change(ctx: &Ctx, old: &Cib, new: &Cib, forced: bool, dry_run: bool) -> Done {
+/// Tries the checks that `new` adds or changes, and refuses the change for their problems unless it is `forced`.
+pub async fn before_change(ctx: &Ctx, old: &Cib, new: &Cib, forced: bool) -> Done {
     let checks = checks_in(new);
     if checks.is_empty() {
         return Ok(());
     }
-    warn_of_newly_unawaited(ctx, old, new);
     let nodes = online_cluster_nodes(&ctx.app, old);
     let trials: Vec<Trial> =
         checks.into_iter().filter_map(|check| plan_trial(old, new, check, &nodes)).collect();
-    if dry_run || trials.is_empty() {
+    if trials.is_empty() {
         return Ok(());
     }
     // A check's command runs as root, so the user must be allowed to make the change before it is tried.
@@ -75,14 +73,6 @@ fn checks_in(cib: &Cib) -> Vec<Element> {
         |element: Element| [SERVICE_CHECK, NODE_CHECK].contains(&tree::agent_of(cib, element).as_str());
     let Some(resources) = cib.resources() else { return Vec::new() };
     cib.with_attr(resources, "provider", "rhapsody", is_check).collect()
-}
-
-/// Warns of each resource that, with this change, waits for a service but not for the service's check.
-fn warn_of_newly_unawaited(ctx: &Ctx, old: &Cib, new: &Cib) {
-    let before = check::not_awaited(old);
-    for (id, dependent) in check::not_awaited(new).into_iter().filter(|pair| !before.contains(pair)) {
-        ctx.warning(messages::check_not_awaited(&id, &dependent));
-    }
 }
 
 /// The online nodes of corosync.conf, which excludes remote and guest nodes.
@@ -170,10 +160,9 @@ fn bans_running_resource(old: &Cib, new: &Cib, check_id: &str) -> bool {
         new.attr(rule, "score").is_some_and(|score| score.starts_with('-'))
             && new.descendants(rule).any(|expression| new.attr(expression, "attribute") == Some(&name))
     };
-    let Some(constraints) = new.constraints() else { return false };
-    new.children_named(constraints, "rsc_location")
-        .filter(|location| new.children(*location).any(is_ban))
-        .any(|location| new.attr(location, "rsc").is_some_and(|id| !active_nodes(old, id).is_empty()))
+    constraints::locations(new)
+        .filter(|location| location.rules().any(is_ban))
+        .any(|location| location.resource().is_some_and(|id| !active_nodes(old, id).is_empty()))
 }
 
 /// Handles another node's request for a [`Trial`].

@@ -4,9 +4,9 @@
 //! from a fresh copy of the CIB each time.
 
 use super::resource::awaited::Expectation;
-use super::{Ctx, Done, cluster};
+use super::{Ctx, Done, addresses, checks, cluster};
 use rhapsody_api::core::{ConfigVersion, CoreError};
-use rhapsody_api::{Message, Report, messages};
+use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
 use rhapsody_engine::{Change, EngineError, migration, node_state};
 
@@ -28,6 +28,16 @@ pub fn attempts() -> [Attempt; ATTEMPTS_MAX] {
     std::array::from_fn(|index| Attempt { may_retry: index + 1 < ATTEMPTS_MAX, force: false })
 }
 
+/// Runs the guards that need the running cluster and that `--force` overrides, for a change that a user asks for. Those
+/// that need only the configuration have run with its operations; see [`rhapsody_ops::guards`].
+pub async fn review(ctx: &Ctx, old: &Cib, new: &Cib, forced: bool, tries_checks: bool) -> Done {
+    addresses::check(ctx, new, old, forced).await?;
+    if tries_checks {
+        checks::before_change(ctx, old, new, forced).await?;
+    }
+    Ok(())
+}
+
 /// Applies the change from `old` to `new`. Returns true once it is applied, and false if another change came first and
 /// the caller should try again. Fails if an engine switch forbids the change.
 ///
@@ -46,7 +56,7 @@ pub async fn apply_unguarded(ctx: &Ctx, old: &Cib, new: Cib, attempt: Attempt) -
     super::sbd::timeout_property::check_change(ctx, old, &new).await?;
     ctx.reports.versions().check(old).map_err(|mismatch| ctx.stop(mismatch))?;
 
-    let unsupported = newly_unsupported(ctx, old, &new);
+    let unsupported = migration::newly_unsupported(ctx.app.engine().capabilities(), old, &new);
     let expectation = ctx.reports.expectation().is_some().then(|| Expectation::of_difference(old, &new));
     let change = new_change(ctx, old, new);
     let is_empty = change.patch.is_empty();
@@ -123,16 +133,6 @@ fn versioned_patch(old: &Cib, mut new: Cib) -> String {
         new.set_version(to);
     }
     rhapsody_cib::patch::diff(old, &new).unwrap_or_default()
-}
-
-/// A warning for each added resource that this engine will not run.
-fn newly_unsupported(ctx: &Ctx, old: &Cib, new: &Cib) -> Vec<Message> {
-    let unsupported = |cib| migration::unsupported_resources(ctx.app.engine().capabilities(), cib);
-    let before = std::cell::LazyCell::new(|| unsupported(old));
-    let added = unsupported(new).into_iter().filter(|resource| !before.contains(resource));
-    added
-        .map(|(subject, feature)| messages::needs_pacemaker_engine(&subject, feature.description()))
-        .collect()
 }
 
 /// Whether the node lacks quorum after a change. It may have gained quorum while the change was pending. If the CIB

@@ -6,7 +6,7 @@ use super::commit::{self, Attempt};
 use super::preview::Scenario;
 use super::resource::awaited::Expectation;
 use super::resource::{Step, check_change};
-use super::{Ctx, Done, Stop, addresses, checks, cluster, conf, stop_unless};
+use super::{Ctx, Done, Stop, cluster, conf, stop_unless};
 use crate::corosync;
 use rhapsody_agents_catalog::{Agents, NoAgents};
 use rhapsody_agents_run::installed::Installed;
@@ -23,6 +23,8 @@ use serde_json::Value;
 pub struct Request {
     pub step: Step,
     pub dry_run: bool,
+    /// Whether new health checks are tried. crm and the tools ask for that in a dry run, and make the change themselves.
+    tries_checks: bool,
     wait: Wait,
 }
 
@@ -34,7 +36,8 @@ impl Request {
         let wait = Wait::parse(&take_param("wait"))
             .ok_or_else(|| ctx.stop(messages::command_invalid_payload_wait()))?;
         let dry_run = take_param("dry_run") == Value::Bool(true);
-        Ok(Request { step: Step { command: name.to_owned(), params }, dry_run, wait })
+        let tries_checks = take_param("try_checks") == Value::Bool(true) || !dry_run;
+        Ok(Request { step: Step { command: name.to_owned(), params }, dry_run, tries_checks, wait })
     }
 
     pub async fn run(&self, ctx: &Ctx) -> Done<Value> {
@@ -79,17 +82,20 @@ impl Request {
     async fn check_and_apply(&self, ctx: &Ctx, old: &Cib, new: Cib, attempt: Attempt) -> Done<bool> {
         let params = &self.step.params;
         let force = conf::has_flag(params, "FORCE");
-        // The commands that create and update resources have fields of their own for `--force`.
-        let accepts_values =
-            force || params["force"] == true || params["allow_invalid_instance_attributes"] == true;
-        addresses::check(ctx, &new, old, accepts_values).await?;
-        checks::before_change(ctx, old, &new, accepts_values, self.dry_run).await?;
+        commit::review(ctx, old, &new, accepts_values(params), self.tries_checks).await?;
         if self.dry_run {
             check_change(ctx, old, &new).await?;
             return Ok(true);
         }
         commit::apply(ctx, old, new, Attempt { force, ..attempt }).await
     }
+}
+
+/// Whether the request is forced. The commands that create and update resources have fields of their own for that.
+fn accepts_values(params: &Value) -> bool {
+    conf::has_flag(params, "FORCE")
+        || params["force"] == true
+        || params["allow_invalid_instance_attributes"] == true
 }
 
 /// The handler of every operation that needs nothing but its change of the CIB.
@@ -99,9 +105,11 @@ pub async fn run(ctx: &Ctx, name: &str, params: Value) -> Done<Value> {
 
 /// The dry run of every operation.
 pub async fn preview(ctx: &Ctx, name: &str, old: &Cib, params: Value) -> Done<Scenario> {
+    let (forced, tries_checks) = (accepts_values(&params), false);
     let (new, outcome) = operate(ctx, name, params, old.clone()).await?;
     ctx.report_all(outcome.reports);
     stop_unless(outcome.done)?;
+    commit::review(ctx, old, &new, forced, tries_checks).await?;
     Ok(Scenario { result: outcome.result, ..Scenario::new(new) })
 }
 

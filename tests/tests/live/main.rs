@@ -9,6 +9,7 @@ mod crm;
 mod engines;
 mod fence_test;
 mod fencing;
+mod guards;
 mod guides;
 mod interrupted_switch;
 mod keepalived;

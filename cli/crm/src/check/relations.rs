@@ -4,38 +4,40 @@ use super::Findings;
 use crate::language::Kind;
 use crate::work::{Object, did_you_mean, find, named_by, node_names, objects};
 use rhapsody_cib::Cib;
+use rhapsody_cib::constraints::{Colocation, Location};
+use rhapsody_cib::levels::{self, Target};
 use rhapsody_xml::Element;
 
 pub fn check_constraint(cib: &Cib, constraint: Object, id: &str, findings: &mut Findings) {
     check_schema_limits(cib, constraint, id, findings);
-    if constraint.kind == Kind::Location {
-        check_nodes(cib, constraint.element, id, findings);
-        check_pattern(cib, constraint.element, id, findings);
+    if let Some(location) = Location::new(cib, constraint.element) {
+        check_nodes(cib, location, id, findings);
+        check_pattern(cib, location, id, findings);
     }
     check_resources(cib, constraint, id, findings);
 }
 
 /// Reports forms of a constraint that newer schemas reject.
 fn check_schema_limits(cib: &Cib, constraint: Object, id: &str, findings: &mut Findings) {
-    let Object { kind, element } = constraint;
-    let has_sets = cib.child(element, "resource_set").is_some();
-    if kind == Kind::Colocation && has_sets && cib.has_attr(element, "node-attribute") {
+    let colocation = Colocation::new(cib, constraint.element);
+    if colocation.is_some_and(|colocation| colocation.has_sets() && colocation.node_attribute().is_some()) {
         findings.error(format!("{id}: a colocation of sets cannot have a node-attribute"));
     }
     let allows_only_one_rule = cib.schema_number().is_none_or(|schema| schema >= (4, 0));
-    if kind == Kind::Location && allows_only_one_rule && cib.children_named(element, "rule").count() > 1 {
+    let location = Location::new(cib, constraint.element);
+    if allows_only_one_rule && location.is_some_and(|location| location.rules().count() > 1) {
         findings.error(format!("{id}: a location has one rule since schema 4.0; make a location for each"));
     }
 }
 
 /// Warns about unknown nodes that a location names, either directly or in a `#uname` expression.
-fn check_nodes(cib: &Cib, location: Element, id: &str, findings: &mut Findings) {
+fn check_nodes(cib: &Cib, location: Location<'_>, id: &str, findings: &mut Findings) {
     let cluster_nodes = node_names(cib);
     let in_rules = cib
-        .descendants(location)
+        .descendants(location.element())
         .filter(|expression| cib.attr(*expression, "attribute") == Some("#uname"))
         .filter_map(|expression| cib.attr(expression, "value"));
-    for node in cib.attr(location, "node").into_iter().chain(in_rules) {
+    for node in location.node().into_iter().chain(in_rules) {
         if !cluster_nodes.iter().any(|name| name.eq_ignore_ascii_case(node)) && !is_remote(cib, node) {
             findings.warn(format!("{id}: referenced node {node} does not exist"));
         }
@@ -57,15 +59,16 @@ fn is_remote(cib: &Cib, node: &str) -> bool {
 }
 
 /// Warns about an `rsc-pattern` that is invalid or matches no resource. It may still match one that is created later.
-fn check_pattern(cib: &Cib, location: Element, id: &str, findings: &mut Findings) {
-    let Some(pattern) = cib.attr(location, "rsc-pattern") else { return };
-    let Ok(regex) = regex::Regex::new(pattern) else {
+fn check_pattern(cib: &Cib, location: Location<'_>, id: &str, findings: &mut Findings) {
+    let Some(selector) = location.pattern() else { return };
+    let pattern = selector.text();
+    let Some(regex) = selector.compile() else {
         findings.warn(format!("{id}: /{pattern}/ is not a valid pattern"));
         return;
     };
     let resources = objects(cib).into_iter().filter(|object| object.kind.is_resource());
     let mut resource_ids = resources.filter_map(|resource| cib.attr(resource.element, "id"));
-    if !resource_ids.any(|resource_id| regex.is_match(resource_id)) {
+    if !resource_ids.any(|resource_id| regex.is_match(resource_id) != selector.is_inverted()) {
         findings.warn(format!("{id}: no resource matches /{pattern}/ yet"));
     }
 }
@@ -91,13 +94,13 @@ fn check_resources(cib: &Cib, constraint: Object, id: &str, findings: &mut Findi
 /// Warns about fencing levels whose target is not a node, or whose devices are not fence devices.
 pub fn check_topology(cib: &Cib, topology: Element, findings: &mut Findings) {
     let nodes = node_names(cib);
-    for level in cib.children_named(topology, "fencing-level") {
-        if let Some(target) = cib.attr(level, "target")
+    for level in levels::within(cib, topology) {
+        if let Some(Target::Node(target)) = level.target()
             && !nodes.iter().any(|node| node == target)
         {
             findings.warn(format!("fencing_topology: target {target} not a node"));
         }
-        for device in cib.attr(level, "devices").unwrap_or_default().split(',') {
+        for device in level.devices() {
             match find(cib, device) {
                 None => findings.warn(format!("fencing_topology: resource {device} does not exist")),
                 Some(resource) if cib.attr(resource.element, "class") != Some("stonith") => {

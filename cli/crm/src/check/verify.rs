@@ -3,6 +3,7 @@
 use crate::language::Kind;
 use crate::work::{find, node_names};
 use rhapsody_cib::Cib;
+use rhapsody_cib::constraints::Location;
 use rhapsody_scheduler::{Options, schedule};
 
 /// A configuration in which these sections are all empty is valid without being scheduled.
@@ -34,6 +35,6 @@ fn is_empty(cib: &Cib, section: &str) -> bool {
 /// Whether `id` is a location constraint for an unknown node. The node may be added later, so `relations` only warns.
 fn is_location_of_unknown_node(cib: &Cib, id: &str) -> bool {
     let location = find(cib, id).filter(|object| object.kind == Kind::Location);
-    let node = location.and_then(|location| cib.attr(location.element, "node"));
+    let node = location.and_then(|location| Location::new(cib, location.element)?.node());
     node.is_some_and(|node| !node_names(cib).iter().any(|name| name == node))
 }

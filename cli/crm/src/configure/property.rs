@@ -3,7 +3,7 @@
 use crate::say;
 use crate::shell::{CommandResult, Shell};
 use rhapsody_agents_catalog::{Described, Metadata, Parameter};
-use rhapsody_cib::{Cib, boolean};
+use rhapsody_cib::{Cib, ClusterOptions, boolean};
 
 const COLUMNS: usize = 2;
 const COLUMN_WIDTH: usize = 40;
@@ -44,17 +44,14 @@ pub fn get(shell: &mut Shell, words: &[String]) -> CommandResult {
     }
 }
 
-/// Returns the configured value of an option, or else its default. A `stonith-` option that is configured only under
-/// its `fencing-` name has that value, with a warning.
+/// Returns the value in force of an option, or else its default. A `stonith-` option that is configured only under its
+/// `fencing-` name has that value, with a warning.
 fn effective_value<'a>(cib: &'a Cib, metadata: &'a Metadata, name: &str) -> Option<&'a str> {
-    if let Some(value) = cib.property(name) {
-        return Some(value);
-    }
-    if let Some(new_name) = name.strip_prefix("stonith-").map(|rest| format!("fencing-{rest}"))
-        && let Some(value) = cib.property(&new_name)
-    {
-        say::warning(format!("\"{name}\" is not configured but \"{new_name}\", its new name, is"));
-        return Some(value);
+    if let Some(origin) = ClusterOptions::at(cib, rhapsody_host::unix_seconds() as i64).origin(name) {
+        if name.starts_with("stonith-") && cib.property(name).is_none() {
+            say::warning(format!("\"{name}\" is not configured but \"{}\", its new name, is", origin.name));
+        }
+        return Some(origin.value);
     }
     metadata.parameter(name)?.default.as_deref()
 }

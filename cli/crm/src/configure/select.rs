@@ -4,10 +4,8 @@ use crate::language::{Kind, is_child, matches_glob};
 use crate::settings::SECRETS;
 use crate::work::{Object, WorkingCopy, name_of, objects};
 use rhapsody_cib::Cib;
+use rhapsody_cib::constraints::{Constraint, Location};
 use rhapsody_xml::Element;
-
-/// The attributes in which a constraint without sets names a resource or a node.
-const REFERENCE_ATTRIBUTES: [&str; 5] = ["rsc", "with-rsc", "first", "then", "node"];
 
 /// The result of [`select`].
 pub struct Selection {
@@ -85,12 +83,11 @@ fn refers_to(cib: &Cib, object: Object, id: &str) -> bool {
     if kind.is_container() {
         return cib.children(element).any(|child| is_child(cib.name(child)) && has_id(child));
     }
-    if !kind.is_constraint() && kind != Kind::Tag {
-        return false;
+    if let Some(constraint) = Constraint::new(cib, element) {
+        let node = Location::new(cib, element).and_then(Location::node);
+        return constraint.resources().chain(node).any(|named| named == id);
     }
-    let is_reference = |inner: Element| matches!(cib.name(inner), "resource_ref" | "obj_ref");
-    REFERENCE_ATTRIBUTES.into_iter().any(|name| cib.attr(element, name) == Some(id))
-        || cib.descendants(element).any(|inner| is_reference(inner) && has_id(inner))
+    kind == Kind::Tag && cib.children_named(element, "obj_ref").any(has_id)
 }
 
 /// Sorts objects for display: by kind, and then by id.

@@ -5,6 +5,7 @@
 use super::line::Line;
 use super::words::{Syntax, Words};
 use super::{ParseContext, RenderContext};
+use rhapsody_cib::levels;
 use rhapsody_xml::{Document, Element};
 use std::collections::HashMap;
 
@@ -114,12 +115,12 @@ pub fn write(context: &RenderContext, topology: Element, lines: &mut Vec<Line>) 
 /// Groups the levels by their targets, which stay in the order of their first appearance.
 fn levels_by_target(doc: &Document, topology: Element) -> Vec<TargetLevels<'_>> {
     let mut groups: Vec<TargetLevels> = Vec::new();
-    for e in doc.children_named(topology, "fencing-level") {
-        let target = target_word(doc, e);
+    for stored in levels::within(doc, topology) {
+        let target = target_word(stored);
         // A level without a valid index sorts first. The round trip then fails, so the topology is shown as XML.
         let level = Level {
-            index: doc.attr(e, "index").and_then(|index| index.parse().ok()).unwrap_or(0),
-            devices: doc.attr(e, "devices").unwrap_or_default(),
+            index: stored.index().value().and_then(|index| index.try_into().ok()).unwrap_or(0),
+            devices: stored.device_list(),
         };
         match groups.iter_mut().find(|group| group.target == target) {
             Some(group) => group.levels.push(level),
@@ -142,15 +143,12 @@ fn levels_of_all_nodes<'a>(groups: &'a [TargetLevels<'a>], nodes: &[String]) -> 
 }
 
 /// Renders the target of a `fencing-level`.
-fn target_word(doc: &Document, level: Element) -> String {
-    let attr = |name: &str| doc.attr(level, name);
-    if let Some(node) = attr("target") {
-        format!("{node}:")
-    } else if let Some(pattern) = attr("target-pattern") {
-        format!("pattern:{pattern}")
-    } else {
-        let (name, value) = (attr("target-attribute"), attr("target-value"));
-        format!("attr:{}={}", name.unwrap_or_default(), value.unwrap_or_default())
+fn target_word(level: levels::Level<'_>) -> String {
+    match level.target() {
+        Some(levels::Target::Node(node)) => format!("{node}:"),
+        Some(levels::Target::Pattern(pattern)) => format!("pattern:{}", pattern.text()),
+        Some(levels::Target::Attribute(name, value)) => format!("attr:{name}={value}"),
+        _ => "attr:=".to_owned(),
     }
 }
 

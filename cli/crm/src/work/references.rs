@@ -1,7 +1,8 @@
 //! Updates the references to a resource in constraints, tags, permissions and fencing levels.
 
 use crate::say;
-use rhapsody_cib::Cib;
+use rhapsody_cib::constraints::{Constraint, RESOURCE_ATTRIBUTES, ResourceSet};
+use rhapsody_cib::{Cib, levels};
 use rhapsody_xml::Element;
 
 /// The attributes by which a constraint without sets names one of its resources.
@@ -16,13 +17,10 @@ const RSC: Side = Side { resource: "rsc", qualifier: "rsc-role" };
 const WITH_RSC: Side = Side { resource: "with-rsc", qualifier: "with-rsc-role" };
 const FIRST: Side = Side { resource: "first", qualifier: "first-action" };
 const THEN: Side = Side { resource: "then", qualifier: "then-action" };
-const RESOURCE_ATTRIBUTES: [&str; 4] = [RSC.resource, WITH_RSC.resource, FIRST.resource, THEN.resource];
 
 /// The resources that a constraint names.
 pub fn named_by(cib: &Cib, constraint: Element) -> Vec<&str> {
-    let direct = RESOURCE_ATTRIBUTES.into_iter().filter_map(|name| cib.attr(constraint, name));
-    let in_sets = set_members(cib, constraint).into_iter().filter_map(|member| cib.attr(member, "id"));
-    direct.chain(in_sets).collect()
+    Constraint::new(cib, constraint).into_iter().flat_map(Constraint::resources).collect()
 }
 
 /// Updates all references to a renamed object.
@@ -91,8 +89,8 @@ fn find_references(
 
 /// The `resource_ref` elements of all sets of a constraint.
 fn set_members(cib: &Cib, constraint: Element) -> Vec<Element> {
-    let sets = cib.children_named(constraint, "resource_set");
-    sets.flat_map(|set| cib.children_named(set, "resource_ref")).collect()
+    let sets = Constraint::new(cib, constraint).into_iter().flat_map(Constraint::sets);
+    sets.flat_map(ResourceSet::references).map(|(_, reference)| reference).collect()
 }
 
 /// A constraint's command and id for messages, such as `location:loc1`.
@@ -133,14 +131,13 @@ fn relates_resource_to_itself(cib: &Cib, constraint: Element) -> bool {
 }
 
 fn rename_in_fencing_levels(cib: &mut Cib, from: &str, to: &str) {
-    let Some(topology) = cib.fencing_topology() else { return };
-    for level in cib.children(topology).collect::<Vec<_>>() {
-        let devices = cib.attr(level, "devices").unwrap_or_default();
-        let renamed: Vec<&str> = devices.split(',').map(|id| if id == from { to } else { id }).collect();
-        let renamed = renamed.join(",");
-        if renamed != devices {
-            cib.set_attr(level, "devices", &renamed);
-        }
+    let mut renamed = Vec::new();
+    for level in levels::all(cib).filter(|level| level.devices().any(|id| id == from)) {
+        let devices: Vec<&str> = level.devices().map(|id| if id == from { to } else { id }).collect();
+        renamed.push((level.element(), devices.join(",")));
+    }
+    for (level, devices) in renamed {
+        cib.set_attr(level, "devices", &devices);
     }
 }
 

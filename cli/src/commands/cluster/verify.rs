@@ -5,7 +5,7 @@ use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::target_file::now;
-use rhapsody_cib::{Cib, Element};
+use rhapsody_cib::{Cib, constraints};
 use rhapsody_scheduler::Options;
 use rhapsody_status::{NodeKind, Status};
 use std::fmt;
@@ -79,7 +79,7 @@ pub fn problems(cib: &Cib) -> Vec<Problem> {
             problems.push(Problem { is_error: issue.is_error, text: issue.text.clone() });
         }
     }
-    if elements_named(cib, "rsc_order").any(|order| cib.attr(order, "score").is_some()) {
+    if constraints::orders(cib).any(|order| order.score().is_some()) {
         problems.push(Problem::warning("'score' in rsc_order is deprecated; use 'kind'"));
     }
     let status = Status::new(cib, now);
@@ -99,12 +99,9 @@ pub fn problems(cib: &Cib) -> Vec<Problem> {
 /// Returns whether `id` is a location constraint on an unknown node. That is not an error, because the node may be
 /// added later.
 fn is_location_on_unknown_node(cib: &Cib, id: &str) -> bool {
-    let location = elements_named(cib, "rsc_location").find(|location| cib.attr(*location, "id") == Some(id));
-    let Some(name) = location.and_then(|location| cib.attr(location, "node")) else { return false };
-    let mut configured = elements_named(cib, "node").filter_map(|node| cib.attr(node, "uname"));
+    let location = constraints::locations(cib).find(|location| location.id() == id);
+    let Some(name) = location.and_then(|location| location.node()) else { return false };
+    let nodes = cib.nodes().into_iter().flat_map(|section| cib.children_named(section, "node"));
+    let mut configured = nodes.filter_map(|node| cib.attr(node, "uname"));
     !configured.any(|uname| uname.eq_ignore_ascii_case(name))
-}
-
-fn elements_named(cib: &Cib, name: &str) -> impl Iterator<Item = Element> {
-    cib.descendants(cib.root()).filter(move |element| cib.name(*element) == name)
 }

@@ -6,9 +6,20 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::nvset_text::{self, Ids, pair};
 use crate::output::{cmd, json};
-use rhapsody_ops::dto::nvset::Nvset;
+use crate::target_file::now;
+use crate::version::is_called_pcs;
+use rhapsody_cib::{Cib, ClusterOptions};
+use rhapsody_ops::dto::nvset::{Nvpair, Nvset};
 use rhapsody_ops::property::config::{Properties, READONLY, Request};
 use rhapsody_ops::table;
+use rhapsody_rest as rest;
+use std::collections::HashMap;
+
+/// The id of the set that takes precedence over all others.
+const BOOTSTRAP_SET_ID: &str = "cib-bootstrap-options";
+
+/// For each property whose value does not simply come from the first set, a remark that says so.
+type Remarks = HashMap<String, String>;
 
 /// One property of the text output. The order is by name.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
@@ -32,7 +43,9 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     }
     let mut properties: Properties =
         context.run_for_display(table::CLUSTER_PROPERTY_GET_PROPERTIES, &Request::default())?;
-    // The `property` commands read and write only the first set. Further sets belong to rules and other tools.
+    // The command form recreates what is stored. It must not turn a value that a rule sets for a while into a fixed one.
+    let remarks = if format == "cmd" { Remarks::new() } else { put_in_force(context, &mut properties)? };
+    // The `property` commands write only the first set. Further sets belong to rules and other tools.
     properties.nvsets.truncate(1);
     for block in &mut properties.nvsets {
         block.nvpairs.sort_by(|left, right| left.name.cmp(&right.name));
@@ -40,9 +53,55 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     match format {
         "json" => context.line(json::line(&properties)),
         "cmd" => context.commands(&commands(&properties)),
-        _ => print_text(context, properties.nvsets.first(), words)?,
+        _ => print_text(context, properties.nvsets.first(), &remarks, words)?,
     }
     Ok(())
+}
+
+/// Gives the first set the values that are in force, and adds the cluster properties that only other sets have.
+fn put_in_force(context: &mut Context, properties: &mut Properties) -> Result<Remarks, Failure> {
+    let mut remarks = Remarks::new();
+    let Some((first, others)) = properties.nvsets.split_first_mut() else { return Ok(remarks) };
+    let has_both_names = |pair: &Nvpair| {
+        let mut names = rhapsody_options::property(&pair.name).into_iter().flat_map(|known| known.names());
+        names.any(|name| name != pair.name && first.get(name).is_some())
+    };
+    if others.is_empty() && first.rule.is_none() && !first.nvpairs.iter().any(has_both_names) {
+        return Ok(remarks);
+    }
+    let cib = whole_cib(context)?;
+    let options = ClusterOptions::at(&cib, now());
+    // pcs shows no other set. Its output is kept as long as that set is the one that overrides them.
+    if !(is_called_pcs() && first.id == BOOTSTRAP_SET_ID) {
+        for pair in others.iter().flat_map(|set| &set.nvpairs) {
+            let is_property = rhapsody_options::property(&pair.name).is_some();
+            if is_property && first.get(&pair.name).is_none() && options.origin(&pair.name).is_some() {
+                first.nvpairs.push(pair.clone());
+            }
+        }
+    }
+    for pair in &mut first.nvpairs {
+        let remark = match options.origin(&pair.name) {
+            None => "not in force".to_owned(),
+            Some(origin) if origin.set == first.id && origin.value == pair.value => continue,
+            Some(origin) => {
+                origin.value.clone_into(&mut pair.value);
+                let other_name =
+                    if origin.name == pair.name { String::new() } else { format!("{} in ", origin.name) };
+                format!("from {other_name}the set {}", origin.set)
+            }
+        };
+        remarks.insert(pair.name.clone(), remark);
+    }
+    Ok(remarks)
+}
+
+fn whole_cib(context: &mut Context) -> Result<Cib, Failure> {
+    if let Some(cib) = context.cib()? {
+        return Ok(cib.clone());
+    }
+    let text = context.run(rest::CLUSTER_CIB, &Default::default())?;
+    Cib::parse(&text).map_err(|error| Failure::Message(format!("unable to parse the live CIB: {error}")))
 }
 
 /// Returns the command that creates the first property set, without the properties that the cluster sets itself.
@@ -63,7 +122,7 @@ pub fn commands(properties: &Properties) -> Vec<Vec<String>> {
 }
 
 /// Prints the named properties of `set`, or without names all of them.
-fn print_text(context: &mut Context, set: Option<&Nvset>, names: &[String]) -> Done {
+fn print_text(context: &mut Context, set: Option<&Nvset>, remarks: &Remarks, names: &[String]) -> Done {
     let mut rows = default_rows(context, set, names)?;
     match set {
         Some(set) => {
@@ -81,7 +140,8 @@ fn print_text(context: &mut Context, set: Option<&Nvset>, names: &[String]) -> D
     }
     rows.sort();
     for row in rows {
-        context.line(format!("  {}", row.text));
+        let remark = remarks.get(&row.name).map(|remark| format!(" ({remark})")).unwrap_or_default();
+        context.line(format!("  {}{remark}", row.text));
     }
     if let Some(rule) = set.and_then(|set| set.rule.as_ref()) {
         for line in nvset_text::rule(rule, Ids::Hidden) {

@@ -137,12 +137,9 @@ fn print_attribute(ticket: &Ticket, name: &str, default: Option<&str>, words: &[
 
 /// Prints the `rsc_ticket` constraints of one ticket, or by default of all tickets.
 fn print_constraints(cib: &Cib, ticket: Option<&str>, words: &[String]) -> Outcome {
-    let constraints: Vec<Element> = cib
-        .constraints()
-        .into_iter()
-        .flat_map(|section| cib.descendants(section))
-        .filter(|e| cib.name(*e) == "rsc_ticket")
-        .filter(|e| ticket.is_none_or(|ticket| cib.attr(*e, "ticket") == Some(ticket)))
+    let constraints: Vec<Element> = rhapsody_cib::constraints::tickets(cib)
+        .filter(|constraint| ticket.is_none_or(|ticket| constraint.ticket() == Some(ticket)))
+        .map(|constraint| constraint.element())
         .collect();
     if constraints.is_empty() {
         let text = "Could not show ticket constraints: No such device or address";

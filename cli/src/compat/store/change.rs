@@ -1,17 +1,16 @@
 //! Changes the CIB of a [`Store`]: rewrites its file, or sends a patch to the live cluster.
 
 use super::{
-    Store, acl_user, is_called_by_agent, parse_cib, refused, switch_guard, system_groups, write_cib_file,
+    Store, acl_user, guards, is_called_by_agent, parse_cib, refused, switch_guard, system_groups,
+    write_cib_file,
 };
 use crate::compat::exit::{Exit, Problem};
 use crate::compat::{tickets, transient};
-use crate::output::reports::{self, warn_of_addresses};
 use rhapsody_api::core::{ConfigVersion, CoreError, Request};
 use rhapsody_api::messages;
 use rhapsody_cib::acl::{self, Who};
 use rhapsody_cib::{Cib, patch, secrets};
 use rhapsody_client::ClientError;
-use rhapsody_ops::property::set::risk_of_quorum_policy;
 use std::path::Path;
 
 /// The number of attempts for a change that conflicts with a newer configuration.
@@ -47,6 +46,16 @@ impl Author {
         }
         Ok(())
     }
+
+    /// As in pcsd, any change of the status needs write access to that whole section.
+    fn check_status_acls(&self, cib: &Cib) -> Result<(), Problem> {
+        let who = Who { user: self.user.as_deref().unwrap_or_default(), groups: &self.groups };
+        let path = if cib.status().is_some() { "/cib/status" } else { "/cib" };
+        if acl::concern(cib, who.user) && acl::may_write(cib, who, path).is_err() {
+            return Err(Problem::denied());
+        }
+        Ok(())
+    }
 }
 
 impl Store {
@@ -55,7 +64,20 @@ impl Store {
     /// A live cluster gets the changes of tickets and transient attributes first, as separate requests. They are not
     /// rolled back if the cluster then refuses the patch.
     pub fn change<T>(&mut self, change: impl Fn(&mut Cib) -> Result<T, Problem>) -> Result<T, Problem> {
+        let is_reviewed = false;
+        self.change_reviewed(is_reviewed, change)
+    }
+
+    /// As [`Store::change`]. If the change `is_reviewed`, the caller has shown the [`guards::objections`] to it.
+    /// Otherwise they become warnings, because Pacemaker's tools refuse none of these changes.
+    pub fn change_reviewed<T>(
+        &mut self,
+        is_reviewed: bool,
+        change: impl Fn(&mut Cib) -> Result<T, Problem>,
+    ) -> Result<T, Problem> {
         let author = Author::from_env();
+        // An agent's change must not wait for pcsd, and nobody would read its warnings.
+        let mut needs_review = !is_reviewed && !is_called_by_agent();
         for _ in 0..ATTEMPTS {
             let old = parse_cib(&self.unfiltered_text()?)?;
             let mut new = old.clone();
@@ -70,6 +92,13 @@ impl Store {
             }
             let status_requests = take_status_changes(&old, &mut new, &author)?;
             switch_guard().check_change(&old, &new).map_err(refused)?;
+            // A trial runs the command of a health check, so the user must be allowed to make the change.
+            if needs_review && author.check_acls(&old, &new).is_ok() {
+                needs_review = false;
+                for objection in guards::objections(&old, &new) {
+                    eprintln!("Warning: {}", objection.message);
+                }
+            }
             for request in status_requests {
                 self.request(request)?;
             }
@@ -84,6 +113,7 @@ impl Store {
     pub fn change_status(&mut self, change: impl Fn(&mut Cib) -> Result<(), Problem>) -> Result<(), Problem> {
         // The file must keep the parts that ACLs hide from the user.
         let mut cib = parse_cib(&self.unfiltered_text()?)?;
+        Author::from_env().check_status_acls(&cib)?;
         change(&mut cib)?;
         let Store::File(path) = self else {
             return Err(Problem::new(Exit::Error, "the status of a live cluster cannot be edited"));
@@ -117,9 +147,10 @@ impl Store {
                 if !is_empty && rhapsody_engine::node_state::lacks_quorum(old) {
                     eprintln!("Warning: {}", messages::changed_before_quorum().message);
                 }
-                warn_of_quorum_policy(old, new);
-                warn_of_misread_values(old, new);
-                warn_of_addresses(old, new);
+                if !is_empty && !is_called_by_agent() {
+                    let is_live = true;
+                    guards::warn(old, new, is_live);
+                }
                 Ok(PatchResult::Done)
             }
             // An empty patch cannot be the cause of a validation error.
@@ -148,7 +179,8 @@ fn commit_to_file(path: &Path, old: &Cib, mut new: Cib, author: &Author) -> Resu
     version.num_updates = 0;
     new.set_version(version);
     write_cib_file(path, &new.to_xml())?;
-    warn_of_misread_values(old, &new);
+    let is_live = false;
+    guards::warn(old, &new, is_live);
     Ok(())
 }
 
@@ -162,18 +194,4 @@ fn take_status_changes(old: &Cib, new: &mut Cib, author: &Author) -> Result<Vec<
         author.check_acls(old, &requested)?;
     }
     Ok(requests)
-}
-
-fn warn_of_quorum_policy(old: &Cib, new: &Cib) {
-    let changed_policy =
-        new.property("no-quorum-policy").filter(|policy| Some(*policy) != old.property("no-quorum-policy"));
-    if let Some(risk) = risk_of_quorum_policy(new, changed_policy) {
-        eprintln!("Warning: {}", risk.message);
-    }
-}
-
-/// Warns of new values that the cluster will not interpret as they are written.
-fn warn_of_misread_values(old: &Cib, new: &Cib) {
-    let debug = false;
-    reports::print(&rhapsody_ops::misread_since(old, new), debug);
 }

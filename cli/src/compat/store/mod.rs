@@ -3,6 +3,7 @@
 //! are permitted to make.
 
 mod change;
+pub mod guards;
 
 pub use super::cib_file::shadow_path;
 

@@ -39,6 +39,36 @@ pub fn property_without_effect(name: &str) -> Message {
     Message::new(code::PROPERTY_WITHOUT_EFFECT, text).with("property_name", name)
 }
 
+/// `in_force` is the name and value that the set `by_set` has for the property.
+pub fn property_overridden(name: &str, by_set: &str, in_force: (&str, &str)) -> Message {
+    let (by_name, by_value) = in_force;
+    let text = format!(
+        "The change of {name} has no effect, because {by_name}={by_value} in the set '{by_set}' is in force; \
+         change that with 'crm_attribute --set-name {by_set} --name {by_name} --update VALUE'"
+    );
+    overridden("crm_config", name, text)
+}
+
+pub fn property_set_not_in_effect(name: &str, set: &str) -> Message {
+    let text = format!("The change of {name} has no effect until the rule of the set '{set}' passes");
+    overridden("crm_config", name, text)
+}
+
+/// The value in force is not shown, because it may be a password.
+pub fn setting_overridden(owner: &str, name: &str, by_set: &str) -> Message {
+    let text = format!(
+        "The change of {name} in '{owner}' has no effect, because the value in the set '{by_set}' is in force"
+    );
+    overridden(owner, name, text)
+}
+
+fn overridden(owner: &str, name: &str, text: String) -> Message {
+    Message::new(code::SETTING_OVERRIDDEN, &text)
+        .with("owner", owner)
+        .with("option_name", name)
+        .with("reason", text)
+}
+
 // Defaults.
 
 pub fn cib_nvset_ambiguous_provide_nvset_id(ids: &[String]) -> Message {

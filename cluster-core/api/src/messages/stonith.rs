@@ -13,6 +13,26 @@ pub fn no_stonith_means_would_be_left() -> Message {
     Message::new(code::NO_STONITH_MEANS_WOULD_BE_LEFT, text)
 }
 
+pub fn fencing_enabled_without_device() -> Message {
+    let text = "Fencing is on, but there is no usable fence device, so the cluster cannot recover from a lost \
+                node or a failed stop";
+    Message::new(code::NO_STONITH_MEANS_WOULD_BE_LEFT, text)
+}
+
+pub fn nodes_cannot_be_fenced(nodes: &[&str]) -> Message {
+    let text = format!(
+        "{} cannot be fenced after this change, for lack of a usable fence device or fencing level; the \
+         resources of such a node are not recovered",
+        quoted(nodes)
+    );
+    Message::new(code::NODES_CANNOT_BE_FENCED, text).with("node_list", nodes)
+}
+
+pub fn levels_name_missing_devices(ids: &[&str]) -> Message {
+    let text = format!("A fencing level fails if its devices do not exist: {}", quoted(ids));
+    Message::new(code::STONITH_RESOURCES_DO_NOT_EXIST, text).with("stonith_ids", ids)
+}
+
 /// The device has the parameter `action`, which would replace every fence action with the same one.
 pub fn stonith_deprecated_action() -> Message {
     let message = deprecated_option("stonith", "action", &["pcmk_off_action", "pcmk_reboot_action"]);

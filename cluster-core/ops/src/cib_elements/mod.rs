@@ -4,5 +4,4 @@ mod descriptions;
 mod removal;
 
 pub use descriptions::{DescriptionRequest, GetDescriptionRequest, describe, description};
-pub(crate) use removal::is_fencing_disabled;
 pub use removal::{Request, remove};

@@ -1,10 +1,11 @@
 //! Removes elements by their ids, together with the elements that depend on them.
 
+use crate::guards::Harm;
+use crate::ids;
 use crate::resource::{check, references, tree};
 use crate::work::{ForceFlags, Stop, Work};
-use crate::{ids, nvset, sections};
 use rhapsody_api::{Report, messages};
-use rhapsody_cib::{Cib, boolean, sbd};
+use rhapsody_cib::constraints::{Constraint, Location};
 use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -25,7 +26,12 @@ pub fn remove(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let removed = with_dependents(&work.cib, &requested);
     warn_not_stopped(work, &removed);
     report_dependents(work, &removed, &request.ids);
-    check_fencing_remains(work, &removed, request.force_flags.force());
+    // While a disabled device remains, the removal is easily made up for, and only gets a warning.
+    let is_device = |element: &Element| tree::is_stonith(&work.cib, *element);
+    let devices = || tree::primitives(&work.cib).into_iter().filter(is_device);
+    if removed.iter().any(is_device) && devices().all(|device| removed.contains(&device)) {
+        work.refuse(Harm::NoFenceDevice, request.force_flags.force());
+    }
     work.check()?;
     for (element, id) in outermost_with_ids(&work.cib, &removed) {
         // A constraint may already have been removed with a resource that it named.
@@ -65,13 +71,12 @@ fn outermost_with_ids(doc: &Document, elements: &[Element]) -> Vec<(Element, Str
 
 /// Removes a constraint, resource set or tag that has lost its last rule or member.
 fn remove_if_empty(doc: &mut Document, parent: Element) {
-    let has_child = |names: &[&str]| doc.children(parent).any(|child| names.contains(&doc.name(child)));
-    let is_empty = match doc.name(parent) {
-        "rsc_location" => doc.attr(parent, "node").is_none() && !has_child(&["rule", "resource_set"]),
-        "resource_set" | "tag" | "rsc_colocation" | "rsc_order" | "rsc_ticket" => {
-            !has_child(&["resource_set", "resource_ref", "obj_ref"])
+    let is_empty = match (Location::new(doc, parent), Constraint::new(doc, parent)) {
+        (Some(location), _) => {
+            location.node().is_none() && location.rules().next().is_none() && !location.has_sets()
         }
-        _ => false,
+        (_, Some(constraint)) => !constraint.has_sets(),
+        _ => references::is_empty_container(doc, parent),
     };
     if is_empty {
         references::remove_with_empty_parents(doc, parent);
@@ -145,35 +150,12 @@ fn report_dependents(work: &mut Work<'_>, removed: &[Element], requested_ids: &[
     }
 }
 
-/// Refuses, unless forced, to remove the last means of fencing while fencing is enabled.
-fn check_fencing_remains(work: &mut Work<'_>, removed: &[Element], force: bool) {
-    let doc = &work.cib;
-    let removes_device = removed.iter().any(|element| tree::is_stonith(doc, *element));
-    let device_remains = tree::primitives(doc)
-        .into_iter()
-        .any(|primitive| tree::is_stonith(doc, primitive) && !removed.contains(&primitive));
-    let removes_last_device = removes_device && !device_remains;
-    if removes_last_device && !is_fencing_disabled(doc) && !has_watchdog_fencing(doc) {
-        work.forceable(force, messages::no_stonith_means_would_be_left());
-    }
-}
-
-fn has_watchdog_fencing(cib: &Cib) -> bool {
-    !sbd::watchdog_waits(cib).is_empty()
-}
-
-pub(crate) fn is_fencing_disabled(doc: &Document) -> bool {
-    let Some(section) = sections::get(doc, "crm_config") else { return false };
-    ["stonith-enabled", "fencing-enabled"].iter().any(|name| {
-        nvset::value(doc, section, "cluster_property_set", name).and_then(boolean::parse) == Some(false)
-    })
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::Env;
     use rhapsody_agents_catalog::NoAgents;
+    use rhapsody_cib::Cib;
 
     #[test]
     fn repeated_and_dependent_ids_are_removed_once() {

@@ -1,10 +1,9 @@
 //! `cluster cib-push`: replaces the CIB, or one section of it, with the content of a file.
 
-use crate::property::set::warn_of_quorum_policy;
 use crate::sections;
 use crate::work::{ForceFlags, Stop, Work};
 use rhapsody_api::{Message, Report, messages};
-use rhapsody_cib::{Cib, Version, ids, patch};
+use rhapsody_cib::{Cib, Version, constraints, ids, patch};
 use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -63,10 +62,6 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<bool, Stop> {
         drop_stale_temporary_constraints(&mut work.cib, &old);
     }
     check_structure(work, &old)?;
-    let policy = work.cib.property("no-quorum-policy").map(str::to_owned);
-    if policy.as_deref() != old.property("no-quorum-policy") {
-        warn_of_quorum_policy(work, policy.as_deref());
-    }
     Ok(has_pushed)
 }
 
@@ -188,9 +183,8 @@ fn stop_as_forceable(work: &mut Work<'_>, message: Message) -> Result<(), Stop> 
 /// move's constraint, and no command would remove it again.
 fn drop_stale_temporary_constraints(new: &mut Cib, old: &Cib) {
     let is_stale = |id: &str| ids::for_now_by(id).is_some() && ids::find(old, id).is_none();
-    let constraints = new.constraints().into_iter().flat_map(|section| new.children(section));
     let stale: Vec<Element> =
-        constraints.filter(|constraint| new.attr(*constraint, "id").is_some_and(is_stale)).collect();
+        constraints::all(new).filter(|each| is_stale(each.id())).map(|each| each.element()).collect();
     for constraint in stale {
         new.remove(constraint);
     }

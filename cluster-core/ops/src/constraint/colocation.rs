@@ -1,15 +1,14 @@
 //! `constraint colocation add [ROLE] A with [ROLE] B`, and its removal by the two resources.
 
-use super::{
-    INFLUENCE_SCHEMA, append, check_id, check_resource, check_score, constraints_named, pitfalls,
-    refuse_duplicates,
-};
+use super::{INFLUENCE_SCHEMA, append, check_id, check_resource, check_score, refuse_duplicates};
 use crate::dto::constraints::short_colocation;
+use crate::guards::Harm;
 use crate::work::{Stop, Work};
 use crate::{ids, sections, values};
 use indexmap::IndexMap;
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::boolean;
+use rhapsody_cib::constraints::{self, Colocation, Side};
 use rhapsody_xml::Element;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -60,7 +59,7 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
         check_resource(work, id, request.force);
         work.check()?;
     }
-    pitfalls::check_colocated_role(work, &request.with, roles.with_role, request.force);
+    work.refuse(Harm::UnpromotableColocation, request.force);
     check_options(work, &request)?;
     if !request.force {
         check_duplicates(work, &request, roles)?;
@@ -127,11 +126,13 @@ fn check_duplicates(work: &mut Work<'_>, request: &Request, roles: Roles) -> Res
     let doc = &work.cib;
     let Some(section) = sections::get(doc, "constraints") else { return Ok(()) };
     let role_or_default = |role: Option<&str>| role.and_then(values::role).unwrap_or(DEFAULT_ROLE);
+    let has_role = |side: Side, role| role_or_default(side.role().text()) == role_or_default(role);
     let is_same = |other| {
-        doc.name(other) == "rsc_colocation"
-            && doc.attr(other, "with-rsc") == Some(request.with.as_str())
-            && role_or_default(doc.attr(other, "rsc-role")) == role_or_default(roles.role)
-            && role_or_default(doc.attr(other, "with-rsc-role")) == role_or_default(roles.with_role)
+        Colocation::new(doc, other).is_some_and(|other| {
+            other.primary().resource() == Some(request.with.as_str())
+                && has_role(other.dependent(), roles.role)
+                && has_role(other.primary(), roles.with_role)
+        })
     };
     let duplicates: Vec<Element> = doc.with_attr(section, "rsc", &request.resource, is_same).collect();
     refuse_duplicates(work, &duplicates, short_colocation)
@@ -149,12 +150,12 @@ pub struct RemoveRequest {
 pub fn remove(work: &mut Work<'_>, request: RemoveRequest) -> Result<(), Stop> {
     let doc = &work.cib;
     let (resource, with) = (request.resource.as_str(), request.with.as_str());
-    let joins_both = |constraint: &Element| {
-        let pair =
-            (doc.attr(*constraint, "rsc").unwrap_or(""), doc.attr(*constraint, "with-rsc").unwrap_or(""));
-        pair == (resource, with) || pair == (with, resource)
+    let joins_both = |colocation: &Colocation| {
+        let pair = colocation.dependent().resource().zip(colocation.primary().resource());
+        pair == Some((resource, with)) || pair == Some((with, resource))
     };
-    let colocations: Vec<Element> = constraints_named(doc, "rsc_colocation").filter(joins_both).collect();
+    let colocations: Vec<Element> =
+        constraints::colocations(doc).filter(joins_both).map(|colocation| colocation.element()).collect();
     if colocations.is_empty() {
         let resources = [request.resource, request.with];
         return work.stop(messages::constraint_not_found_of_resources("colocation", &resources));

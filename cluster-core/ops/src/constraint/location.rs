@@ -4,6 +4,7 @@ use super::{append, check_discovery, check_resource, check_score, location_resou
 use crate::work::{Stop, Work};
 use crate::{ids, sections};
 use rhapsody_api::messages;
+use rhapsody_cib::constraints::Location;
 use rhapsody_xml::Element;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -80,7 +81,7 @@ fn vacate_id(work: &mut Work<'_>, id: &str) -> Result<(), Stop> {
         return work.stop(message);
     }
     let Some(old) = ids::find(&work.cib, id) else { return Ok(()) };
-    if work.cib.name(old) != "rsc_location" {
+    if Location::new(&work.cib, old).is_none() {
         return work.stop(messages::id_already_exists_specify_another(id));
     }
     work.cib.remove(old);
@@ -127,6 +128,6 @@ fn add_preference(work: &mut Work<'_>, request: &Request, preference: &Preferenc
 fn existing_preferences(work: &Work<'_>, attribute: &str, resource: &str, node: &str) -> Vec<Element> {
     let doc = &work.cib;
     let Some(section) = sections::get(doc, "constraints") else { return Vec::new() };
-    let is_same = |other| doc.name(other) == "rsc_location" && doc.attr(other, "node") == Some(node);
+    let is_same = |other| Location::new(doc, other).and_then(Location::node) == Some(node);
     doc.with_attr(section, attribute, resource, is_same).collect()
 }

@@ -4,7 +4,6 @@ pub mod colocation;
 pub mod config;
 pub mod location;
 pub mod order;
-mod pitfalls;
 pub mod remove;
 pub mod rule;
 pub mod set;
@@ -15,6 +14,7 @@ use crate::resource::tree;
 use crate::work::{Stop, Work};
 use crate::{ids, sections};
 use rhapsody_api::{Report, messages};
+use rhapsody_cib::constraints::{Constraint, ResourceSet};
 use rhapsody_xml::{Document, Element};
 
 /// The actions that an order can sequence.
@@ -77,19 +77,10 @@ fn enclosing_clone(doc: &Document, resource: Element) -> Option<Element> {
     (top != resource && (tree::is_clone(doc, top) || doc.name(top) == "bundle")).then_some(top)
 }
 
-/// The constraints whose element has this name, such as `rsc_order`.
-fn constraints_named<'a>(doc: &'a Document, name: &'a str) -> impl Iterator<Item = Element> + 'a {
-    sections::get(doc, "constraints").into_iter().flat_map(move |section| doc.children_named(section, name))
-}
-
 /// The references to a resource in the sets of a constraint.
-fn set_references<'a>(
-    doc: &'a Document,
-    constraint: Element,
-    id: &'a str,
-) -> impl Iterator<Item = Element> + 'a {
-    doc.descendants(constraint)
-        .filter(move |element| doc.name(*element) == "resource_ref" && doc.attr(*element, "id") == Some(id))
+fn set_references<'a>(constraint: Constraint<'a>, id: &'a str) -> impl Iterator<Item = Element> + 'a {
+    let references = constraint.sets().flat_map(ResourceSet::references);
+    references.filter(move |(member, _)| *member == id).map(|(_, reference)| reference)
 }
 
 /// The attribute by which a location constraint selects its resources.

@@ -1,7 +1,7 @@
 //! `constraint order [ACTION] A then [ACTION] B`.
 
 use super::{
-    ORDER_ACTIONS, ORDER_KINDS, append, canonical_keyword, check_id, check_resource, check_score, pitfalls,
+    ORDER_ACTIONS, ORDER_KINDS, append, canonical_keyword, check_id, check_resource, check_score,
     refuse_duplicates,
 };
 use crate::dto::constraints::short_order;
@@ -11,6 +11,7 @@ use crate::work::{Stop, Work};
 use crate::{ids, sections};
 use indexmap::IndexMap;
 use rhapsody_api::{Report, messages};
+use rhapsody_cib::constraints::Order;
 use rhapsody_xml::Element;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -36,9 +37,9 @@ pub struct Request {
 
 /// One side of an order: an action of a resource.
 #[derive(Clone, Copy)]
-pub(super) struct Side<'a> {
-    pub resource: &'a str,
-    pub action: &'a str,
+struct Side<'a> {
+    resource: &'a str,
+    action: &'a str,
 }
 
 /// Creates an order of two resources.
@@ -56,11 +57,6 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     }
     if !request.force {
         check_duplicates(work, first, then)?;
-    }
-    // The warning is that stopping `first` does not demote `then`. Users expect that only of an order that is
-    // mandatory and symmetrical.
-    if !attributes.iter().any(|(name, value)| weakens_order(name, value)) {
-        pitfalls::check_mandatory_order(work, first, then);
     }
     report_adding(work, &request.options, first, then);
     let id = request.options.get("id").cloned().unwrap_or_else(|| generate_id(work, &request));
@@ -84,13 +80,6 @@ fn parse_side<'a>(work: &mut Work<'_>, resource: &'a str, action: Option<&'a str
 }
 
 /// Whether the option makes an order optional or one-sided.
-fn weakens_order(name: &str, value: &str) -> bool {
-    matches!(
-        (name, value),
-        ("kind", "Optional" | "Serialize") | ("symmetrical", "false" | "0") | ("score", "0")
-    )
-}
-
 fn generate_id(work: &Work<'_>, request: &Request) -> String {
     let strength = request.options.get("kind").or_else(|| request.options.get("score"));
     let suffix = strength.map_or("mandatory", String::as_str);
@@ -146,11 +135,9 @@ fn check_duplicates(work: &mut Work<'_>, first: Side<'_>, then: Side<'_>) -> Res
     let doc = &work.cib;
     let Some(section) = sections::get(doc, "constraints") else { return Ok(()) };
     let is_same = |other| {
-        let other_first_action = doc.attr(other, "first-action").unwrap_or("start");
-        doc.name(other) == "rsc_order"
-            && doc.attr(other, "first") == Some(first.resource)
-            && other_first_action == first.action
-            && doc.attr(other, "then-action").unwrap_or(other_first_action) == then.action
+        Order::new(doc, other).is_some_and(|other| {
+            other.first().resource() == Some(first.resource) && other.actions() == (first.action, then.action)
+        })
     };
     // Many resources are ordered after the same one, so a lookup by `then` has fewer matches.
     let duplicates: Vec<Element> = doc.with_attr(section, "then", then.resource, is_same).collect();

@@ -1,10 +1,11 @@
 //! Removes constraints by their ids, and orders by a resource that they name.
 
-use super::{constraints_named, set_references};
+use super::set_references;
 use crate::resource::references;
 use crate::sections;
 use crate::work::{Stop, Work};
 use rhapsody_api::messages;
+use rhapsody_cib::constraints::{self, Constraint};
 use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -31,8 +32,9 @@ pub fn order(work: &mut Work<'_>, request: OrderRequest) -> Result<(), Stop> {
 
 /// Removes the orders that have the resource as `first` or `then`. Returns whether there were any.
 fn remove_plain_orders(doc: &mut Document, id: &str) -> bool {
-    let orders: Vec<Element> = constraints_named(doc, "rsc_order")
-        .filter(|order| doc.attr(*order, "first") == Some(id) || doc.attr(*order, "then") == Some(id))
+    let orders: Vec<Element> = constraints::orders(doc)
+        .filter(|order| order.direct_resources().any(|named| named == id))
+        .map(|order| order.element())
         .collect();
     for order in &orders {
         doc.remove(*order);
@@ -43,7 +45,7 @@ fn remove_plain_orders(doc: &mut Document, id: &str) -> bool {
 /// Takes the resource out of the sets of orders. Returns whether it was in any.
 fn remove_from_ordered_sets(doc: &mut Document, id: &str) -> bool {
     let members: Vec<Element> =
-        constraints_named(doc, "rsc_order").flat_map(|order| set_references(doc, order, id)).collect();
+        constraints::orders(doc).flat_map(|order| set_references(*order, id)).collect();
     for member in &members {
         references::remove_with_empty_parents(doc, *member);
     }
@@ -72,8 +74,8 @@ pub fn by_id(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
 fn find_constraint_or_rule(doc: &Document, id: &str) -> Option<Element> {
     let section = sections::get(doc, "constraints")?;
     doc.descendants(section).find(|element| {
-        let name = doc.name(*element);
-        doc.attr(*element, "id") == Some(id) && (name.starts_with("rsc_") || name == "rule")
+        doc.attr(*element, "id") == Some(id)
+            && (Constraint::new(doc, *element).is_some() || doc.name(*element) == "rule")
     })
 }
 

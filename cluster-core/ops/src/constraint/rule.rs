@@ -1,8 +1,8 @@
 //! `constraint location RESOURCE rule ...`: location constraints whose nodes a rule selects.
 
 use super::{
-    append, check_discovery, check_resource_or_tag, check_score, constraints_named,
-    location_resource_attribute, report_duplicates,
+    append, check_discovery, check_resource_or_tag, check_score, location_resource_attribute,
+    report_duplicates,
 };
 use crate::options::{Check, Kind, Options, Table};
 use crate::resource::tree;
@@ -10,6 +10,8 @@ use crate::rule_text::{self, Rule, Takes};
 use crate::work::{ForceFlags, Stop, Work};
 use crate::{ids, values};
 use rhapsody_api::messages;
+use rhapsody_cib::Pattern;
+use rhapsody_cib::constraints::{self, Location};
 use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -106,7 +108,7 @@ fn write_rule(work: &mut Work<'_>, constraint: Element, rule: &Rule, options: &O
 }
 
 fn find_location(work: &mut Work<'_>, id: &str) -> Result<Element, Stop> {
-    match ids::find(&work.cib, id).filter(|element| work.cib.name(*element) == "rsc_location") {
+    match ids::find(&work.cib, id).filter(|element| Location::new(&work.cib, *element).is_some()) {
         Some(element) => Ok(element),
         None => work.stop(messages::constraint_not_found(id)),
     }
@@ -143,10 +145,14 @@ fn find_duplicates(doc: &Document, request: &Request, rule: &Rule) -> Vec<Elemen
     let root = scratch.root();
     let written = rule.write(&mut scratch, root, 0, None, "scratch");
     let new_form = comparable_form(&scratch, written);
-    let attribute = location_resource_attribute(request.is_pattern());
-    constraints_named(doc, "rsc_location")
-        .filter(|other| doc.attr(*other, attribute) == Some(request.resource_id.as_str()))
-        .filter(|other| doc.children_named(*other, "rule").any(|rule| comparable_form(doc, rule) == new_form))
+    constraints::locations(doc)
+        .filter(|other| {
+            let selector =
+                if request.is_pattern() { other.pattern().map(Pattern::text) } else { other.resource() };
+            selector == Some(request.resource_id.as_str())
+        })
+        .filter(|other| other.rules().any(|rule| comparable_form(doc, rule) == new_form))
+        .map(|other| other.element())
         .collect()
 }
 

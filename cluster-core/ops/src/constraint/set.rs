@@ -2,14 +2,16 @@
 
 use super::{
     INFLUENCE_SCHEMA, LOSS_POLICIES, ORDER_ACTIONS, ORDER_KINDS, append, canonical_keyword,
-    check_resource_or_tag, check_score, constraints_named, pitfalls, report_duplicates,
+    check_resource_or_tag, check_score, report_duplicates,
 };
+use crate::guards::Harm;
 pub use crate::options::Options;
 use crate::options::{Check, Kind, Table};
 use crate::values::{ROLES, TRUTH_HINT, TRUTHS};
 use crate::work::{Stop, Work};
 use crate::{ids, values};
 use rhapsody_api::messages;
+use rhapsody_cib::constraints::{self, Constraint};
 use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -103,10 +105,9 @@ fn create(work: &mut Work<'_>, request: Request, constraint_type: ConstraintType
     match constraint_type {
         ConstraintType::Order => {
             super::order::check_groups(work, &resource_ids(&sets).collect::<Vec<_>>())?;
-            pitfalls::check_ordered_sets(work, &sets);
         }
         ConstraintType::Colocation => {
-            check_colocated_roles(work, &sets, force);
+            work.refuse(Harm::UnpromotableColocation, force);
             if options.contains_key("influence") {
                 work.require_schema(INFLUENCE_SCHEMA);
             }
@@ -219,29 +220,16 @@ fn check_sets(work: &mut Work<'_>, sets: &[Set], force: bool) -> Result<(), Stop
     work.check()
 }
 
-fn check_colocated_roles(work: &mut Work<'_>, sets: &[Set], force: bool) {
-    for set in sets {
-        let role = set.options.get("role").map(String::as_str);
-        for id in &set.ids {
-            pitfalls::check_colocated_role(work, id, role, force);
-        }
-    }
-}
-
 /// The constraints whose sets have the same resources in the same order. Options are ignored.
 fn find_duplicates(doc: &Document, sets: &[Set], constraint_type: ConstraintType) -> Vec<Element> {
-    let is_duplicate = |other: &Element| {
-        let other_sets = ids_by_set(doc, *other);
-        !other_sets.is_empty() && other_sets.iter().eq(sets.iter().map(|set| &set.ids))
+    let is_duplicate = |other: &Constraint| {
+        other.kind().element_name() == constraint_type.element_name()
+            && other.has_sets()
+            && other.sets().count() == sets.len()
+            && other
+                .sets()
+                .zip(sets)
+                .all(|(other, set)| other.members().eq(set.ids.iter().map(String::as_str)))
     };
-    constraints_named(doc, constraint_type.element_name()).filter(is_duplicate).collect()
-}
-
-/// The resource ids in each set of an existing constraint.
-fn ids_by_set(doc: &Document, constraint: Element) -> Vec<Vec<String>> {
-    let ids_in_set = |set: Element| -> Vec<String> {
-        let members = doc.children_named(set, "resource_ref");
-        members.filter_map(|member| doc.attr(member, "id")).map(str::to_owned).collect()
-    };
-    doc.children_named(constraint, "resource_set").map(ids_in_set).collect()
+    constraints::all(doc).filter(is_duplicate).map(Constraint::element).collect()
 }

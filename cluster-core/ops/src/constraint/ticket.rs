@@ -1,13 +1,12 @@
 //! `constraint ticket add TICKET [ROLE] RESOURCE`, and its removal.
 
-use super::{
-    LOSS_POLICIES, append, check_resource_or_tag, constraints_named, report_duplicates, set_references,
-};
+use super::{LOSS_POLICIES, append, check_resource_or_tag, report_duplicates, set_references};
 use crate::options::{Check, Kind, Options, Table};
 use crate::resource::references;
 use crate::work::{Stop, Work};
 use crate::{booth, ids, values};
 use rhapsody_api::messages;
+use rhapsody_cib::constraints::{self, Ticket};
 use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -88,13 +87,12 @@ fn generate_id(doc: &Document, request: &Request, role: Option<&str>) -> String 
 
 /// The constraints with the same ticket, resource and role.
 fn find_duplicates(doc: &Document, request: &Request, role: Option<&str>) -> Vec<Element> {
-    let is_duplicate = |other: &Element| {
-        let other_role = doc.attr(*other, "rsc-role").map(|role| values::role(role).unwrap_or(role));
-        doc.attr(*other, "ticket") == Some(request.ticket_key.as_str())
-            && doc.attr(*other, "rsc") == Some(request.resource_id.as_str())
-            && other_role == role
+    let is_duplicate = |other: &Ticket| {
+        other.ticket() == Some(request.ticket_key.as_str())
+            && other.resource() == Some(request.resource_id.as_str())
+            && other.role().text().map(|role| values::role(role).unwrap_or(role)) == role
     };
-    constraints_named(doc, "rsc_ticket").filter(is_duplicate).collect()
+    constraints::tickets(doc).filter(is_duplicate).map(|other| other.element()).collect()
 }
 
 /// A resource that no longer depends on a ticket.
@@ -117,13 +115,12 @@ pub fn remove_ticket(work: &mut Work<'_>, request: RemoveRequest) -> Result<bool
 
 /// The plain constraints, and the members of sets, that make a resource depend on a ticket.
 fn find_dependencies(doc: &Document, ticket: &str, resource: &str) -> Vec<Element> {
-    let has_ticket = |constraint: &Element| doc.attr(*constraint, "ticket") == Some(ticket);
     let mut elements = Vec::new();
-    for constraint in constraints_named(doc, "rsc_ticket").filter(has_ticket) {
-        if doc.attr(constraint, "rsc") == Some(resource) {
-            elements.push(constraint);
+    for constraint in constraints::tickets(doc).filter(|constraint| constraint.ticket() == Some(ticket)) {
+        if constraint.resource() == Some(resource) {
+            elements.push(constraint.element());
         }
-        elements.extend(set_references(doc, constraint, resource));
+        elements.extend(set_references(*constraint, resource));
     }
     elements
 }

@@ -5,8 +5,9 @@
 
 pub use super::constraint_format::{short_colocation, short_order};
 use super::rule::{self, Expression, InEffect};
-use crate::{sections, values};
-use rhapsody_cib::boolean::is_true;
+use crate::values;
+use rhapsody_cib::constraints::{self as model, Constraint, ResourceSet};
+use rhapsody_cib::{Field, Role};
 use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -175,176 +176,124 @@ struct Reader<'a> {
 
 /// All constraints of a CIB.
 pub fn read(doc: &Document, in_effect: InEffect<'_>) -> Constraints {
-    let mut constraints = Constraints::default();
-    let Some(section) = sections::get(doc, "constraints") else { return constraints };
     let reader = Reader { doc, in_effect };
-    for element in doc.children(section) {
-        let sets: Vec<Set> = doc.children_named(element, "resource_set").map(|set| reader.set(set)).collect();
-        if sets.is_empty() {
-            reader.push_plain(&mut constraints, element);
-        } else {
-            reader.push_with_sets(&mut constraints, element, sets);
-        }
-    }
-    constraints
+    let mut all = Constraints::default();
+    model::locations(doc).for_each(|location| reader.add_location(&mut all, location));
+    model::colocations(doc).for_each(|colocation| reader.add_colocation(&mut all, colocation));
+    model::orders(doc).for_each(|order| add_order(&mut all, order));
+    model::tickets(doc).for_each(|ticket| add_ticket(&mut all, ticket));
+    all
 }
 
 impl Reader<'_> {
-    fn push_plain(&self, constraints: &mut Constraints, element: Element) {
-        match self.doc.name(element) {
-            "rsc_location" => constraints.location.push(self.location(element)),
-            "rsc_colocation" => constraints.colocation.push(self.colocation(element)),
-            "rsc_order" => constraints.order.push(self.order(element)),
-            "rsc_ticket" => constraints.ticket.push(self.ticket(element)),
-            _ => {}
+    fn rules(&self, rules: impl Iterator<Item = Element>) -> Vec<Expression> {
+        rules.map(|element| rule::read(self.doc, element, self.in_effect)).collect()
+    }
+
+    fn add_location(&self, all: &mut Constraints, location: model::Location<'_>) {
+        let attributes = LocationAttributes {
+            constraint_id: location.id().to_owned(),
+            score: owned(location.score()),
+            node: owned(location.node()),
+            rules: self.rules(location.rules()),
+            lifetime: self.rules(location.lifetime()),
+            resource_discovery: owned(location.discovery().text()),
+        };
+        if location.has_sets() {
+            return all.location_set.push(LocationSet { resource_sets: sets(*location), attributes });
         }
+        all.location.push(Location {
+            resource_id: owned(location.resource()),
+            resource_pattern: location.pattern().map(|pattern| pattern.text().to_owned()),
+            role: role(location.role()),
+            attributes,
+        });
     }
 
-    fn push_with_sets(&self, constraints: &mut Constraints, element: Element, resource_sets: Vec<Set>) {
-        match self.doc.name(element) {
-            "rsc_location" => {
-                let attributes = self.location_attributes(element);
-                constraints.location_set.push(LocationSet { resource_sets, attributes });
-            }
-            "rsc_colocation" => {
-                let attributes = self.colocation_attributes(element);
-                constraints.colocation_set.push(ColocationSet { resource_sets, attributes });
-            }
-            "rsc_order" => {
-                let attributes = self.order_attributes(element);
-                constraints.order_set.push(OrderSet { resource_sets, attributes });
-            }
-            "rsc_ticket" => {
-                let attributes = self.ticket_attributes(element);
-                constraints.ticket_set.push(TicketSet { resource_sets, attributes });
-            }
-            _ => {}
+    fn add_colocation(&self, all: &mut Constraints, colocation: model::Colocation<'_>) {
+        let attributes = ColocationAttributes {
+            constraint_id: colocation.id().to_owned(),
+            score: owned(colocation.score()),
+            influence: owned(colocation.influence().text()),
+            lifetime: self.rules(colocation.lifetime()),
+        };
+        if colocation.has_sets() {
+            return all.colocation_set.push(ColocationSet { resource_sets: sets(*colocation), attributes });
         }
+        let (dependent, primary) = (colocation.dependent(), colocation.primary());
+        all.colocation.push(Colocation {
+            resource_id: owned(dependent.resource()).unwrap_or_default(),
+            with_resource_id: owned(primary.resource()).unwrap_or_default(),
+            node_attribute: owned(colocation.node_attribute()),
+            resource_role: role(dependent.role()),
+            with_resource_role: role(primary.role()),
+            resource_instance: dependent.instance().value(),
+            with_resource_instance: primary.instance().value(),
+            attributes,
+        });
     }
+}
 
-    fn text(&self, element: Element, name: &str) -> Option<String> {
-        self.doc.attr(element, name).map(str::to_owned)
+fn add_order(all: &mut Constraints, order: model::Order<'_>) {
+    let attributes = OrderAttributes {
+        constraint_id: order.id().to_owned(),
+        symmetrical: flag(order.symmetrical()),
+        require_all: flag(order.require_all()),
+        score: owned(order.score()),
+        kind: owned(order.order_kind().text()),
+    };
+    if order.has_sets() {
+        return all.order_set.push(OrderSet { resource_sets: sets(*order), attributes });
     }
+    let (first, then) = (order.first(), order.then());
+    all.order.push(Order {
+        first_resource_id: owned(first.resource()).unwrap_or_default(),
+        then_resource_id: owned(then.resource()).unwrap_or_default(),
+        first_action: owned(first.action().text()),
+        then_action: owned(then.action().text()),
+        first_resource_instance: first.instance().value(),
+        then_resource_instance: then.instance().value(),
+        attributes,
+    });
+}
 
-    fn text_or_empty(&self, element: Element, name: &str) -> String {
-        self.text(element, name).unwrap_or_default()
+fn add_ticket(all: &mut Constraints, ticket: model::Ticket<'_>) {
+    let attributes = TicketAttributes {
+        constraint_id: ticket.id().to_owned(),
+        ticket: owned(ticket.ticket()).unwrap_or_default(),
+        loss_policy: owned(ticket.loss_policy().text()),
+    };
+    if ticket.has_sets() {
+        return all.ticket_set.push(TicketSet { resource_sets: sets(*ticket), attributes });
     }
+    let resource_id = owned(ticket.resource()).unwrap_or_default();
+    all.ticket.push(Ticket { resource_id, role: role(ticket.role()), attributes });
+}
 
-    fn flag(&self, element: Element, name: &str) -> Option<bool> {
-        self.doc.attr(element, name).map(is_true)
-    }
+fn sets(constraint: Constraint<'_>) -> Vec<Set> {
+    let convert = |set: ResourceSet| Set {
+        set_id: set.id().to_owned(),
+        sequential: flag(set.sequential()),
+        require_all: flag(set.require_all()),
+        ordering: owned(set.ordering()),
+        action: owned(set.action().text()),
+        role: role(set.role()),
+        score: owned(set.score()),
+        kind: owned(set.order_kind().text()),
+        resources_ids: set.members().map(str::to_owned).collect(),
+    };
+    constraint.sets().map(convert).collect()
+}
 
-    fn number(&self, element: Element, name: &str) -> Option<i64> {
-        self.doc.attr(element, name)?.parse().ok()
-    }
+fn owned(text: Option<&str>) -> Option<String> {
+    text.map(str::to_owned)
+}
 
-    fn role(&self, element: Element, name: &str) -> Option<String> {
-        self.doc.attr(element, name).map(|role| values::role(role).unwrap_or(role).to_owned())
-    }
+/// An invalid value is shown as false.
+fn flag(field: Field<'_, bool>) -> Option<bool> {
+    field.checked().unwrap_or(Some(false))
+}
 
-    fn rules(&self, element: Element) -> Vec<Expression> {
-        self.doc
-            .children_named(element, "rule")
-            .map(|child| rule::read(self.doc, child, self.in_effect))
-            .collect()
-    }
-
-    fn lifetime(&self, element: Element) -> Vec<Expression> {
-        self.doc.child(element, "lifetime").map(|lifetime| self.rules(lifetime)).unwrap_or_default()
-    }
-
-    fn set(&self, set: Element) -> Set {
-        let members = self.doc.children_named(set, "resource_ref");
-        Set {
-            set_id: self.text_or_empty(set, "id"),
-            sequential: self.flag(set, "sequential"),
-            require_all: self.flag(set, "require-all"),
-            ordering: self.text(set, "ordering"),
-            action: self.text(set, "action"),
-            role: self.role(set, "role"),
-            score: self.text(set, "score"),
-            kind: self.text(set, "kind"),
-            resources_ids: members.filter_map(|member| self.text(member, "id")).collect(),
-        }
-    }
-
-    fn location_attributes(&self, element: Element) -> LocationAttributes {
-        LocationAttributes {
-            constraint_id: self.text_or_empty(element, "id"),
-            score: self.text(element, "score"),
-            node: self.text(element, "node"),
-            rules: self.rules(element),
-            lifetime: self.lifetime(element),
-            resource_discovery: self.text(element, "resource-discovery"),
-        }
-    }
-
-    fn location(&self, element: Element) -> Location {
-        Location {
-            resource_id: self.text(element, "rsc"),
-            resource_pattern: self.text(element, "rsc-pattern"),
-            role: self.role(element, "role"),
-            attributes: self.location_attributes(element),
-        }
-    }
-
-    fn colocation_attributes(&self, element: Element) -> ColocationAttributes {
-        ColocationAttributes {
-            constraint_id: self.text_or_empty(element, "id"),
-            score: self.text(element, "score"),
-            influence: self.text(element, "influence"),
-            lifetime: self.lifetime(element),
-        }
-    }
-
-    fn colocation(&self, element: Element) -> Colocation {
-        Colocation {
-            resource_id: self.text_or_empty(element, "rsc"),
-            with_resource_id: self.text_or_empty(element, "with-rsc"),
-            node_attribute: self.text(element, "node-attribute"),
-            resource_role: self.role(element, "rsc-role"),
-            with_resource_role: self.role(element, "with-rsc-role"),
-            resource_instance: self.number(element, "rsc-instance"),
-            with_resource_instance: self.number(element, "with-rsc-instance"),
-            attributes: self.colocation_attributes(element),
-        }
-    }
-
-    fn order_attributes(&self, element: Element) -> OrderAttributes {
-        OrderAttributes {
-            constraint_id: self.text_or_empty(element, "id"),
-            symmetrical: self.flag(element, "symmetrical"),
-            require_all: self.flag(element, "require-all"),
-            score: self.text(element, "score"),
-            kind: self.text(element, "kind"),
-        }
-    }
-
-    fn order(&self, element: Element) -> Order {
-        Order {
-            first_resource_id: self.text_or_empty(element, "first"),
-            then_resource_id: self.text_or_empty(element, "then"),
-            first_action: self.text(element, "first-action"),
-            then_action: self.text(element, "then-action"),
-            first_resource_instance: self.number(element, "first-instance"),
-            then_resource_instance: self.number(element, "then-instance"),
-            attributes: self.order_attributes(element),
-        }
-    }
-
-    fn ticket_attributes(&self, element: Element) -> TicketAttributes {
-        TicketAttributes {
-            constraint_id: self.text_or_empty(element, "id"),
-            ticket: self.text_or_empty(element, "ticket"),
-            loss_policy: self.text(element, "loss-policy"),
-        }
-    }
-
-    fn ticket(&self, element: Element) -> Ticket {
-        Ticket {
-            resource_id: self.text_or_empty(element, "rsc"),
-            role: self.role(element, "rsc-role"),
-            attributes: self.ticket_attributes(element),
-        }
-    }
+fn role(field: Field<'_, Role>) -> Option<String> {
+    field.text().map(|role| values::role(role).unwrap_or(role).to_owned())
 }

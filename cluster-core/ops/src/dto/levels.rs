@@ -1,6 +1,6 @@
 //! Fencing levels as data.
 
-use crate::sections;
+use rhapsody_cib::levels::{self, Level, Target};
 use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -50,33 +50,39 @@ pub struct AttributeLevel {
 /// A CIB that violates the schema can still be shown: an unreadable index becomes 0, which no valid level has, and a
 /// level without a target is skipped.
 pub fn read(doc: &Document) -> Levels {
-    let mut levels = Levels::default();
-    let Some(section) = sections::get(doc, "fencing-topology") else { return levels };
-    for level in doc.children_named(section, "fencing-level") {
-        let id = doc.attr(level, "id").unwrap_or_default().to_owned();
-        let index = doc.attr(level, "index").and_then(|index| index.parse().ok()).unwrap_or(0);
-        let devices = devices(doc, level);
-        let text = |name: &str| doc.attr(level, name).map(str::to_owned);
-        if let Some(target) = text("target") {
-            levels.target_node.push(NodeLevel { id, target, index, devices });
-        } else if let Some(target_pattern) = text("target-pattern") {
-            levels.target_regex.push(PatternLevel { id, target_pattern, index, devices });
-        } else if let Some(target_attribute) = text("target-attribute") {
-            let target_value = text("target-value").unwrap_or_default();
-            levels.target_attribute.push(AttributeLevel {
-                id,
-                target_attribute,
-                target_value,
-                index,
-                devices,
-            });
+    let mut all = Levels::default();
+    for level in levels::all(doc) {
+        let (id, index) = (level.id().to_owned(), level.index().value().unwrap_or(0));
+        let devices = level.devices().map(str::to_owned).collect();
+        match level.target() {
+            Some(Target::Node(name)) => {
+                all.target_node.push(NodeLevel { id, target: name.to_owned(), index, devices });
+            }
+            Some(Target::Pattern(pattern)) => {
+                all.target_regex.push(PatternLevel {
+                    id,
+                    target_pattern: pattern.text().to_owned(),
+                    index,
+                    devices,
+                });
+            }
+            Some(Target::Attribute(name, value)) => {
+                let (target_attribute, target_value) = (name.to_owned(), value.to_owned());
+                all.target_attribute.push(AttributeLevel {
+                    id,
+                    target_attribute,
+                    target_value,
+                    index,
+                    devices,
+                });
+            }
+            _ => {}
         }
     }
-    levels
+    all
 }
 
 /// The ids of a level's fence devices, in the order in which they are used.
 pub fn devices(doc: &Document, level: Element) -> Vec<String> {
-    let list = doc.attr(level, "devices").unwrap_or("");
-    list.split(',').map(str::trim).filter(|device| !device.is_empty()).map(str::to_owned).collect()
+    Level::new(doc, level).into_iter().flat_map(Level::devices).map(str::to_owned).collect()
 }

@@ -7,6 +7,9 @@ use crate::work::{Stop, Work};
 use crate::{dto, ids, values};
 use rhapsody_api::messages;
 use rhapsody_cib::Cib;
+use rhapsody_cib::constraints::{
+    self as model, Colocation, Constraint, Location, Order, ResourceSet, Ticket,
+};
 use rhapsody_xml::Element;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -68,37 +71,63 @@ fn options_of(cib: &Cib, element: Element) -> Options {
     attributes.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
 }
 
+/// The attributes that have a field of their own in a spec. All others are in its `options`.
+const ATTRIBUTES_WITH_FIELDS: [&str; 9] = [
+    "rsc-pattern",
+    "role",
+    "rsc-role",
+    "with-rsc-role",
+    "node",
+    "score",
+    "first-action",
+    "then-action",
+    "ticket",
+];
+
 pub(super) fn read(cib: &Cib, element: Element) -> ConstraintSpec {
-    let read_set = |set| set::Set {
-        ids: cib.children(set).filter_map(|member| cib.attr(member, "id")).map(str::to_owned).collect(),
-        options: options_of(cib, set),
+    let (location, colocation) = (Location::new(cib, element), Colocation::new(cib, element));
+    let (order, ticket) = (Order::new(cib, element), Ticket::new(cib, element));
+    let constraint = Constraint::new(cib, element);
+    let read_set = |set: ResourceSet| set::Set {
+        ids: set.members().map(str::to_owned).collect(),
+        options: options_of(cib, set.element()),
     };
-    let sets: Vec<set::Set> = cib.children_named(element, "resource_set").map(read_set).collect();
-    let rule = cib.child(element, "rule");
+    let sets: Vec<set::Set> = constraint.into_iter().flat_map(Constraint::sets).map(read_set).collect();
+    let rule = location.and_then(|location| location.rules().next());
     let mut options = options_of(cib, element);
     options.extend(rule.into_iter().flat_map(|rule| options_of(cib, rule)));
-    // The attributes that no field takes remain in `options`.
-    let mut take = |name: &str| options.shift_remove(name);
+    // A rule supplies the score and the role.
+    let option = |name: &str| options.get(name).cloned();
+    let (score, with_role) = (option("score"), option("with-rsc-role"));
+    let role = option("role").or_else(|| option("rsc-role"));
+    options.retain(|name, _| {
+        !ATTRIBUTES_WITH_FIELDS.contains(&name.as_str())
+            && !model::RESOURCE_ATTRIBUTES.contains(&name.as_str())
+    });
+    let resource = (location.and_then(Location::resource))
+        .or(colocation.and_then(|colocation| colocation.dependent().resource()))
+        .or(ticket.and_then(Ticket::resource));
+    let owned = |text: Option<&str>| text.map(str::to_owned);
     ConstraintSpec {
-        kind: match cib.name(element) {
-            "rsc_colocation" => ConstraintType::Colocation,
-            "rsc_order" => ConstraintType::Order,
-            "rsc_ticket" => ConstraintType::Ticket,
+        kind: match constraint.map(Constraint::kind) {
+            Some(model::Kind::Colocation) => ConstraintType::Colocation,
+            Some(model::Kind::Order) => ConstraintType::Order,
+            Some(model::Kind::Ticket) => ConstraintType::Ticket,
             _ => ConstraintType::Location,
         },
-        resource: take("rsc"),
-        resource_pattern: take("rsc-pattern"),
-        role: take("role").or_else(|| take("rsc-role")),
-        node: take("node"),
+        resource: owned(resource),
+        resource_pattern: location.and_then(Location::pattern).map(|pattern| pattern.text().to_owned()),
+        role,
+        node: owned(location.and_then(Location::node)),
         rule: rule.map(|rule| dto::rule::read(cib, rule, &dto::nvset::unknown).as_string),
-        score: take("score"),
-        with: take("with-rsc"),
-        with_role: take("with-rsc-role"),
-        first: take("first"),
-        first_action: take("first-action"),
-        then: take("then"),
-        then_action: take("then-action"),
-        ticket: take("ticket"),
+        score,
+        with: owned(colocation.and_then(|colocation| colocation.primary().resource())),
+        with_role,
+        first: owned(order.and_then(|order| order.first().resource())),
+        first_action: owned(order.and_then(|order| order.first().action().text())),
+        then: owned(order.and_then(|order| order.then().resource())),
+        then_action: owned(order.and_then(|order| order.then().action().text())),
+        ticket: owned(ticket.and_then(Ticket::ticket)),
         sets: (!sets.is_empty()).then_some(sets),
         options,
     }

@@ -1,11 +1,11 @@
 //! Reads and writes the specs of fencing levels. A level that differs from its spec is removed and added again.
 
 use super::Target;
-use crate::dto::levels;
 use crate::stonith::level;
 use crate::work::{Stop, Work};
 use rhapsody_api::messages;
 use rhapsody_cib::Cib;
+use rhapsody_cib::levels::Level;
 use rhapsody_xml::Element;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -31,15 +31,20 @@ pub(super) struct FencingLevelSpec {
 }
 
 /// Reads a level. An unreadable index becomes 0, which no valid level has.
-pub(super) fn read(cib: &Cib, level: Element) -> FencingLevelSpec {
-    let text = |name| cib.attr(level, name).map(str::to_owned);
-    FencingLevelSpec {
-        index: cib.attr(level, "index").and_then(|index| index.parse().ok()).unwrap_or(0),
-        devices: levels::devices(cib, level),
-        node: text("target"),
-        node_pattern: text("target-pattern"),
-        attribute: text("target-attribute"),
-        value: text("target-value"),
+pub(super) fn read(cib: &Cib, element: Element) -> FencingLevelSpec {
+    let Some(level) = Level::new(cib, element) else { return FencingLevelSpec::default() };
+    let spec = FencingLevelSpec {
+        index: level.index().value().and_then(|index| index.try_into().ok()).unwrap_or(0),
+        devices: level.devices().map(str::to_owned).collect(),
+        ..FencingLevelSpec::default()
+    };
+    match level::Target::of(level) {
+        Some(level::Target::Node(name)) => FencingLevelSpec { node: Some(name), ..spec },
+        Some(level::Target::Pattern(pattern)) => FencingLevelSpec { node_pattern: Some(pattern), ..spec },
+        Some(level::Target::Attribute(name, value)) => {
+            FencingLevelSpec { attribute: Some(name), value: Some(value), ..spec }
+        }
+        None => spec,
     }
 }
 

@@ -3,6 +3,8 @@
 use super::operator;
 use crate::resource::tree;
 use indexmap::IndexSet;
+use rhapsody_cib::constraints::Constraint;
+use rhapsody_cib::levels::Level;
 use rhapsody_cib::{Cib, Element};
 use std::fmt;
 
@@ -40,13 +42,13 @@ pub fn entries(cib: &Cib) -> IndexSet<Entry> {
             "group" => ("groups", "group"),
             "clone" | "master" => ("clones", "clone"),
             "bundle" => ("bundles", "bundle"),
-            "rsc_location" | "rsc_colocation" | "rsc_order" | "rsc_ticket" => ("constraints", "constraint"),
             "tag" => ("tags", "tag"),
             "fencing-level" => ("fencing_levels", "fencing level"),
             "alert" => ("alerts", "alert"),
             "acl_role" => ("acls", "ACL role"),
             "acl_target" => ("acls", "ACL user"),
             "acl_group" => ("acls", "ACL group"),
+            _ if Constraint::new(cib, element).is_some() => ("constraints", "constraint"),
             _ => continue,
         };
         let id = tree::id(cib, element);
@@ -67,11 +69,14 @@ fn members(cib: &Cib, element: Element) -> Vec<String> {
     let members_in_child = |child| match cib.name(child) {
         "primitive" | "group" | "obj_ref" => vec![tree::id(cib, child)],
         "acl_permission" => Vec::from_iter(cib.attr(child, "reference").map(str::to_owned)),
-        "resource_set" => cib.children(child).map(|reference| tree::id(cib, reference)).collect(),
         _ => Vec::new(),
     };
-    let devices = cib.attr(element, "devices").into_iter().flat_map(|list| list.split(','));
-    cib.children(element).flat_map(members_in_child).chain(devices.map(str::to_owned)).collect()
+    let devices = Level::new(cib, element).into_iter().flat_map(Level::devices);
+    let in_sets = Constraint::new(cib, element).into_iter().flat_map(Constraint::set_members);
+    cib.children(element)
+        .flat_map(members_in_child)
+        .chain(devices.chain(in_sets).map(str::to_owned))
+        .collect()
 }
 
 /// The entries that `after` lacks, without the members of objects that are gone themselves.

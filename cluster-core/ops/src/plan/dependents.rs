@@ -6,6 +6,8 @@ use super::resources::{self, Collective};
 use crate::configuration::Configuration;
 use crate::dto::nvset::Nvpair;
 use crate::resource::tree;
+use rhapsody_cib::constraints::Constraint;
+use rhapsody_cib::levels::Level;
 use rhapsody_cib::{Cib, Element, boolean};
 
 /// Returns the reason for a refusal if the plan would delete an object or an operator's setting that the file does
@@ -117,12 +119,13 @@ fn refusal(resource: &str, lost: &str) -> String {
 
 /// Whether the element or one of its descendants names the resource.
 fn refers_to(cib: &Cib, element: Element, resource: &str) -> bool {
-    let is_reference = matches!(cib.name(element), "resource_ref" | "obj_ref");
-    let names_resource = cib.attrs(element).any(|(name, value)| match name {
-        "rsc" | "with-rsc" | "first" | "then" | "reference" => value == resource,
-        "devices" => value.split(',').any(|device| device == resource),
-        "id" => is_reference && value == resource,
-        _ => false,
-    });
+    if let Some(constraint) = Constraint::new(cib, element) {
+        return constraint.resources().any(|id| id == resource);
+    }
+    if let Some(level) = Level::new(cib, element) {
+        return level.devices().any(|id| id == resource);
+    }
+    let attribute = if cib.name(element) == "obj_ref" { "id" } else { "reference" };
+    let names_resource = cib.attr(element, attribute) == Some(resource);
     names_resource || cib.children(element).any(|child| refers_to(cib, child, resource))
 }

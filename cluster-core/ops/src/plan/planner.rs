@@ -60,8 +60,7 @@ impl<'a> Planner<'a> {
         {
             return Err(impossible(reason));
         }
-        self.warn_of_misread_settings();
-        Ok(())
+        self.review()
     }
 
     /// Whether to preserve the state that operators set, such as bans and maintenance. Only a cluster file does.
@@ -146,14 +145,20 @@ impl<'a> Planner<'a> {
         })
     }
 
-    /// Adds the plan's `SETTING_MISREAD` warnings, each with its place in the cluster file if that is known.
-    fn warn_of_misread_settings(&mut self) {
-        for mut warning in crate::misread_since(self.batch.base(), self.cib) {
-            if let Some(place) = self.place_of_setting(&warning) {
-                warning.message.message.insert_str(0, &format!("{place}: "));
+    /// Adds the findings of the guards, each with its place in the cluster file if that is known.
+    fn review(&mut self) -> Result<(), Refusal> {
+        let findings = self.batch.review(self.cib, self.env, self.options.force);
+        let is_refused = findings.iter().any(Report::is_error);
+        for mut finding in findings {
+            if self.plan.reports.contains(&finding) {
+                continue;
             }
-            self.plan.reports.push(warning);
+            if let Some(place) = self.place_of_setting(&finding) {
+                finding.message.message.insert_str(0, &format!("{place}: "));
+            }
+            self.plan.reports.push(finding);
         }
+        if is_refused { Err(impossible("the resulting configuration is refused".to_owned())) } else { Ok(()) }
     }
 
     fn refusal(&self, step: Step, cause: fn(Box<Step>) -> Cause) -> Refusal {
@@ -167,7 +172,7 @@ impl<'a> Planner<'a> {
         source.place_of(origins.get(&(subject.section, subject.id.clone()))?, reports)
     }
 
-    /// The line and field in the cluster file of the setting that a `SETTING_MISREAD` warning is about.
+    /// The line and field in the cluster file of the setting that a finding is about.
     fn place_of_setting(&self, warning: &Report) -> Option<String> {
         let ResolvedFile { source, origins } = self.cluster_file.as_ref()?;
         let field = |name: &str| warning.message.payload.get(name)?.as_str();

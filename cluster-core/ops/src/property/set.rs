@@ -8,7 +8,7 @@ use crate::{nvset, sections};
 use rhapsody_agents_catalog::{Described, Metadata, Parameter};
 use rhapsody_api::readiness::ACKNOWLEDGED_PREFIX;
 use rhapsody_api::{Message, messages};
-use rhapsody_cib::{Cib, boolean, nvpair, unsupported};
+use rhapsody_cib::{Cib, ClusterOptions, Origin, boolean, nvpair};
 use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -36,13 +36,14 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     check_values(work, given, force);
     check_removed(work, given, force);
     work.check()?;
-    warn_fencing_off(work, given);
-    warn_without_effect(work, given);
-    warn_of_quorum_policy(work, given.get("no-quorum-policy").map(String::as_str));
+    let before = ClusterOptions::at(&work.cib, work.env.now);
+    let before: Vec<Option<String>> =
+        given.keys().map(|name| before.configured(name).map(str::to_owned)).collect();
     let set = first_set_or_new(&mut work.cib);
     for (name, value) in given {
         nvset::set_short(&mut work.cib, set, name, value);
     }
+    warn_if_not_in_force(work, set, given, &before);
     Ok(())
 }
 
@@ -162,27 +163,30 @@ pub fn risk_of_quorum_policy(cib: &Cib, policy: Option<&str>) -> Option<Message>
     (policy == Some("ignore") && nodes > 2).then(|| messages::quorum_ignored(nodes))
 }
 
-/// Reports the [`risk_of_quorum_policy`], if there is one.
-pub(crate) fn warn_of_quorum_policy(work: &mut Work<'_>, policy: Option<&str>) {
-    if let Some(message) = risk_of_quorum_policy(&work.cib, policy) {
-        work.warning(message);
-    }
-}
-
-/// Warns of the properties that Rhapsody accepts, but ignores.
-fn warn_without_effect(work: &mut Work<'_>, given: &Options) {
-    for (name, value) in given.iter().filter(|(_, value)| !value.is_empty()) {
-        if unsupported::is_ignored_property(name, value) {
-            work.warning(messages::property_without_effect(name));
-        }
-    }
-}
-
-/// Warns when fencing is disabled, because a resource may then run on two nodes at once.
-fn warn_fencing_off(work: &mut Work<'_>, given: &Options) {
-    for name in ["fencing-enabled", "stonith-enabled"] {
-        if let Some(value) = given.get(name).filter(|value| boolean::parse(value) == Some(false)) {
-            work.warning(messages::no_stonith_means_would_be_left_due_to_properties(name, value));
+/// Warns of each property that is not as the request asks. The guards cannot see all of these, because the set may
+/// have had the value already. `before` has the value that was in force for each.
+fn warn_if_not_in_force(work: &mut Work<'_>, set: Element, given: &Options, before: &[Option<String>]) {
+    let options = ClusterOptions::at(&work.cib, work.env.now);
+    let set_id = work.cib.attr(set, "id").unwrap_or_default();
+    let has_rule = work.cib.child(set, "rule").is_some();
+    for ((name, value), before) in given.iter().zip(before) {
+        let default = rhapsody_options::property(name).and_then(|setting| setting.default);
+        let is_reset =
+            |origin: Origin| default == Some(origin.value) || before.as_deref() != Some(origin.value);
+        match options.origin(name) {
+            // Removing a property under one of its two names is no attempt to change it under the other.
+            Some(origin) if value.is_empty() && (origin.name != name || is_reset(origin)) => {}
+            Some(origin) if origin.value != value => {
+                work.reports.warning(messages::property_overridden(
+                    name,
+                    origin.set,
+                    (origin.name, origin.value),
+                ));
+            }
+            None if has_rule && !value.is_empty() => {
+                work.reports.warning(messages::property_set_not_in_effect(name, set_id));
+            }
+            _ => {}
         }
     }
 }

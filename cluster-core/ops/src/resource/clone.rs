@@ -170,9 +170,8 @@ pub fn wrap(work: &mut Work<'_>, resource: Element, options: &CloneOptions) -> S
 pub fn warn_notify(work: &mut Work<'_>, metadata: Option<&Metadata>, clone: &str, meta: &Attributes) {
     let notified = metadata.filter(|metadata| metadata.has_action("notify"));
     match notified.filter(|_| is_on(meta, "promotable") && !is_on(meta, "notify")) {
-        Some(metadata) if metadata.name.rsplit(':').next() == Some("redis") => {
-            work.warning(messages::redis_without_notify(clone));
-        }
+        // For Redis this is more than a suggestion, and a guard warns of it.
+        Some(metadata) if metadata.name.rsplit(':').next() == Some("redis") => {}
         Some(_) => work.reports.info(messages::clone_without_notify(clone)),
         None => {}
     }

@@ -1,6 +1,7 @@
 //! The location constraints that a move or a ban leaves in the CIB. pcs, crmsh and `crm_resource` recognise them by
 //! their ids, so every front end writes and finds them here.
 
+use rhapsody_cib::constraints::{self, Location};
 use rhapsody_cib::{Cib, Element, duration, time};
 
 const BAN_PREFIX: &str = "cli-ban-";
@@ -106,8 +107,7 @@ fn append(cib: &mut Cib, parent: Element, name: &str, attributes: &[(&str, &str)
 
 /// Removes the constraint with this id, and returns whether there was one.
 fn remove_constraint(cib: &mut Cib, id: &str) -> bool {
-    let Some(section) = cib.constraints() else { return false };
-    let constraint = cib.children(section).find(|constraint| cib.attr(*constraint, "id") == Some(id));
+    let constraint = constraints::all(cib).find(|each| each.id() == id).map(|each| each.element());
     if let Some(constraint) = constraint {
         cib.remove(constraint);
     }
@@ -116,36 +116,34 @@ fn remove_constraint(cib: &mut Cib, id: &str) -> bool {
 
 /// The bans and preferences of `resource`, on `node` or on all nodes. Without a resource, those of all resources.
 pub fn find(cib: &Cib, resource: Option<&str>, node: Option<&str>) -> Vec<Element> {
-    let matches = |location: &Element| {
-        let id = cib.attr(*location, "id").unwrap_or_default();
+    let matches = |location: &Location| {
+        let id = location.id();
         match (resource, node) {
             (None, _) => is_ban_or_preference(id),
-            (Some(resource), None) => id == preference_id(resource) || is_ban_of(cib, *location, resource),
+            (Some(resource), None) => id == preference_id(resource) || is_ban_of(*location, resource),
             (Some(resource), Some(node)) => {
                 id == ban_id(resource, node)
                     || (id == preference_id(resource) && node_of(cib, *location) == Some(node))
             }
         }
     };
-    let Some(section) = cib.constraints() else { return Vec::new() };
-    cib.children_named(section, "rsc_location").filter(matches).collect()
+    constraints::locations(cib).filter(matches).map(|location| location.element()).collect()
 }
 
 /// Whether the constraint is a ban of `resource` from any node.
-fn is_ban_of(cib: &Cib, location: Element, resource: &str) -> bool {
-    let id = cib.attr(location, "id").unwrap_or_default();
+fn is_ban_of(location: Location<'_>, resource: &str) -> bool {
+    let id = location.id();
     let is_named_after = |resource: &str| id.starts_with(&ban_id(resource, ""));
     // The id alone is ambiguous: the bans of `web-on-call` also begin like those of `web`. Nor is `rsc` enough, because
     // cloning a resource redirects its bans to the clone and keeps their ids.
-    let belongs_to_another =
-        cib.attr(location, "rsc").is_some_and(|rsc| rsc != resource && is_named_after(rsc));
+    let belongs_to_another = location.resource().is_some_and(|rsc| rsc != resource && is_named_after(rsc));
     is_named_after(resource) && !belongs_to_another
 }
 
 /// The node that a constraint names. One with a lifetime names it in its rule.
-fn node_of(cib: &Cib, location: Element) -> Option<&str> {
-    let in_rule = || cib.attr(cib.child(cib.child(location, "rule")?, "expression")?, "value");
-    cib.attr(location, "node").or_else(in_rule)
+fn node_of<'a>(cib: &'a Cib, location: Location<'a>) -> Option<&'a str> {
+    let in_rule = || cib.attr(cib.child(location.rules().next()?, "expression")?, "value");
+    location.node().or_else(in_rule)
 }
 
 #[cfg(test)]

@@ -1,27 +1,21 @@
 //! Finds the references to an element, and redirects or removes them when the element is replaced or removed.
 
-use crate::dto::levels;
 use crate::sections;
+use rhapsody_cib::constraints::{self, Constraint, RESOURCE_ATTRIBUTES};
+use rhapsody_cib::levels;
 use rhapsody_xml::{Document, Element};
-
-/// Attributes of constraints that name resources or tags.
-const REFERENCE_ATTRIBUTES: &[&str] = &["rsc", "with-rsc", "first", "then"];
-/// The elements that are removed with their last set or member.
-const CONTAINERS: &[&str] =
-    &["resource_set", "tag", "rsc_colocation", "rsc_order", "rsc_ticket", "rsc_location"];
 
 /// Constraints that name this id directly.
 pub fn constraints_naming(doc: &Document, id: &str) -> Vec<Element> {
-    let Some(section) = sections::get(doc, "constraints") else { return Vec::new() };
-    doc.children(section)
-        .filter(|constraint| REFERENCE_ATTRIBUTES.iter().any(|name| doc.attr(*constraint, name) == Some(id)))
-        .collect()
+    let naming =
+        constraints::all(doc).filter(|constraint| constraint.direct_resources().any(|named| named == id));
+    naming.map(Constraint::element).collect()
 }
 
 /// Makes the constraints that name the resource `old_id` directly name `new_id` instead.
 pub(super) fn redirect_constraints(doc: &mut Document, old_id: &str, new_id: &str) {
     for constraint in constraints_naming(doc, old_id) {
-        for name in REFERENCE_ATTRIBUTES {
+        for name in RESOURCE_ATTRIBUTES {
             if doc.attr(constraint, name) == Some(old_id) {
                 doc.set_attr(constraint, name, new_id);
             }
@@ -81,18 +75,17 @@ pub fn forget_id(doc: &mut Document, id: &str) {
 
 /// Removes a device from the fencing levels, and removes the levels that become empty.
 pub fn forget_device(doc: &mut Document, id: &str) {
-    let Some(section) = sections::get(doc, "fencing-topology") else { return };
-    let fencing_levels: Vec<Element> = doc.children_named(section, "fencing-level").collect();
-    for level in fencing_levels {
-        let devices = levels::devices(doc, level);
-        if !devices.iter().any(|device| device == id) {
-            continue;
-        }
-        let remaining: Vec<String> = devices.into_iter().filter(|device| device != id).collect();
+    let naming = levels::all(doc).filter(|level| level.devices().any(|device| device == id));
+    let changes: Vec<(Element, String)> = naming
+        .map(|level| {
+            (level.element(), Vec::from_iter(level.devices().filter(|device| *device != id)).join(","))
+        })
+        .collect();
+    for (level, remaining) in changes {
         if remaining.is_empty() {
             doc.remove(level);
         } else {
-            doc.set_attr(level, "devices", &remaining.join(","));
+            doc.set_attr(level, "devices", &remaining);
         }
     }
 }
@@ -123,7 +116,8 @@ pub fn remove_with_empty_parents(doc: &mut Document, element: Element) {
     }
 }
 
-fn is_empty_container(doc: &Document, element: Element) -> bool {
-    CONTAINERS.contains(&doc.name(element))
+/// Whether the element is a constraint, a set or a tag, and has neither a set nor a member.
+pub(crate) fn is_empty_container(doc: &Document, element: Element) -> bool {
+    (matches!(doc.name(element), "resource_set" | "tag") || Constraint::new(doc, element).is_some())
         && !doc.children(element).any(|child| is_member(doc, child) || doc.name(child) == "resource_set")
 }

@@ -100,6 +100,11 @@ pub fn is_stonith(doc: &Document, element: Element) -> bool {
     doc.name(element) == "primitive" && doc.attr(element, "class") == Some("stonith")
 }
 
+/// Whether the resource is a fence device, or contains one.
+pub(crate) fn has_stonith(doc: &Document, resource: Element) -> bool {
+    doc.descendants(resource).any(|element| is_stonith(doc, element))
+}
+
 /// Whether a clone has `promotable=true`, or is a legacy `master`.
 pub fn is_promotable(doc: &Document, clone: Element) -> bool {
     doc.name(clone) == "master"

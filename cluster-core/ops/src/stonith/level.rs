@@ -6,6 +6,8 @@ use crate::resource::tree;
 use crate::work::{Nothing, Stop, Work};
 use crate::{ids, node, sections};
 use rhapsody_api::{Message, messages};
+use rhapsody_cib::levels::{self as model, Level};
+use rhapsody_cib::misread;
 use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -32,6 +34,18 @@ impl Default for Target {
 }
 
 impl Target {
+    /// The target of a level in the CIB; `None` if it has none.
+    pub fn of(level: Level<'_>) -> Option<Target> {
+        match level.target()? {
+            model::Target::Node(name) => Some(Target::Node(name.to_owned())),
+            model::Target::Pattern(pattern) => Some(Target::Pattern(pattern.text().to_owned())),
+            model::Target::Attribute(name, value) => {
+                Some(Target::Attribute(name.to_owned(), value.to_owned()))
+            }
+            _ => None,
+        }
+    }
+
     /// The target's type and value, for messages.
     fn type_and_value(&self) -> (&'static str, String) {
         match self {
@@ -69,7 +83,7 @@ pub struct AddRequest {
     /// The id of the level. Without it, one is generated.
     #[serde(default)]
     pub level_id: Option<String>,
-    /// Allows a node and devices that do not exist.
+    /// Allows a node and devices that do not exist, and a level without devices.
     #[serde(default)]
     pub force: bool,
 }
@@ -87,6 +101,9 @@ pub(super) fn add_with_force_node(
 ) -> Result<(), Stop> {
     check_index(work, &request.level);
     check_node(work, &request.target, force_node);
+    if request.devices.is_empty() {
+        work.forceable(request.force, messages::required_options_are_missing("", &["devices"]));
+    }
     let ids_are_valid = check_device_ids(work, &request.devices, "device id");
     if ids_are_valid && let Some(message) = missing_devices_error(&work.cib, request.devices.iter()) {
         work.forceable(request.force, message);
@@ -166,7 +183,7 @@ pub fn clear(work: &mut Work<'_>, _request: Nothing) -> Result<(), Stop> {
     Ok(())
 }
 
-/// `stonith level verify`: checks that the nodes and devices of all levels exist.
+/// `stonith level verify`: checks that the nodes and devices of all levels exist, and that no level has a fault.
 pub fn verify(work: &mut Work<'_>, _request: Nothing) -> Result<(), Stop> {
     let configured = levels::read(&work.cib);
     let mut devices: BTreeSet<&String> = BTreeSet::new();
@@ -181,6 +198,9 @@ pub fn verify(work: &mut Work<'_>, _request: Nothing) -> Result<(), Stop> {
         if node::find(work, name).is_none() {
             work.error(messages::node_not_found(name));
         }
+    }
+    for fault in misread::of_levels(&work.cib) {
+        work.error(messages::setting_misread(&fault.owner, &fault.name, &fault.text));
     }
     work.check()
 }
@@ -197,18 +217,14 @@ struct Filter<'a> {
 impl Filter<'_> {
     /// The levels that match all criteria.
     fn levels(&self, doc: &Document) -> Vec<Element> {
-        let Some(section) = sections::get(doc, "fencing-topology") else { return Vec::new() };
-        doc.children_named(section, "fencing-level").filter(|level| self.matches(doc, *level)).collect()
+        model::all(doc).filter(|level| self.matches(*level)).map(Level::element).collect()
     }
 
-    fn matches(&self, doc: &Document, level: Element) -> bool {
-        let level_index = doc.attr(level, "index").unwrap_or("");
-        let has_target = |target: &Target| {
-            target.attributes().into_iter().all(|(name, value)| doc.attr(level, name) == Some(value))
-        };
+    fn matches(&self, level: Level<'_>) -> bool {
+        let level_index = level.index().text().unwrap_or("");
         self.index.is_none_or(|index| without_leading_zeros(index) == without_leading_zeros(level_index))
-            && self.target.is_none_or(has_target)
-            && (self.devices.is_empty() || levels::devices(doc, level) == self.devices)
+            && self.target.is_none_or(|target| Target::of(level).as_ref() == Some(target))
+            && (self.devices.is_empty() || level.devices().eq(self.devices.iter().map(String::as_str)))
     }
 
     fn no_match_error(&self) -> Message {

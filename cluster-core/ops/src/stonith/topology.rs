@@ -26,7 +26,7 @@ pub struct AddLevel {
     pub devices: Vec<String>,
     /// The id of the level. Without it, one is generated.
     pub level_id: Option<String>,
-    /// Allows devices that do not exist.
+    /// Allows devices that do not exist, and a level without devices.
     #[serde(default)]
     pub force_device: bool,
     /// Allows a node that does not exist.

@@ -3,7 +3,7 @@
 //! A service is a top-level resource together with its checks, so that a message names it as its owner does.
 
 use rhapsody_api::core::{FenceEvent, FenceState};
-use rhapsody_cib::{Cib, Role, secrets};
+use rhapsody_cib::{Cib, Role, constraints, secrets};
 use rhapsody_ops::resource::check::{self, NODE_CHECK, SERVICE_CHECK};
 use rhapsody_status::{Entry, Failure, Resource, Status};
 use rhapsody_story::notice::Notice;
@@ -215,12 +215,9 @@ impl Reader<'_> {
 
     /// Whether a location rule of the resource tests the result of this NodeCheck.
     fn steers(&self, check: &str, resource: &str) -> bool {
-        let (cib, attribute) = (self.cib, check::attribute(check));
-        let locations =
-            cib.constraints().into_iter().flat_map(|section| cib.children_named(section, "rsc_location"));
-        locations.filter(|location| cib.attr(*location, "rsc") == Some(resource)).any(|location| {
-            cib.descendants(location).any(|test| cib.attr(test, "attribute") == Some(&attribute))
-        })
+        let attribute = check::attribute(check);
+        let own = constraints::locations(self.cib).filter(|location| location.resource() == Some(resource));
+        own.flat_map(|location| location.tested_attributes()).any(|name| name == attribute)
     }
 
     fn failing_check(&self, notice: &Notice) -> Cause {

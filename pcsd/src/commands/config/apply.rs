@@ -1,9 +1,9 @@
 //! Applies a whole configuration as one change, with the planner of `ops`.
 
-use crate::commands::commit::{apply, attempts};
+use crate::commands::commit::{apply, attempts, review};
 use crate::commands::preview::Scenario;
 use crate::commands::resource::awaited::Expectation;
-use crate::commands::{Ctx, Done, Stop, addresses, checks, cib, resource, wait};
+use crate::commands::{Ctx, Done, Stop, cib, resource, wait};
 use crate::corosync;
 use rhapsody_agents_run::installed::Installed;
 use rhapsody_api::{Report, messages};
@@ -54,8 +54,8 @@ pub async fn run(ctx: &Ctx, request: impl Into<Request>) -> Done {
         let old = cib::current(ctx).await?;
         let (new, reports) = plan_new_cib(ctx, &old, request.clone()).await?;
         resource::check_change(ctx, &old, &new).await?;
-        addresses::check(ctx, &new, &old, request.force).await?;
-        checks::before_change(ctx, &old, &new, request.force, false).await?;
+        let tries_checks = true;
+        review(ctx, &old, &new, request.force, tries_checks).await?;
         let removed = removed_primitives(&old, &new);
         let is_awaited = ctx.reports.expectation().is_some();
         let expectation = is_awaited.then(|| Expectation::of_configuration(&old, &new));
@@ -90,8 +90,11 @@ pub async fn await_resources(ctx: &Ctx, request: Idle) -> Done {
 
 /// The dry run of [`run`].
 pub async fn preview(ctx: &Ctx, old: &Cib, request: impl Into<Request>) -> Done<Scenario> {
-    let (new, reports) = plan_new_cib(ctx, old, request.into()).await?;
+    let request: Request = request.into();
+    let (forced, tries_checks) = (request.force, false);
+    let (new, reports) = plan_new_cib(ctx, old, request).await?;
     report_once(ctx, reports);
+    review(ctx, old, &new, forced, tries_checks).await?;
     Ok(Scenario::new(new))
 }
 

@@ -20,7 +20,7 @@ use super::live::operate;
 use super::{Ctx, Done, Stop, commit};
 use crate::acl_filter;
 use rhapsody_api::{Report, messages};
-use rhapsody_cib::Cib;
+use rhapsody_cib::{Cib, constraints};
 use rhapsody_host::unix_seconds;
 use rhapsody_ops::resource::{check, tree};
 use rhapsody_ops::{Call, constraint, table};
@@ -144,8 +144,7 @@ pub(super) async fn simulate<T: Send + 'static>(
 }
 
 fn constraint_ids(cib: &Cib) -> Vec<String> {
-    let constraints = cib.constraints().into_iter().flat_map(|section| cib.children(section));
-    constraints.filter_map(|constraint| cib.attr(constraint, "id")).map(str::to_owned).collect()
+    constraints::all(cib).map(|constraint| constraint.id().to_owned()).collect()
 }
 
 /// Returns the ids of the primitives in these resources or tags, with their health checks. A primitive yields itself.

@@ -1,12 +1,15 @@
 //! v0: the cluster on this node.
 
+use super::v0_command::{self, context, reply};
 use crate::app::App;
 use crate::commands::{self, Sink};
 use crate::http::{Call, Form, Reply};
-use crate::local_node;
+use crate::{cluster_files, local_node};
 use rhapsody_api::core::CoreError;
 use rhapsody_api::task::{Command, CommandOptions, TaskFinish};
 use rhapsody_engine::EngineError;
+use rhapsody_rest::CLUSTER_STOP;
+use rhapsody_rest::cluster::Where;
 use serde_json::json;
 use std::time::{Duration, Instant};
 
@@ -67,8 +70,9 @@ pub async fn start(call: Call) -> Reply {
 
 /// Stops the cluster on this node, or only its `component`. Clients stop `pacemaker` on all nodes, and then `corosync`.
 ///
-/// Without a `component`, both are stopped. Any other component is refused. With `stop_all`, it fails if
-/// resources stay running.
+/// Without a `component`, both are stopped. Any other component is refused. Without `force`, the resources are stopped by
+/// `cluster stop`, which refuses to cost the other nodes their quorum. pcs makes that check itself, and sends `force`.
+/// With `stop_all`, it fails if resources stay running.
 ///
 /// A client repeats the request after a timeout, and then sends in `first_asked` the seconds since its first attempt. If
 /// the engine was started within that time, the first attempt has succeeded and the node has been started again since. The
@@ -89,6 +93,13 @@ pub async fn stop(call: Call) -> Result<Reply, Reply> {
         local_node::stop_all(&call.app).await.map_err(Reply::refused)?;
         local_node::stop_membership(&call.app).await.map_err(Reply::refused)?;
         return Ok(Reply::text(local_node::ALL_STOPPED));
+    }
+    let has_other_nodes = || cluster_files::node_names(&call.app).len() > 1;
+    if component != Some("corosync") && form.get("force").is_none_or(str::is_empty) && has_other_nodes() {
+        let flags = if component == Some("pacemaker") { vec!["KEEP_MEMBERSHIP"] } else { Vec::new() };
+        let (ctx, request) = (context(&call), Where { force_flags: flags.into(), ..Where::default() });
+        let stopped = v0_command::run(&ctx, CLUSTER_STOP.name, CLUSTER_STOP.params(&request)).await;
+        return Ok(reply(&ctx, stopped.map(|()| "")));
     }
     if component != Some("corosync") {
         local_node::stop(&call.app).await.map_err(Reply::refused)?;

@@ -1,19 +1,34 @@
 //! Support for `/remote` routes that are aliases of a command. They call its function, under the route's permission.
 
-use crate::commands::{Ctx, Done, Sink};
+use crate::commands::{self, Ctx, Done, Sink, stop_unless};
 use crate::http::{Call, Reply};
 use rhapsody_api::Report;
-use rhapsody_api::task::CommandOptions;
+use rhapsody_api::task::{Command, CommandOptions, TaskFinish};
+use rhapsody_ops::guards;
+use serde_json::Value;
 
 /// The context in which a route calls a command's function.
 pub fn context(call: &Call) -> Ctx {
     Ctx::new(call.app.clone(), call.user.clone(), CommandOptions::default(), Sink::default())
 }
 
-/// Responds with the text, or with status 400 and the command's errors.
+/// Runs a whole command, with its guards, its lock and its audit record.
+pub async fn run(ctx: &Ctx, name: &str, params: Value) -> Done {
+    let command = Command { command_name: name.to_owned(), params, options: CommandOptions::default() };
+    let (finish, _) = commands::run(ctx.app.clone(), ctx.user.clone(), command, ctx.reports.clone()).await;
+    stop_unless(finish == TaskFinish::Success)
+}
+
+/// Responds with the text, followed by a line for each warning of a guard, or with status 400 and the command's errors.
 pub fn reply(ctx: &Ctx, result: Done<impl ToString>) -> Reply {
     match result {
-        Ok(text) => Reply::text(text.to_string()),
+        Ok(text) => {
+            let findings =
+                ctx.reports.list().into_iter().map(|report| report.message).filter(guards::is_finding);
+            let warnings: String =
+                findings.map(|finding| format!("\nWarning: {}", finding.message)).collect();
+            Reply::text(text.to_string() + &warnings)
+        }
         Err(_) => {
             let errors = ctx.reports.list().into_iter().filter(Report::is_error);
             Reply::refused(errors.map(|report| report.message.message).collect::<Vec<_>>().join("\n"))

@@ -4,7 +4,9 @@ use super::{NODE_CHECK, SERVICE_CHECK, attribute};
 use crate::resource::create::Attributes;
 use crate::resource::tree;
 use crate::{nvset, sections};
+use rhapsody_cib::constraints::{self, Location};
 use rhapsody_xml::{Document, Element};
+use std::collections::HashMap;
 
 /// The `type` attribute of a primitive whose agent is [`SERVICE_CHECK`].
 const SERVICE_CHECK_TYPE: &str = "ServiceCheck";
@@ -41,8 +43,8 @@ pub(super) fn operation(doc: &Document, primitive: Element, name: &str) -> Optio
 pub(super) fn steering_with_scores(doc: &Document, resource_id: &str, scores: &[&str]) -> Vec<Element> {
     let has_scores = |check: &Element| {
         let locations = steering_locations(doc, &tree::id(doc, *check)).into_iter();
-        let own = locations.filter(|location| doc.attr(*location, "rsc") == Some(resource_id));
-        own.filter_map(|location| doc.attr(doc.child(location, "rule")?, "score")).eq(scores.iter().copied())
+        let own = locations.filter(|location| location.resource() == Some(resource_id));
+        own.filter_map(|location| doc.attr(location.rules().next()?, "score")).eq(scores.iter().copied())
     };
     let checks = tree::primitives(doc).into_iter().filter(|check| tree::agent_of(doc, *check) == NODE_CHECK);
     checks.filter(has_scores).collect()
@@ -51,12 +53,28 @@ pub(super) fn steering_with_scores(doc: &Document, resource_id: &str, scores: &[
 /// Finds the resources that start after a service, but do not wait for its check. Returns the id of the check and the
 /// id of the resource for each.
 pub fn not_awaited(doc: &Document) -> Vec<(String, String)> {
+    let primitives = tree::primitives(doc);
+    let checks: Vec<(Element, &str)> =
+        primitives.iter().filter_map(|check| Some((*check, service_of(doc, *check)?))).collect();
+    if checks.is_empty() {
+        return Vec::new();
+    }
+    // A guard asks this for every change, so nothing is searched once for each check.
+    let resources = sections::get(doc, "resources").into_iter().flat_map(|section| doc.descendants(section));
+    let by_id: HashMap<&str, Element> = resources
+        .filter(|element| tree::is_resource(doc, *element))
+        .filter_map(|resource| Some((doc.attr(resource, "id")?, resource)))
+        .collect();
+    let mut by_first: HashMap<&str, Vec<String>> = HashMap::new();
+    for (first, then) in start_orders(doc) {
+        by_first.entry(first).or_default().push(then.to_owned());
+    }
+    let after = |first: Element| by_first.get(tree::id(doc, first).as_str()).cloned().unwrap_or_default();
     let mut unordered = Vec::new();
-    for check in tree::primitives(doc) {
-        let Some(service) = service_of(doc, check).and_then(|id| tree::find(doc, id)) else { continue };
-        let check_id = tree::id(doc, check);
-        let waiting = ordered_after(doc, check);
-        for dependent in dependents(doc, service) {
+    for (check, service) in checks {
+        let Some(&service) = by_id.get(service) else { continue };
+        let (check_id, waiting) = (tree::id(doc, check), after(check));
+        for dependent in dependents_by(doc, service, after) {
             if dependent != check_id && !waiting.contains(&dependent) {
                 unordered.push((check_id.clone(), dependent));
             }
@@ -70,32 +88,36 @@ pub fn not_awaited(doc: &Document) -> Vec<(String, String)> {
 pub(crate) fn owned_elements(doc: &Document, primitive: Element) -> Vec<Element> {
     let id = tree::id(doc, primitive);
     if tree::agent_of(doc, primitive) == NODE_CHECK {
-        steering_locations(doc, &id)
+        steering_locations(doc, &id).iter().map(|location| location.element()).collect()
     } else {
         of_service(doc, &id)
     }
 }
 
 /// The location constraints whose id begins with that of a NodeCheck, and that test its node attribute.
-fn steering_locations(doc: &Document, check_id: &str) -> Vec<Element> {
+fn steering_locations<'a>(doc: &'a Document, check_id: &str) -> Vec<Location<'a>> {
     let id_prefix = format!("{check_id}-");
     let node_attribute = attribute(check_id);
-    let tests_attribute = |element: Element| doc.attr(element, "attribute") == Some(node_attribute.as_str());
-    constraints(doc, "rsc_location")
-        .filter(|location| tree::id(doc, *location).starts_with(&id_prefix))
-        .filter(|location| doc.descendants(*location).any(tests_attribute))
+    constraints::locations(doc)
+        .filter(|location| location.id().starts_with(&id_prefix))
+        .filter(|location| location.tested_attributes().any(|name| name == node_attribute))
         .collect()
 }
 
 /// The ids of the resources that start directly after a primitive, by its group or by an order without sets.
 pub(super) fn dependents(doc: &Document, service: Element) -> Vec<String> {
-    let mut dependent_ids = ordered_after(doc, service);
+    dependents_by(doc, service, |first| ordered_after(doc, first))
+}
+
+/// As [`dependents`]. `after` stands for [`ordered_after`].
+fn dependents_by(doc: &Document, service: Element, after: impl Fn(Element) -> Vec<String>) -> Vec<String> {
+    let mut dependent_ids = after(service);
     if let Some(group) = tree::parent(doc, service) {
         let next_member =
             tree::members(doc, group).into_iter().skip_while(|member| *member != service).nth(1);
         match next_member {
             Some(member) => dependent_ids.push(tree::id(doc, member)),
-            None => dependent_ids.extend(ordered_after(doc, group)),
+            None => dependent_ids.extend(after(group)),
         }
     }
     dependent_ids.sort();
@@ -105,14 +127,12 @@ pub(super) fn dependents(doc: &Document, service: Element) -> Vec<String> {
 
 /// The ids of the resources whose start is ordered after the start of `first`.
 pub(super) fn ordered_after(doc: &Document, first: Element) -> Vec<String> {
-    let is_start = |order: Element, side: &str| doc.attr(order, side).is_none_or(|action| action == "start");
-    constraints(doc, "rsc_order")
-        .filter(|order| doc.attr(*order, "first") == doc.attr(first, "id"))
-        .filter(|order| is_start(*order, "first-action") && is_start(*order, "then-action"))
-        .filter_map(|order| doc.attr(order, "then").map(str::to_owned))
-        .collect()
+    let id = doc.attr(first, "id");
+    start_orders(doc).filter(|(first, _)| Some(*first) == id).map(|(_, then)| then.to_owned()).collect()
 }
 
-fn constraints<'a>(doc: &'a Document, kind: &'a str) -> impl Iterator<Item = Element> + 'a {
-    sections::get(doc, "constraints").into_iter().flat_map(move |section| doc.children_named(section, kind))
+/// The pairs of ids of which the second starts after the first has started.
+fn start_orders(doc: &Document) -> impl Iterator<Item = (&str, &str)> {
+    let starts = constraints::orders(doc).filter(|order| order.actions() == ("start", "start"));
+    starts.filter_map(|order| order.first().resource().zip(order.then().resource()))
 }

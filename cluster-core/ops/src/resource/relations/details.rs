@@ -2,6 +2,7 @@
 
 use super::Kind;
 use crate::resource::tree;
+use rhapsody_cib::constraints::{Order, ResourceSet};
 use rhapsody_xml::{Document, Element};
 use std::collections::BTreeSet;
 
@@ -15,8 +16,11 @@ pub(super) fn describe(doc: &Document, kind: Kind, element: Element) -> Vec<Stri
     match kind {
         Kind::Resource | Kind::Outer => Vec::new(),
         Kind::Inner => describe_members(doc, element),
-        Kind::Order => describe_order(doc, element),
-        Kind::OrderSet => describe_order_with_sets(doc, element),
+        Kind::Order | Kind::OrderSet => match Order::new(doc, element) {
+            Some(order) if order.has_sets() => describe_order_with_sets(doc, order),
+            Some(order) => describe_order(doc, order),
+            None => Vec::new(),
+        },
     }
 }
 
@@ -27,26 +31,22 @@ fn describe_members(doc: &Document, container: Element) -> Vec<String> {
     if ids.len() > 1 { vec![format!("members: {}", ids.join(" "))] } else { Vec::new() }
 }
 
-fn describe_order(doc: &Document, order: Element) -> Vec<String> {
-    let first = doc.attr(order, "first").unwrap_or_default();
-    let then = doc.attr(order, "then").unwrap_or_default();
-    let first_action = doc.attr(order, "first-action").unwrap_or("start");
-    let then_action = doc.attr(order, "then-action").unwrap_or(first_action);
+fn describe_order(doc: &Document, order: Order<'_>) -> Vec<String> {
+    let [first, then] = [order.first(), order.then()].map(|side| side.resource().unwrap_or_default());
+    let (first_action, then_action) = order.actions();
     let mut lines = vec![format!("{first_action} {first} then {then_action} {then}")];
-    lines.extend(format_options(doc, order, ORDER_HEADLINE_ATTRIBUTES));
+    lines.extend(format_options(doc, order.element(), ORDER_HEADLINE_ATTRIBUTES));
     lines
 }
 
-fn describe_order_with_sets(doc: &Document, order: Element) -> Vec<String> {
-    let sets = doc.children_named(order, "resource_set").map(|set| describe_set(doc, set));
-    format_options(doc, order, &["id"]).into_iter().chain(sets).collect()
+fn describe_order_with_sets(doc: &Document, order: Order<'_>) -> Vec<String> {
+    let sets = order.sets().map(|set| describe_set(doc, set));
+    format_options(doc, order.element(), &["id"]).into_iter().chain(sets).collect()
 }
 
-fn describe_set(doc: &Document, set: Element) -> String {
-    let ids: Vec<&str> =
-        doc.children_named(set, "resource_ref").filter_map(|member| doc.attr(member, "id")).collect();
-    let ids = ids.join(" ");
-    match format_options(doc, set, &["id"]) {
+fn describe_set(doc: &Document, set: ResourceSet<'_>) -> String {
+    let ids = Vec::from_iter(set.members()).join(" ");
+    match format_options(doc, set.element(), &["id"]) {
         Some(options) => format!("   set {ids} ({options})"),
         None => format!("   set {ids}"),
     }

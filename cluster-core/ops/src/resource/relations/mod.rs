@@ -6,9 +6,9 @@
 mod details;
 
 use super::tree;
-use crate::sections;
 use crate::work::{Stop, Work};
 use rhapsody_api::messages;
+use rhapsody_cib::constraints::{self, Constraint};
 use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -146,17 +146,15 @@ fn relations_of(doc: &Document, resource: Element, reached_by: Option<Item>) -> 
 /// The existing resources that a relation connects.
 fn related_resources(doc: &Document, relation: Item) -> Vec<Element> {
     let Item { kind, element } = relation;
-    let resolve =
-        |owner: Element, attribute: &str| doc.attr(owner, attribute).and_then(|id| tree::find(doc, id));
+    let named = Constraint::new(doc, element).into_iter().flat_map(Constraint::resources);
+    let ordered = named.filter_map(|id| tree::find(doc, id));
     match kind {
         Kind::Resource => Vec::new(),
         Kind::Inner => tree::members(doc, element),
         Kind::Outer => vec![element],
-        Kind::Order => ["first", "then"].iter().filter_map(|side| resolve(element, side)).collect(),
+        Kind::Order => ordered.collect(),
         Kind::OrderSet => {
-            let references = doc.descendants(element).filter(|inner| doc.name(*inner) == "resource_ref");
-            let mut resources: Vec<Element> =
-                references.filter_map(|reference| resolve(reference, "id")).collect();
+            let mut resources: Vec<Element> = ordered.collect();
             // This order decides where an item is expanded among places that are equally near to the root.
             resources.sort_by_key(|resource| tree::id(doc, *resource));
             resources
@@ -166,11 +164,10 @@ fn related_resources(doc: &Document, relation: Item) -> Vec<Element> {
 
 /// The order constraints that name the resource.
 fn orders_of(doc: &Document, resource: Element) -> Vec<Item> {
-    let Some(section) = sections::get(doc, "constraints") else { return Vec::new() };
-    doc.children_named(section, "rsc_order")
-        .map(|element| {
-            let has_sets = doc.child(element, "resource_set").is_some();
-            Item { kind: if has_sets { Kind::OrderSet } else { Kind::Order }, element }
+    constraints::orders(doc)
+        .map(|order| Item {
+            kind: if order.has_sets() { Kind::OrderSet } else { Kind::Order },
+            element: order.element(),
         })
         .filter(|order| related_resources(doc, *order).contains(&resource))
         .collect()

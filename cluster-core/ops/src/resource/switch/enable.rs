@@ -1,12 +1,12 @@
 //! `resource enable` and `disable`: remove and set `target-role`.
 
 use super::find;
-use crate::cib_elements::is_fencing_disabled;
+use crate::guards::Harm;
 use crate::nvset;
 use crate::resource::{bundle, meta_attributes, tree};
 use crate::work::{ForceFlags, Stop, Work};
 use rhapsody_api::messages;
-use rhapsody_cib::{boolean, sbd};
+use rhapsody_cib::boolean;
 use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -36,7 +36,9 @@ pub fn enable(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
 pub fn disable(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let resources = find(work, &request.resource_or_tag_ids)?;
     check_bundles_accessible(work, &resources);
-    check_fencing_remains(work, &resources, request.force_flags.force());
+    if resources.iter().any(|resource| tree::has_stonith(&work.cib, *resource)) {
+        work.refuse(Harm::NoFenceDevice, request.force_flags.force());
+    }
     work.check()?;
     for resource in resources {
         warn_if_unmanaged(work, resource);
@@ -74,31 +76,6 @@ fn check_bundles_accessible(work: &mut Work<'_>, resources: &[Element]) {
     }
 }
 
-/// Refuses, unless forced, to disable the last enabled fence devices of a cluster without watchdog fencing.
-fn check_fencing_remains(work: &mut Work<'_>, resources: &[Element], force: bool) {
-    let cib = &work.cib;
-    // As in pcs, a device that is named itself is checked even if fencing is off.
-    if !resources.iter().any(|resource| tree::is_stonith(cib, *resource)) && is_fencing_disabled(cib) {
-        return;
-    }
-    let (lost, remaining): (Vec<Element>, Vec<Element>) = tree::primitives(cib)
-        .into_iter()
-        .filter(|primitive| is_enabled_device(cib, *primitive))
-        .partition(|device| tree::with_ancestors(cib, *device).any(|element| resources.contains(&element)));
-    if !lost.is_empty() && remaining.is_empty() && sbd::watchdog_waits(cib).is_empty() {
-        work.forceable(force, messages::no_stonith_means_would_be_left());
-    }
-}
-
-/// Whether the primitive is a fence device, and neither it nor an ancestor has `target-role=Stopped`.
-fn is_enabled_device(doc: &Document, primitive: Element) -> bool {
-    tree::is_stonith(doc, primitive)
-        && tree::with_ancestors(doc, primitive).all(|element| {
-            nvset::value(doc, element, "meta_attributes", "target-role")
-                .is_none_or(|role| !role.eq_ignore_ascii_case("Stopped"))
-        })
-}
-
 /// Warns if the resource or one of its ancestors has `is-managed=false`.
 fn warn_if_unmanaged(work: &mut Work<'_>, resource: Element) {
     let doc = &work.cib;
@@ -112,10 +89,11 @@ fn warn_if_unmanaged(work: &mut Work<'_>, resource: Element) {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use crate::Env;
+    use crate::table::RESOURCE_DISABLE;
     use rhapsody_agents_catalog::NoAgents;
     use rhapsody_cib::Cib;
+    use serde_json::json;
 
     /// Disables the resources one after the other, and returns whether the last one is refused.
     fn is_refused(fencing_enabled: bool, ids: &[&str]) -> bool {
@@ -128,15 +106,13 @@ mod tests {
              </resources></configuration></cib>"
         );
         let env = Env { agents: &NoAgents, now: 0, live: true, nodes: Vec::new() };
-        let mut work = Work::new(Cib::parse(&text).unwrap(), &env);
+        let mut cib = Cib::parse(&text).unwrap();
         let mut run = |id: &str| {
-            disable(&mut work, Request { resource_or_tag_ids: vec![id.to_owned()], ..Request::default() })
+            crate::run(RESOURCE_DISABLE.name, json!({"resource_or_tag_ids": [id]}), &mut cib, &env).done
         };
         let (last, earlier) = ids.split_last().unwrap();
-        for id in earlier {
-            assert_eq!(run(id), Ok(()));
-        }
-        run(last).is_err()
+        assert!(earlier.iter().all(|id| run(id)));
+        !run(last)
     }
 
     #[test]

@@ -2,7 +2,7 @@
 
 use crate::commands::resource::Roles;
 use rhapsody_api::{Message, messages};
-use rhapsody_cib::{Cib, Element, Role, duration, nvpair};
+use rhapsody_cib::{Cib, Element, Role, constraints, duration, nvpair};
 use rhapsody_host::unix_seconds;
 use rhapsody_ops::resource::{check, tree};
 use rhapsody_readiness::checks::{self, FailingCheck};
@@ -175,12 +175,7 @@ impl<'a> Placement<'a> {
 
     /// Whether a ticket constraint names the resource, directly or in a set.
     fn needs_ticket(&self, id: &str) -> bool {
-        let cib = self.cib;
-        let names_resource =
-            |element: Element| ["rsc", "id"].iter().any(|key| cib.attr(element, key) == Some(id));
-        let constraints = cib.constraints().into_iter().flat_map(|section| cib.children(section));
-        let mut tickets = constraints.filter(|constraint| cib.name(*constraint) == "rsc_ticket");
-        tickets.any(|ticket| names_resource(ticket) || cib.descendants(ticket).any(names_resource))
+        constraints::tickets(self.cib).flat_map(|ticket| ticket.resources()).any(|named| named == id)
     }
 
     /// The time that the resource's agent may need to set a promotion score, or a check to pass again.

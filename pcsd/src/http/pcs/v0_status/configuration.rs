@@ -1,7 +1,8 @@
 //! The configuration in `/remote/status`, apart from the resources.
 
 use super::merge;
-use rhapsody_cib::{Cib, Element};
+use rhapsody_cib::constraints::{self, Constraint, Location, ResourceSet};
+use rhapsody_cib::{Cib, Element, levels};
 use rhapsody_ops::dto;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -61,11 +62,10 @@ fn cluster_settings(cib: &Cib) -> Value {
 }
 
 fn fence_levels_by_target(cib: &Cib) -> BTreeMap<&str, Vec<Value>> {
-    group_by_key(descendants_named(cib, cib.fencing_topology(), "fencing-level").map(|level| {
-        let target =
-            ["target", "target-pattern", "target-attribute"].iter().find_map(|name| cib.attr(level, name));
-        let fields = json!({"level": text(cib, level, "index"), "devices": text(cib, level, "devices")});
-        (target.unwrap_or_default(), fields)
+    group_by_key(levels::all(cib).map(|level| {
+        let fields =
+            json!({"level": level.index().text().unwrap_or_default(), "devices": level.device_list()});
+        (level.target().map_or("", levels::Target::name), fields)
     }))
 }
 
@@ -78,27 +78,26 @@ fn nvpairs_by_node<'a>(cib: &'a Cib, set_name: &str) -> BTreeMap<&'a str, Vec<Va
 
 /// The constraints by the name of their element, such as `rsc_order`.
 fn constraints_by_type(cib: &Cib) -> BTreeMap<&str, Vec<Value>> {
-    let children = cib.constraints().into_iter().flat_map(|section| cib.children(section));
-    let constraints = children.filter(|element| cib.name(*element).starts_with("rsc_"));
-    group_by_key(constraints.map(|element| (cib.name(element), constraint(cib, element))))
+    group_by_key(constraints::all(cib).map(|each| (each.kind().element_name(), constraint(cib, each))))
 }
 
-fn constraint(cib: &Cib, element: Element) -> Value {
-    let mut fields: Value = cib.attrs(element).collect();
-    if let Some(rule) = cib.child(element, "rule") {
+/// pcs's clients get the XML attributes under their own names.
+fn constraint(cib: &Cib, constraint: Constraint<'_>) -> Value {
+    let mut fields: Value = cib.attrs(constraint.element()).collect();
+    if let Some(rule) = Location::new(cib, constraint.element()).and_then(|location| location.rules().next())
+    {
         merge(&mut fields, cib.attrs(rule).collect());
         fields["rule_string"] = json!(dto::rule::read(cib, rule, &dto::nvset::unknown).as_string);
     }
-    if cib.child(element, "resource_set").is_some() {
-        fields["sets"] =
-            cib.children_named(element, "resource_set").map(|set| resource_set(cib, set)).collect();
+    if constraint.has_sets() {
+        fields["sets"] = constraint.sets().map(|set| resource_set(cib, set)).collect();
     }
     fields
 }
 
-fn resource_set(cib: &Cib, set: Element) -> Value {
-    let mut fields: Value = cib.attrs(set).collect();
-    fields["resources"] = child_ids(cib, set, "resource_ref");
+fn resource_set(cib: &Cib, set: ResourceSet<'_>) -> Value {
+    let mut fields: Value = cib.attrs(set.element()).collect();
+    fields["resources"] = set.members().collect();
     fields
 }
 

@@ -2,7 +2,7 @@
 
 use super::scrape::{Scrape, Series};
 use crate::http::v1::view::View;
-use rhapsody_cib::{Cib, Score};
+use rhapsody_cib::{Cib, Score, constraints};
 use rhapsody_status::{Entry, Instance, Resource, Status};
 
 /// The format of the CIB's `cib-last-written`, which is in local time.
@@ -42,17 +42,18 @@ fn add_summary(scrape: &mut Scrape, status: &Status) {
 fn add_locations(scrape: &mut Scrape, cib: &Cib) {
     let scores =
         scrape.series("ha_cluster_pacemaker_location_constraints", "The score of a location constraint");
-    let Some(constraints) = cib.constraints() else { return };
-    for location in cib.children_named(constraints, "rsc_location") {
-        let attribute = |name| cib.attr(location, name).unwrap_or_default();
-        let role = attribute("role").to_lowercase();
+    for location in constraints::locations(cib) {
+        let role = location.role().text().unwrap_or_default().to_lowercase();
         let labels = [
-            ("constraint", attribute("id")),
-            ("node", attribute("node")),
-            ("resource", attribute("rsc")),
+            ("constraint", location.id()),
+            ("node", location.node().unwrap_or_default()),
+            ("resource", location.resource().unwrap_or_default()),
             ("role", role.as_str()),
         ];
-        scores.add(&labels, Score::parse(attribute("score")).map_or(0.0, |score| score_to_float(score.0)));
+        scores.add(
+            &labels,
+            location.score().and_then(Score::parse).map_or(0.0, |score| score_to_float(score.0)),
+        );
     }
 }
 

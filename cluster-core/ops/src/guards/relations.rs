@@ -1,0 +1,129 @@
+//! The guards of constraints and clones that are valid, but do not have the effect that their wording suggests.
+
+use super::{Findings, Harm, added};
+use crate::nvset;
+use crate::resource::{check, tree};
+use rhapsody_api::messages;
+use rhapsody_cib::constraints::{self, Action, Order, OrderKind, ResourceSet};
+use rhapsody_cib::{Cib, Element, Role, boolean};
+use std::collections::HashMap;
+
+pub(super) fn check(old: &Cib, new: &Cib, findings: &mut Findings) {
+    let colocated = added(old, new, colocated_with_unpromotable).into_iter();
+    let colocated = colocated.map(|(_, clone)| messages::colocation_with_unpromotable_clone(clone));
+    findings.harm(Harm::UnpromotableColocation, colocated);
+    let not_demoted = added(old, new, not_demoted).into_iter();
+    findings.warn(not_demoted.map(|(first, then)| messages::order_does_not_demote(first, then)));
+    let clones = added(old, new, unawaited_clones).into_iter();
+    findings.warn(clones.map(|(_, clone)| messages::order_does_not_await_clone(clone)));
+    let checks = added(old, new, |cib| check::not_awaited(cib)).into_iter();
+    findings.warn(checks.map(|(check, dependent)| messages::check_not_awaited(&check, &dependent)));
+    findings.warn(added(old, new, redis_without_notify).into_iter().map(messages::redis_without_notify));
+}
+
+fn clones(cib: &Cib) -> impl Iterator<Item = (&str, Element)> {
+    let resources = cib.resources().into_iter().flat_map(move |section| cib.children(section));
+    let clones = resources.filter(move |resource| tree::is_clone(cib, *resource));
+    clones.filter_map(move |clone| Some((cib.attr(clone, "id")?, clone)))
+}
+
+/// Whether each clone is promotable, by id.
+fn promotable_by_id(cib: &Cib) -> HashMap<&str, bool> {
+    clones(cib)
+        .map(|(id, clone)| (id, is_on(cib, clone, "promotable") || cib.name(clone) == "master"))
+        .collect()
+}
+
+/// Whether any set of the clone, or else of the resource defaults, turns a meta attribute on.
+fn is_on(cib: &Cib, clone: Element, name: &str) -> bool {
+    let mut owners = [Some(clone), cib.rsc_defaults()].into_iter().flatten();
+    owners.find_map(|owner| nvset::value(cib, owner, "meta_attributes", name)).is_some_and(boolean::is_true)
+}
+
+/// The colocations with the promoted role of a clone that is not promotable, each with that clone. The scheduler
+/// ignores the role, and accepts any instance.
+fn colocated_with_unpromotable(cib: &Cib) -> Vec<(&str, &str)> {
+    let promotable = promotable_by_id(cib);
+    let mut found = Vec::new();
+    for colocation in constraints::colocations(cib) {
+        let primary = colocation.primary();
+        let direct = primary.resource().filter(|_| primary.role().value() == Some(Role::Promoted));
+        let sets = colocation.sets().filter(|set| set.role().value() == Some(Role::Promoted));
+        let promoted = direct.into_iter().chain(sets.flat_map(ResourceSet::members));
+        found
+            .extend(promoted.filter(|id| promotable.get(id) == Some(&false)).map(|id| (colocation.id(), id)));
+    }
+    found
+}
+
+/// The pairs of "start A then promote B", which does not demote B when A stops. Users expect that only of an order
+/// that is mandatory and symmetrical.
+fn not_demoted(cib: &Cib) -> Vec<(&str, &str)> {
+    let promotable = promotable_by_id(cib);
+    let is_strict = |order: &Order| {
+        matches!(order.order_kind().value(), None | Some(OrderKind::Mandatory))
+            && order.symmetrical().value() != Some(false)
+            && order.score() != Some("0")
+    };
+    constraints::orders(cib)
+        .filter(|order| order.actions() == ("start", "promote") && is_strict(order))
+        .filter_map(|order| order.first().resource().zip(order.then().resource()))
+        .filter(|(_, then)| promotable.get(then) == Some(&true))
+        .collect()
+}
+
+/// The orders that have a clone in a set with `require-all=false`, each with that clone. The next set waits only until
+/// the clone begins to start.
+fn unawaited_clones(cib: &Cib) -> Vec<(&str, &str)> {
+    let clones = promotable_by_id(cib);
+    let needs_one_start = |set: &ResourceSet| {
+        set.require_all().value() == Some(false) && matches!(set.action().value(), None | Some(Action::Start))
+    };
+    let mut found = Vec::new();
+    for order in constraints::orders(cib) {
+        let all_but_last = order.sets().take(order.sets().count().saturating_sub(1));
+        let members = all_but_last.filter(needs_one_start).flat_map(ResourceSet::members);
+        found.extend(members.filter(|id| clones.contains_key(id)).map(|id| (order.id(), id)));
+    }
+    found
+}
+
+/// The promotable clones of Redis that get no notifications, from which its agent learns what to replicate.
+fn redis_without_notify(cib: &Cib) -> Vec<&str> {
+    let is_redis = |primitive: Element| {
+        cib.attr(primitive, "type") == Some("redis") && cib.attr(primitive, "class") == Some("ocf")
+    };
+    clones(cib)
+        .filter(|(_, clone)| tree::is_promotable(cib, *clone) && !is_on(cib, *clone, "notify"))
+        .filter(|(_, clone)| tree::primitives_in(cib, *clone).into_iter().any(is_redis))
+        .map(|(id, _)| id)
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_spelling_of_require_all_false_warns_of_the_start_of_a_clone() {
+        for (require_all, action, warnings) in [
+            ("false", "start", 1),
+            ("0", "start", 1),
+            ("0", "stop", 0),
+            ("true", "start", 0),
+            ("1", "start", 0),
+        ] {
+            let text = format!(
+                "<cib><configuration>
+                   <resources><clone id='c'><primitive id='a'/></clone><primitive id='b'/></resources>
+                   <constraints><rsc_order id='o'>
+                     <resource_set require-all='{require_all}' action='{action}'><resource_ref id='c'/></resource_set>
+                     <resource_set><resource_ref id='b'/></resource_set>
+                   </rsc_order></constraints>
+                 </configuration></cib>"
+            );
+            let cib = Cib::parse(&text).unwrap();
+            assert_eq!(unawaited_clones(&cib).len(), warnings, "require-all={require_all}");
+        }
+    }
+}
