@@ -8,6 +8,7 @@
 
 mod capabilities;
 mod coalesce;
+pub mod corosync_conf;
 mod embedded;
 mod error;
 mod fence_history;
@@ -31,7 +32,7 @@ pub use capabilities::{Capabilities, Feature};
 pub use coalesce::Coalesced;
 pub use error::EngineError;
 pub use rhapsody_api::engine::EngineKind;
-pub use selection::{Engines, detect};
+pub use selection::{Engines, detect, read_engine_record};
 pub use timeout::with_request_timeout;
 pub use types::*;
 

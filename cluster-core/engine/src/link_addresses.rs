@@ -1,11 +1,10 @@
 //! Checks the addresses of the nodes' links in corosync.conf. A link must not use the address of a resource
 //! ([`ServiceAddresses`]), nor a name that resolves to a loopback address ([`names_on_loopback`]).
 
-use crate::resources;
+use crate::{corosync_conf, resources};
 use rhapsody_api::{Message, messages};
 use rhapsody_cib::{Cib, Element, nvpair};
-use rhapsody_conf::Conf;
-use rhapsody_host::{Paths, text_file};
+use rhapsody_host::Paths;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, ToSocketAddrs};
 use std::sync::mpsc;
@@ -111,11 +110,10 @@ fn managed_address(cib: &Cib, primitive: Element) -> Option<IpAddr> {
     without_prefix_length.trim().parse().ok()
 }
 
-/// The addresses of all nodes, including discovered ones. Empty if corosync.conf cannot be read.
+/// The addresses of all nodes, including discovered ones: those in force, and those that the next start would use.
 fn read_link_addresses(paths: &Paths) -> Vec<LinkAddress> {
-    let written = text_file::read(&paths.corosync_conf()).unwrap_or_default();
-    let text = rhapsody_conf::in_force(written, text_file::read(&paths.found_nodes()).ok().as_deref());
-    let nodes = Conf::parse(&text).unwrap_or_default().settings().nodes;
+    let confs = [corosync_conf::in_force(paths), corosync_conf::on_disk(paths).into_result()];
+    let nodes = confs.into_iter().flatten().flatten().flat_map(|conf| conf.settings().nodes);
     let mut links = Vec::new();
     for node in nodes {
         for (_, address) in node.addresses {
@@ -183,6 +181,17 @@ mod tests {
             assert_eq!(added.conflicts(&paths).len(), with_lookup, "{address}");
             assert_eq!(added.literal_conflicts(&paths).len(), without_lookup, "{address}");
         }
+    }
+
+    #[test]
+    fn a_typing_error_in_corosync_conf_hides_no_link() {
+        let temp = tempfile::tempdir().unwrap();
+        let paths = Paths::below(temp.path());
+        rhapsody_host::files::write_volatile(&paths.corosync_conf(), CONF.as_bytes(), 0o600).unwrap();
+        corosync_conf::keep_intact_copy(&paths).unwrap();
+        std::fs::write(paths.corosync_conf(), CONF.replace('}', "")).unwrap();
+        let added = ServiceAddresses::only_in(&cib_with_address("192.0.2.2"), &Cib::empty());
+        assert_eq!(added.literal_conflicts(&paths).len(), 1);
     }
 
     #[test]

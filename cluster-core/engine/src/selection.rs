@@ -3,7 +3,8 @@
 use crate::embedded::{self, Embedded};
 use crate::pacemaker::{self, Pacemaker};
 use crate::{Engine, EngineKind};
-use anyhow::{Context, anyhow};
+use anyhow::Context;
+use rhapsody_host::state::StateFile;
 use rhapsody_host::{Paths, files};
 use std::path::PathBuf;
 
@@ -102,13 +103,15 @@ fn record_path(paths: &Paths) -> PathBuf {
 }
 
 fn recorded_engine(paths: &Paths) -> anyhow::Result<Option<EngineKind>> {
-    let path = record_path(paths);
-    let bytes = files::read_optional(&path).with_context(|| format!("cannot read {}", path.display()))?;
-    match String::from_utf8_lossy(&bytes.unwrap_or_default()).trim() {
-        // A power cut may leave an empty file.
+    Ok(read_engine_record(paths).into_result()?.flatten())
+}
+
+/// Reads the file that names this node's engine. An empty one names none, because a power cut may leave it.
+pub fn read_engine_record(paths: &Paths) -> StateFile<Option<EngineKind>> {
+    StateFile::read(&record_path(paths), |bytes| match String::from_utf8_lossy(bytes).trim() {
         "" => Ok(None),
-        name => name.parse().map(Some).map_err(|error| anyhow!("{}: {error}", path.display())),
-    }
+        name => name.parse().map(Some),
+    })
 }
 
 #[cfg(test)]

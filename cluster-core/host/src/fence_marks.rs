@@ -4,7 +4,8 @@
 //! pcsd adds a mark when it handles `rhapsody.stonith.history_forget`. Readers of the history then leave out the
 //! fencings for which [`FenceMarks::hides`] is true.
 
-use crate::{Paths, files};
+use crate::state::StateFile;
+use crate::{Paths, files, format};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
@@ -22,8 +23,10 @@ fn path(paths: &Paths) -> PathBuf {
 impl FenceMarks {
     /// Reads the marks. A file that is missing, unreadable or damaged has none: at worst, old fencings are shown again.
     pub fn read(paths: &Paths) -> FenceMarks {
-        let bytes = files::read_optional(&path(paths)).ok().flatten().unwrap_or_default();
-        FenceMarks(serde_json::from_slice(&bytes).unwrap_or_default())
+        match StateFile::read_json(&path(paths), format::CURRENT) {
+            StateFile::Intact(marks) => FenceMarks(marks),
+            StateFile::Absent | StateFile::Damaged(_) => FenceMarks::default(),
+        }
     }
 
     /// Updates the file to hide the history of `target` up to `until_ms`. Without a target, the mark applies to all

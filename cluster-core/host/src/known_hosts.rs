@@ -4,6 +4,7 @@
 //! certificate.
 
 use crate::files;
+use crate::state::{Damage, StateFile};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
@@ -113,14 +114,32 @@ impl HostsFile {
     pub fn parse(text: &str) -> Result<HostsFile> {
         crate::format::check_json(text.as_bytes(), FORMAT_VERSION)?;
         let file: HostsFile = serde_json::from_str(text)?;
-        let invalid = |text: String| Err(Error::new(ErrorKind::InvalidData, text));
-        if file.format_version != FORMAT_VERSION {
-            return invalid(format!("format_version {} is not known", file.format_version));
+        file.checked().map_err(|reason| Error::new(ErrorKind::InvalidData, reason))
+    }
+
+    /// Reads the file as a state file.
+    pub fn load(path: &Path) -> StateFile<HostsFile> {
+        StateFile::read_json(path, FORMAT_VERSION)
+            .and_then(|file: HostsFile| file.checked().map_err(|reason| Damage::invalid(path, reason)))
+    }
+
+    fn checked(self) -> std::result::Result<HostsFile, String> {
+        if self.format_version != FORMAT_VERSION {
+            return Err(format!("format_version {} is not known", self.format_version));
         }
-        if file.known_hosts.len() > HOSTS_MAX {
-            return invalid(format!("more than {HOSTS_MAX} hosts"));
+        if self.known_hosts.len() > HOSTS_MAX {
+            return Err(format!("more than {HOSTS_MAX} hosts"));
         }
-        Ok(file)
+        Ok(self)
+    }
+
+    /// The fields that pcs's format does not have.
+    pub fn extensions(&self) -> &Map<String, Value> {
+        &self.unknown_fields
+    }
+
+    pub fn extensions_mut(&mut self) -> &mut Map<String, Value> {
+        &mut self.unknown_fields
     }
 
     /// Writes the file, readable only by its owner.

@@ -1,7 +1,7 @@
 //! The host's files and processes, as all Rhapsody programs use them.
 //!
-//! Start reading at [`Paths`], the table of paths. [`files`] writes files atomically, [`Process`] identifies a
-//! process despite pid reuse, and [`known_hosts`] has the hosts that can be contacted.
+//! Start reading at [`Paths`], the table of paths. [`files`] writes files atomically, [`state`] reads them,
+//! [`Process`] identifies a process despite pid reuse, and [`known_hosts`] has the hosts that can be contacted.
 //!
 //! Nothing here knows a protocol, and nothing is async.
 
@@ -13,6 +13,7 @@ mod identity;
 pub mod known_hosts;
 mod paths;
 mod process;
+pub mod state;
 pub mod system;
 pub mod text_file;
 

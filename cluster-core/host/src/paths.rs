@@ -181,6 +181,16 @@ impl Paths {
         self.at("/var/lib/rhapsody/corosync.version")
     }
 
+    /// The last intact version of corosync.conf, which has the members while that file is damaged.
+    pub fn corosync_conf_intact(&self) -> PathBuf {
+        self.at("/var/lib/rhapsody/corosync.intact")
+    }
+
+    /// The last intact version of sbd's settings, by which a file that was cut short is recognised.
+    pub fn sbd_intact(&self) -> PathBuf {
+        self.at("/var/lib/rhapsody/sbd.intact")
+    }
+
     /// The discovered nodes, if corosync.conf does not list them.
     pub fn found_nodes(&self) -> PathBuf {
         self.at("/var/lib/rhapsody/nodes.conf")

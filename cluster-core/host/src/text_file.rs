@@ -5,8 +5,10 @@ use rhapsody_text::input::{self, Kind};
 use rustix::fs::{FlockOperation, OFlags};
 use std::fs::{self, File, Metadata};
 use std::io::{ErrorKind, Result, Write};
-use std::os::unix::fs::{MetadataExt, OpenOptionsExt, fchown};
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt, PermissionsExt, fchown};
 use std::path::{Path, PathBuf};
+
+const PRIVATE_MODE: u32 = 0o600;
 
 /// Reads a text with the size limit of a CIB; see [`rhapsody_text::input`].
 pub fn read(path: &Path) -> Result<String> {
@@ -21,15 +23,47 @@ pub fn read_settings(path: impl AsRef<Path>) -> Result<String> {
 /// Writes a temporary file and renames it, so that no reader sees a partial text. A file that cannot be replaced this
 /// way, because of permissions or hard links, is written in place.
 pub fn replace(path: &Path, text: &str) -> Result<()> {
+    replace_with(path, text.as_bytes(), Content::Ordinary)
+}
+
+/// Like [`replace`], for a backup or another file with secrets. Only its owner can read it, and it is on the disk before
+/// it replaces the old file. Without `overwrite`, this fails if the file exists.
+pub fn write_private(path: &Path, bytes: &[u8], overwrite: bool) -> Result<()> {
+    if !overwrite {
+        // Reserving the name is the one way to refuse an existing file that works on every file system.
+        fs::OpenOptions::new().write(true).create_new(true).mode(PRIVATE_MODE).open(path)?;
+    }
+    replace_with(path, bytes, Content::Private).inspect_err(|_| {
+        if !overwrite {
+            let _ = fs::remove_file(path);
+        }
+    })
+}
+
+#[derive(Clone, Copy, PartialEq)]
+enum Content {
+    Ordinary,
+    Private,
+}
+
+fn replace_with(path: &Path, bytes: &[u8], content: Content) -> Result<()> {
+    // These name a file that is already open, such as the one to which the shell has redirected the output.
+    if ["/dev/stdout", "/dev/stderr", "/dev/fd", "/proc"].iter().any(|open| path.starts_with(open)) {
+        return fs::write(path, bytes);
+    }
     let target = resolve_links(path);
     let old = fs::metadata(&target).ok();
     if old.as_ref().is_some_and(|old| !old.is_file() || old.nlink() > 1) {
-        return write_in_place(&target, text);
+        return write_in_place(&target, bytes, content);
     }
     let temporary = temporary_path(&target);
-    let Err(error) = write_and_rename(&temporary, &target, text, old.as_ref()) else { return Ok(()) };
+    let Err(error) = write_and_rename(&temporary, &target, bytes, old.as_ref(), content) else {
+        return Ok(());
+    };
     let _ = fs::remove_file(&temporary);
-    if error.kind() == ErrorKind::PermissionDenied { write_in_place(&target, text) } else { Err(error) }
+    // A file that is mounted by itself, as in a container, is busy.
+    let is_irreplaceable = matches!(error.kind(), ErrorKind::PermissionDenied | ErrorKind::ResourceBusy);
+    if is_irreplaceable { write_in_place(&target, bytes, content) } else { Err(error) }
 }
 
 /// The path without symbolic links, or `path` itself if it cannot be resolved, as for a file that does not exist yet.
@@ -44,31 +78,44 @@ fn temporary_path(target: &Path) -> PathBuf {
 }
 
 /// `old` describes the file that is replaced, whose owner and mode the new one gets.
-fn write_and_rename(temporary: &Path, target: &Path, text: &str, old: Option<&Metadata>) -> Result<()> {
-    let mut file = create_temporary(temporary, old)?;
-    file.write_all(text.as_bytes())?;
+fn write_and_rename(
+    temporary: &Path,
+    target: &Path,
+    bytes: &[u8],
+    old: Option<&Metadata>,
+    content: Content,
+) -> Result<()> {
+    let mut file = create_temporary(temporary, old.is_some() || content == Content::Private)?;
+    file.write_all(bytes)?;
     if let Some(old) = old {
         let new = file.metadata()?;
         if (new.uid(), new.gid()) != (old.uid(), old.gid()) {
             fchown(&file, Some(old.uid()), Some(old.gid()))?;
         }
-        file.set_permissions(old.permissions())?;
+        if content == Content::Ordinary {
+            file.set_permissions(old.permissions())?;
+        }
+    }
+    if content == Content::Private {
+        file.sync_all()?;
     }
     fs::rename(temporary, target)
 }
 
-/// The replacement of an `old` file is private until it gets that file's owner and mode, because the text may be
-/// secret. A new file has the default mode.
-fn create_temporary(path: &Path, old: Option<&Metadata>) -> Result<File> {
-    let mode = if old.is_some() { 0o600 } else { 0o666 };
+/// The replacement of a file is private until it gets that file's owner and mode, because the text may be secret.
+fn create_temporary(path: &Path, is_private: bool) -> Result<File> {
+    let mode = if is_private { PRIVATE_MODE } else { 0o666 };
     fs::OpenOptions::new().write(true).create_new(true).mode(mode).open(path)
 }
 
 /// Overwrites a file. The old content is restored if that fails, as on a full disk.
-fn write_in_place(path: &Path, text: &str) -> Result<()> {
+fn write_in_place(path: &Path, bytes: &[u8], content: Content) -> Result<()> {
     // A device or a pipe has no content to restore.
     let old = if path.is_file() { Some(fs::read(path)?) } else { None };
-    fs::write(path, text).inspect_err(|_| {
+    if content == Content::Private && old.is_some() {
+        fs::set_permissions(path, fs::Permissions::from_mode(PRIVATE_MODE))?;
+    }
+    fs::write(path, bytes).inspect_err(|_| {
         if let Some(old) = &old {
             let _ = fs::write(path, old);
         }
@@ -100,7 +147,7 @@ fn lock_directory(directory: &Path) -> Option<File> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::os::unix::fs::{PermissionsExt, symlink};
+    use std::os::unix::fs::symlink;
 
     #[test]
     fn a_replaced_file_keeps_its_mode_and_its_symbolic_and_hard_links() {
@@ -127,11 +174,25 @@ mod tests {
         let path = |name: &str| temp.path().join(name);
         let mode = |name: &str| fs::metadata(path(name)).unwrap().permissions().mode() & 0o777;
         fs::write(path("default"), "text").unwrap();
-        let old = fs::metadata(path("default")).unwrap();
-        create_temporary(&path("replacement"), Some(&old)).unwrap();
+        create_temporary(&path("replacement"), true).unwrap();
         assert_eq!(mode("replacement"), 0o600);
         replace(&path("new"), "text").unwrap();
         assert_eq!(mode("new"), mode("default"));
+    }
+
+    #[test]
+    fn a_private_file_replaces_another_only_on_request_and_only_when_it_is_whole() {
+        let temp = tempfile::tempdir().unwrap();
+        let file = temp.path().join("backup");
+        fs::write(&file, "old").unwrap();
+        assert_eq!(write_private(&file, b"new", false).unwrap_err().kind(), ErrorKind::AlreadyExists);
+        fs::create_dir(temporary_path(&resolve_links(&file))).unwrap();
+        assert!(write_private(&file, b"new", true).is_err());
+        assert_eq!(fs::read(&file).unwrap(), b"old");
+        fs::remove_dir(temporary_path(&resolve_links(&file))).unwrap();
+        write_private(&file, b"new", true).unwrap();
+        assert_eq!(fs::read(&file).unwrap(), b"new");
+        assert_eq!(fs::metadata(&file).unwrap().permissions().mode() & 0o777, 0o600);
     }
 
     #[test]

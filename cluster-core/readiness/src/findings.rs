@@ -40,6 +40,7 @@ pub fn all(base: &Baseline) -> Vec<Finding> {
         cluster::findings(base),
         fencing::findings(base),
         nodes::findings(base),
+        base.site.file_findings.clone(),
         evidence::findings(base),
         services::findings(base),
         monitors::findings(base),

@@ -1,6 +1,6 @@
 //! The inputs of a check that are not in the CIB: the time, corosync.conf and the probe results.
 
-use rhapsody_api::readiness::{Evidence, NodeEvidence};
+use rhapsody_api::readiness::{Evidence, Finding, NodeEvidence};
 use rhapsody_conf::{Conf, Severity};
 use rhapsody_node::config::{CorosyncConf, TieBreaker};
 use rhapsody_node::{Peer, QuorumConfig};
@@ -34,6 +34,8 @@ pub struct Site {
     pub standings: Standings,
     /// The errors in corosync.conf that would keep any node from starting.
     pub conf_errors: Vec<String>,
+    /// What the nodes report about their own files. It is known without probes.
+    pub file_findings: Vec<Finding>,
 }
 
 impl Site {

@@ -1,7 +1,8 @@
 //! sbd's configuration file, `/etc/sysconfig/sbd` or `/etc/default/sbd`.
 
 use crate::timing::TIMEOUT_DEFAULT_S;
-use rhapsody_host::Paths;
+use rhapsody_host::state::StateFile;
+use rhapsody_host::{Paths, files};
 use rhapsody_text::input::{self, Kind};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -43,7 +44,11 @@ impl Settings {
     pub fn read(paths: &Paths) -> Result<Settings, String> {
         let path = path(paths);
         let text = input::file(&path, Kind::Settings).map_err(|error| error.to_string());
-        text.and_then(|text| Settings::parse(&text)).map_err(|error| format!("{}: {error}", path.display()))
+        let parse = |text: String| match Cut::of(paths, &text) {
+            Some(Cut { is_within_line: true, loses_settings: true }) => Err(CUT_SHORT.to_owned()),
+            _ => Settings::parse(&text),
+        };
+        text.and_then(parse).map_err(|error| format!("{}: {error}", path.display()))
     }
 
     /// Parses the text of the file. The error names the first invalid variable.
@@ -58,6 +63,50 @@ impl Settings {
             needs_clear_slot: file.choice("SBD_STARTMODE", &["clean"], &["always"])?.unwrap_or(false),
         })
     }
+}
+
+const CUT_SHORT: &str = "it is cut short; if that is intended, end it with a comment line";
+
+/// A file that is only the beginning of its last intact version. Most beginnings are valid settings, so nothing else
+/// shows that the disks or the timeout are lost.
+struct Cut {
+    /// An editor leaves whole lines, so this is no deliberate change.
+    is_within_line: bool,
+    loses_settings: bool,
+}
+
+impl Cut {
+    fn of(paths: &Paths, text: &str) -> Option<Cut> {
+        let intact = input::file(paths.sbd_intact(), Kind::Settings).ok()?;
+        let cut = Cut {
+            is_within_line: !text.ends_with('\n'),
+            loses_settings: variables(text) != variables(&intact),
+        };
+        let is_beginning = intact.strip_prefix(text).is_some_and(|rest| !rest.trim().is_empty());
+        (is_beginning && (cut.is_within_line || cut.loses_settings)).then_some(cut)
+    }
+}
+
+/// Reads the text of the file. It is damaged if it is cut short, or if it is invalid and the core arms a watchdog.
+pub fn load(paths: &Paths) -> StateFile<String> {
+    StateFile::read(&path(paths), |bytes| {
+        let text = input::stream(bytes, Kind::Settings).map_err(|error| error.to_string())?;
+        if Cut::of(paths, &text).is_some() {
+            return Err(CUT_SHORT.to_owned());
+        }
+        if paths.watchdog_enabled().exists() {
+            Settings::parse(&text)?;
+        }
+        Ok(text)
+    })
+}
+
+/// Records `text` as the last intact version of the file.
+pub fn keep_intact_copy(paths: &Paths, text: &str) -> std::io::Result<()> {
+    if files::read_optional(&paths.sbd_intact())?.as_deref() == Some(text.as_bytes()) {
+        return Ok(());
+    }
+    files::write_whole(&paths.sbd_intact(), text.as_bytes(), 0o644)
 }
 
 /// The assignments of the file, with a checked reader for each setting.
@@ -164,6 +213,24 @@ mod tests {
             let settings = Settings::parse(text).unwrap();
             assert_eq!(settings.disks, ["/a", "/b"], "{text}");
             assert_eq!((settings.slot.as_deref(), settings.timeout_s), (Some("n1"), 5), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_cut_file_is_noticed_and_an_edited_one_is_used() {
+        let temp = tempfile::tempdir().unwrap();
+        let paths = Paths::below(temp.path());
+        let write = |text: &str| files::write_volatile(&path(&paths), text.as_bytes(), 0o644).unwrap();
+        let (first, whole) = ("SBD_WATCHDOG_TIMEOUT=15\n", "SBD_WATCHDOG_TIMEOUT=15\nSBD_DEVICE=/dev/sdb1\n");
+        keep_intact_copy(&paths, whole).unwrap();
+        for length in 0..whole.trim_end().len() {
+            write(&whole[..length]);
+            assert!(load(&paths).damage().is_some(), "{length}");
+            assert_eq!(Settings::read(&paths).is_ok(), length == first.len(), "{length}");
+        }
+        for edited in [whole.trim_end(), "SBD_WATCHDOG_TIMEOUT=15\n# no disk\n", "SBD_DEVICE=/dev/sdb1"] {
+            write(edited);
+            assert!(load(&paths).damage().is_none() && Settings::read(&paths).is_ok(), "{edited}");
         }
     }
 
