@@ -3,7 +3,8 @@
 use crate::auth::{Logins, api_tokens::ApiTokens, refusals::Refusals, tokens::Tokens};
 use crate::commands::cluster_lock;
 use crate::commands::request_limits::RequestLimits;
-use crate::known_hosts::KnownHosts;
+use crate::known_hosts::{self, KnownHosts};
+use crate::mirror;
 use crate::outbox::Outbox;
 use crate::peers::Peers;
 use crate::settings::Settings;
@@ -28,6 +29,10 @@ pub struct App {
     pub tokens: Tokens,
     pub api_tokens: ApiTokens,
     pub secrets: crate::secrets::Secrets,
+    /// Which nodes lack a change of the secrets, tokens, permissions or known hosts.
+    pub replication: crate::replication::Progress,
+    /// The damaged files of all nodes.
+    pub state_files: crate::state_files::StateFiles,
     /// The state of the `/v1` API.
     pub v1: crate::http::v1::State,
     pub logins: Logins,
@@ -63,7 +68,9 @@ impl App {
         rhapsody_host::format::check_directories(&paths)?;
         create_directories(&paths)?;
         rhapsody_host::format::mark_directories(&paths);
-        let known_hosts = KnownHosts::new(paths.pcsd("known-hosts"));
+        let copy_for_pcs = paths.at(mirror::PCS_DIRECTORY).join(known_hosts::FILE_NAME);
+        let spare = (!mirror::is_foreign(&paths, settings.port)).then_some(copy_for_pcs);
+        let known_hosts = KnownHosts::new(paths.known_hosts(), spare);
         let host = paths.host_name();
         Ok(Arc::new(App {
             tls: Tls::load(&paths, &host)?,
@@ -71,6 +78,8 @@ impl App {
             tokens: Tokens::load(&paths, settings.tokens.clone())?,
             api_tokens: ApiTokens::new(&paths),
             secrets: crate::secrets::Secrets::new(&paths),
+            replication: Default::default(),
+            state_files: Default::default(),
             v1: Default::default(),
             logins: Logins::new(paths.clone()),
             peers: Peers::default(),

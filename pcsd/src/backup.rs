@@ -49,8 +49,10 @@ pub struct Backup {
     secrets: BTreeMap<SecretName, String>,
 }
 
-/// Packs this host's files into a tarball.
+/// Packs this host's files into a tarball. It fails if one is damaged, because a restore would spread that to all nodes.
 pub fn create(app: &App) -> anyhow::Result<Vec<u8>> {
+    const ADVICE: &str = "repair it, or make the backup on another node";
+    crate::state_files::scan::check_for_backup(app).map_err(|damage| anyhow!("{damage}; {ADVICE}"))?;
     let mut tar = Tar::new();
     tar.add(VERSION_FILE, VERSION.to_string().as_bytes(), 0o644)?;
     for item in ITEMS {
@@ -74,7 +76,8 @@ pub fn create(app: &App) -> anyhow::Result<Vec<u8>> {
     let secrets = app.secrets.store();
     for name in secrets.names() {
         let path = format!("{SECRETS}{}/{}", name.resource, name.parameter);
-        tar.add(&path, secrets.value(&name)?.as_bytes(), 0o600)?;
+        let value = secrets.value(&name).map_err(|error| anyhow!("{error:#}; {ADVICE}"))?;
+        tar.add(&path, value.as_bytes(), 0o600)?;
     }
     tar.finish()
 }

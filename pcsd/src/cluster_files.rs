@@ -10,13 +10,20 @@ pub use target::{Outcome, Overwrite, Target};
 
 use crate::app::App;
 use crate::commands::rolling::seen;
+use crate::replication::Kind;
 use anyhow::Context;
 use rhapsody_engine::files::{entries_of, remove_tree};
 use rhapsody_host::files;
 
 /// Finishes the setup of a host that has received its first corosync.conf.
 fn finish_joining(app: &App) -> anyhow::Result<()> {
-    app.api_tokens.synchronize_again();
+    // Requests with an API token wait for the next exchange with the other nodes.
+    app.api_tokens.synchronized.send_replace(false);
+    [Kind::Secrets, Kind::Tokens, Kind::Hosts].into_iter().for_each(|kind| app.replication.wake(kind));
+    // Not at once: a restore may be about to replace the other nodes' newer permissions too.
+    app.replication.unsettle(Kind::Permissions);
+    // Without this copy, pcsd makes one within seconds.
+    let _ = rhapsody_engine::corosync_conf::keep_intact_copy(&app.paths);
     copy_key_to_keyfile(app)
 }
 
@@ -40,6 +47,7 @@ pub async fn remove_all(app: &App) -> anyhow::Result<()> {
     engine.set_enabled(false).await?;
     engine.erase()?;
     app.secrets.store().remove_distributed()?;
+    app.known_hosts.forget_versions()?;
     crate::mirror::cib::remove(&app.paths)?;
     files::remove(&seen::path(&app.paths)).context("cannot remove the state of planned work")?;
     app.readiness.runs.erase(&app.paths).context("cannot remove the record of the services' runs")?;

@@ -3,6 +3,7 @@
 use crate::app::App;
 use anyhow::bail;
 use rhapsody_conf::{Conf, Numbering, Severity};
+use rhapsody_engine::corosync_conf;
 use rhapsody_host::Paths;
 use rhapsody_text::input::{self, Kind};
 use std::path::PathBuf;
@@ -45,9 +46,14 @@ fn read(path: PathBuf) -> std::io::Result<Option<String>> {
     input::optional_file(path, Kind::Settings)
 }
 
-/// Returns this host's cluster, or `None` if there is no readable corosync.conf.
+/// The file on disk, or the configuration in force if that is damaged.
+pub fn usable(paths: &Paths) -> Option<Conf> {
+    corosync_conf::on_disk(paths).into_result().or_else(|_| corosync_conf::in_force(paths)).ok()?
+}
+
+/// Returns this host's cluster as it is in force, or `None` if no intact version of corosync.conf is known.
 pub fn membership(app: &App) -> Option<Membership> {
-    let conf = Conf::parse(&text(&app.paths).ok()??).ok()?;
+    let conf = corosync_conf::in_force(&app.paths).ok()??;
     let settings = conf.settings();
     let nodes = settings.nodes.into_iter().map(|node| Node {
         name: node.name,

@@ -35,11 +35,13 @@ mod pcs_defaults;
 mod peers;
 mod permissions;
 mod renewal;
+mod replication;
 mod report;
 mod request_cost;
 mod secrets;
 mod serve;
 mod settings;
+mod state_files;
 mod status;
 mod stdio;
 mod tasks;
@@ -157,15 +159,16 @@ fn start_background_tasks(app: &Arc<App>) {
     tokio::spawn(app.engines.supervise());
     tokio::spawn(daemons::witness::supervise(app.paths.clone()));
     tokio::spawn(renewal::run(app.clone()));
-    tokio::spawn(auth::token_sync::keep_synchronized(app.clone()));
+    for kind in replication::Kind::ALL {
+        tokio::spawn(replication::keep_synchronized(app.clone(), kind));
+    }
+    tokio::spawn(state_files::watch(app.clone()));
     tokio::spawn(commands::readiness::monitor::run(app.clone()));
     tokio::spawn(commands::readiness::spares::runs::recorder::run(app.clone()));
     tokio::spawn(commands::alerts::watch::run(app.clone()));
     tokio::spawn(commands::rolling::watch(app.clone()));
     tokio::spawn(commands::resource::retry::run(app.clone()));
-    tokio::spawn(secrets::keep_synchronized(app.clone()));
     commands::resource::undo_log::recover(app);
-    tokio::spawn(commands::permissions::keep_synchronized(app.clone()));
 }
 
 /// Feeds systemd's watchdog three times within each timeout. systemd then restarts a hung daemon, which would keep

@@ -4,6 +4,7 @@
 use crate::app::App;
 use crate::auth::User;
 use crate::commands::{Ctx, Sink, hosts};
+use crate::known_hosts::Host;
 use crate::peers::{self, PeerRequest};
 use rhapsody_api::task::CommandOptions;
 use std::collections::BTreeMap;
@@ -30,21 +31,21 @@ async fn renew_tokens(app: &Arc<App>) {
     if renewed.is_empty() {
         return;
     }
-    let changed = app.known_hosts.change(|hosts| {
-        for (name, token) in &renewed {
-            if let Some(host) = hosts.get_mut(name) {
-                host.token.clone_from(token);
-            }
-        }
-    });
-    match changed {
-        Ok(file) => {
-            let names: Vec<&str> = renewed.keys().map(String::as_str).collect();
-            tracing::info!("the tokens for {} were renewed", names.join(", "));
-            let ctx = Ctx::new(app.clone(), User::superuser(), CommandOptions::default(), Sink::default());
-            hosts::distribute(&ctx, file).await;
-        }
-        Err(error) => tracing::error!("cannot save the renewed tokens: {error:#}"),
+    let Ok(mut file) = app.known_hosts.load() else { return };
+    let names = Vec::from_iter(renewed.keys().cloned()).join(", ");
+    let with_token = |(name, token): (String, String)| {
+        let host = file.known_hosts.remove(&name)?;
+        Some((name, Some(Host { token, ..host })))
+    };
+    let changes = renewed.into_iter().filter_map(with_token).collect();
+    let ctx = Ctx::new(app.clone(), User::superuser(), CommandOptions::default(), Sink::default());
+    if hosts::distribute(&ctx, &changes).await.is_ok() {
+        tracing::info!("the tokens for {names} were renewed");
+    } else {
+        ctx.reports
+            .list()
+            .iter()
+            .for_each(|report| tracing::error!("cannot renew the tokens: {}", report.message.message));
     }
 }
 

@@ -176,7 +176,7 @@ fn secrets_of_host(app: &App) -> (BTreeSet<String>, Vec<anyhow::Error>) {
         }
         Err(error) => errors.push(error),
     }
-    match app.known_hosts.check_not_lost().and_then(|()| app.known_hosts.load()) {
+    match app.known_hosts.check_not_lost().and_then(|()| Ok(app.known_hosts.load()?)) {
         Ok(file) => collected.extend(file.known_hosts.into_values().map(|host| host.token)),
         Err(error) => errors.push(error),
     }

@@ -64,7 +64,7 @@ fn hosts_of_pcs(paths: &Paths) -> anyhow::Result<Option<KnownHosts>> {
             .and_then(|bytes| files::write_whole(&copy, &bytes, 0o600))
             .with_context(|| format!("cannot copy {}", original.display()))?;
     }
-    Ok(Some(KnownHosts::new(copy)))
+    Ok(Some(KnownHosts::new(copy, None)))
 }
 
 /// Runs a command and returns its result, or `None` if the client left during a read. A change is always completed.

@@ -1,6 +1,7 @@
 //! The server's key and certificate: self-signed at the first start, and replaceable while it serves.
 
 use anyhow::{Context, anyhow, bail};
+use rhapsody_host::state::{Damage, StateFile};
 use rhapsody_host::{Paths, files};
 use rhapsody_tls::Authority;
 use rustls::pki_types::pem::PemObject;
@@ -98,6 +99,19 @@ impl Tls {
         Ok(())
     }
 
+    /// Checks the pair on disk, which the next start of pcsd needs.
+    pub fn damage(&self) -> Option<Damage> {
+        let _writing = self.writing.lock().unwrap_or_else(PoisonError::into_inner);
+        let certificate = match read_pem(&self.paths.pcsd(CERTIFICATE_FILE), false).into_result() {
+            Ok(certificate) => certificate?,
+            Err(damage) => return Some(damage),
+        };
+        let check = |key: &[u8]| {
+            server_config(&certificate, key).map_err(|_| "it is not the certificate's key".to_owned())
+        };
+        StateFile::read(&self.paths.pcsd(KEY_FILE), check).damage()
+    }
+
     /// Refuses a pair that would lock out the clients that verify it. The daemon's start skips this check, because pins
     /// ignore dates.
     fn validate(&self, certificate: &[u8], key: &[u8]) -> anyhow::Result<Arc<Served>> {
@@ -132,6 +146,18 @@ impl Tls {
         };
         Ok((read(CERTIFICATE_FILE)?, read(KEY_FILE)?))
     }
+}
+
+/// Reads a file with at least one certificate, and a key if it `has_key`.
+pub fn read_pem(path: &Path, has_key: bool) -> StateFile<Vec<u8>> {
+    StateFile::read(path, |bytes| {
+        // The errors of the parser may quote a line of a key.
+        parse_chain(bytes).map_err(|_| "it has no whole certificate")?;
+        if has_key {
+            PrivateKeyDer::from_pem_slice(bytes).map_err(|_| "it has no whole key")?;
+        }
+        Ok(bytes.to_vec())
+    })
 }
 
 /// Reads a file. An empty one counts as missing, because a power cut may leave one.

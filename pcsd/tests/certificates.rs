@@ -80,6 +80,30 @@ async fn the_authority_replaces_pins() {
 }
 
 #[tokio::test]
+async fn a_pin_survives_a_token_and_force_for_another_host() {
+    let (hosts, token) = three().await;
+    let dest = |n: usize| json!([{"addr": "127.0.0.1", "port": hosts[n - 1].port}]);
+    let run = async |command: &str, params: Value| {
+        hosts[0].run_command(&token, command, params).await["task_finish_type"] == "SUCCESS"
+    };
+    let log_in = async |n: usize, flags: &[&str]| {
+        let host = json!({"username": "hacluster", "password": PASSWORD, "dest_list": dest(n)});
+        run("auth.auth_hosts", json!({"hosts": {format!("n{n}"): host}, "force_flags": flags})).await
+    };
+    let with_token = json!({"hosts": {"n2": {"dest_list": dest(2)}}, "token": hosts[1].token().await});
+    assert!(run("rhapsody.host.auth_token", with_token.clone()).await);
+    renew(&hosts[1], &issued("n2", &authority())).await;
+    assert!(!run("rhapsody.host.auth_token", with_token.clone()).await);
+    assert!(log_in(3, &["FORCE"]).await && !log_in(2, &[]).await);
+    assert!(run("rhapsody.host.auth_token_forced", with_token).await && log_in(2, &[]).await);
+
+    // The pins are lost with a damaged file. Forcing one host does not accept the others.
+    std::fs::write(hosts[0].root.join("var/lib/rhapsody/pcsd/known-hosts"), "{").unwrap();
+    assert!(!log_in(3, &[]).await && log_in(3, &["FORCE"]).await && log_in(3, &[]).await);
+    assert!(!log_in(2, &[]).await && log_in(2, &["FORCE"]).await);
+}
+
+#[tokio::test]
 async fn no_password_is_sent_if_the_pins_cannot_be_read() {
     let pcsd = Pcsd::start();
     let token = pcsd.token().await;

@@ -161,6 +161,29 @@ async fn a_node_that_was_off_takes_over_the_permissions() {
 }
 
 #[tokio::test]
+async fn the_other_nodes_restore_damaged_permissions_and_known_hosts() {
+    const KNOWN_HOSTS: &str = "var/lib/rhapsody/pcsd/known-hosts";
+    let (mut hosts, tokens) = cluster().await;
+    hosts[1].terminate();
+    for path in [PERMISSIONS, KNOWN_HOSTS] {
+        std::fs::write(hosts[1].root.join(path), "{").unwrap();
+    }
+    hosts[1].start_again();
+    // A start makes a node exchange at once.
+    hosts[0].terminate();
+    hosts[0].start_again();
+    until(async || {
+        read(&hosts[1], KNOWN_HOSTS).contains("cert_sha256")
+            && read(&hosts[1], PERMISSIONS).contains("haclient")
+    })
+    .await;
+    for (host, token) in hosts.iter().zip(&tokens) {
+        let list = host.run_command(token, "rhapsody.permissions.list", json!({})).await;
+        assert_eq!(list["result"]["permissions"][0]["name"], "haclient", "{list}");
+    }
+}
+
+#[tokio::test]
 async fn a_file_that_the_cluster_refuses_is_not_there_at_the_next_start() {
     let (mut hosts, tokens) = cluster().await;
     let core = FakeCore::start(&hosts[0].root);

@@ -26,6 +26,8 @@ commands! {
         hosts::Change => () { effect: Action, secret: &["token"] };
     HOST_AUTH_TOKEN "rhapsody.host.auth_token" Full:
         hosts::AuthToken => () { effect: Action, alone, secret: &["token"] };
+    HOST_AUTH_TOKEN_FORCED "rhapsody.host.auth_token_forced" Full:
+        hosts::AuthToken => () { effect: Action, alone, secret: &["token"] };
     HOST_DEAUTH "rhapsody.host.deauth" Full: hosts::Deauth => () { effect: Action, alone };
     HOST_LIST "rhapsody.host.list" Read: Nothing => BTreeMap<String, hosts::Known> { effect: Read };
     PCSD_STATUS "rhapsody.pcsd.status" Read: hosts::PcsdStatus => IndexMap<String, String> { effect: Read };
@@ -171,6 +173,7 @@ commands! {
 
     // The configuration as a whole.
     CONFIG_CHECKPOINTS "rhapsody.config.checkpoints" Read: Nothing => files::Checkpoints { effect: Read };
+    CONFIG_CHECKPOINTS_DAMAGED "rhapsody.config.checkpoints_damaged" Read: Nothing => Vec<u64> { effect: Read };
     CONFIG_CHECKPOINT "rhapsody.config.checkpoint" Read: files::CheckpointOf => String { effect: Read };
     CONFIG_APPLY "rhapsody.config.apply" Full:
         Configuration => () { effect: Cib, replaces_cib, secret: &["value"] };
@@ -201,6 +204,8 @@ commands! {
         readiness::Document => readiness::Document { effect: Internal };
     CLUSTER_CHECK_RESULTS "rhapsody.cluster.check_results" Superuser:
         readiness::Document => () { effect: Internal };
+    CLUSTER_CHECK_FILES "rhapsody.cluster.check_files" Superuser:
+        readiness::Document => readiness::Document { effect: Internal };
     CLUSTER_CHECK_SHARE "rhapsody.cluster.check_share" Superuser: readiness::Share => () { effect: Internal };
 
     CLUSTER_CIB "rhapsody.cluster.cib" Read: state::CibOf => String { effect: Read };

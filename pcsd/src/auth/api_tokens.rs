@@ -1,32 +1,36 @@
 //! The store of named API tokens. Only the SHA-256 of a secret is stored.
 //!
-//! Nodes merge their lists, so they need no leader and tokens work while the cluster is down. A revoked token stays in
-//! the list until it has expired: otherwise a node that was off would bring it back.
+//! Each token is a replicated record, which has version 0 until it is revoked, and version 1 from then on. A revoked token
+//! stays in the list until it has expired: otherwise a node that was off would bring it back.
 
 use super::{SECONDS_PER_DAY, User};
+use crate::replication::{Record, Records, Replica, merge};
 use anyhow::Context;
+use rhapsody_host::state::{self, Damage, StateFile};
 use rhapsody_host::{Paths, files, format, unix_seconds};
 use rhapsody_rest::tokens::{Token, TokenRecord};
 use rhapsody_tls::fingerprint;
 use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
-use tokio::sync::{Notify, watch};
+use tokio::sync::watch;
 
 /// Distinguishes these secrets from login tokens, also for secret scanners.
 pub const PREFIX: &str = "rhp_";
 /// An expired token is listed for this long, which also covers nodes whose clocks differ.
 const RETENTION_SECONDS: u64 = 7 * SECONDS_PER_DAY;
 
-/// The records, by the SHA-256 of their secret.
-type ByHash = BTreeMap<String, TokenRecord>;
+/// The field that a stored or sent record has in addition. A node of 0.3.0 drops it.
+const CHECKSUM: &str = "checksum";
 
 /// Identifies one version of the file.
 #[derive(PartialEq)]
 struct FileStamp {
     inode: u64,
+    length: u64,
     mtime_s: i64,
     mtime_ns: i64,
 }
@@ -35,20 +39,33 @@ impl FileStamp {
     /// Returns `None` if there is no such file.
     fn read(path: &Path) -> Option<FileStamp> {
         let file = path.metadata().ok()?;
-        Some(FileStamp { inode: file.ino(), mtime_s: file.mtime(), mtime_ns: file.mtime_nsec() })
+        Some(FileStamp {
+            inode: file.ino(),
+            length: file.len(),
+            mtime_s: file.mtime(),
+            mtime_ns: file.mtime_nsec(),
+        })
     }
 }
 
 /// The records as they were last read. They are current while the file has the same stamp.
 struct Cache {
     stamp: Option<FileStamp>,
-    by_hash: Arc<ByHash>,
+    contents: Arc<Contents>,
+}
+
+#[derive(Default)]
+struct Contents {
+    /// The intact records by the SHA-256 of their secret, with the fields that this version does not know.
+    records: Records,
+    tokens: BTreeMap<String, TokenRecord>,
+    damage: Option<Damage>,
 }
 
 #[derive(Serialize, Deserialize)]
 struct OnDisk {
     format_version: u32,
-    records: Vec<TokenRecord>,
+    records: Vec<Value>,
 }
 
 pub struct ApiTokens {
@@ -58,8 +75,6 @@ pub struct ApiTokens {
     writing: Mutex<()>,
     /// True once this node has asked the others for the revocations that it missed while it was off.
     pub synchronized: watch::Sender<bool>,
-    /// Starts an exchange with the other nodes before its regular time.
-    pub exchange_due: Notify,
 }
 
 impl ApiTokens {
@@ -71,15 +86,7 @@ impl ApiTokens {
             cached: Mutex::default(),
             writing: Mutex::default(),
             synchronized: Default::default(),
-            exchange_due: Notify::new(),
         }
-    }
-
-    /// Makes requests with a token wait for the next exchange with the other nodes. Called when this host joins a
-    /// cluster.
-    pub fn synchronize_again(&self) {
-        self.synchronized.send_replace(false);
-        self.exchange_due.notify_one();
     }
 
     /// The user that a valid secret stands for. Waits for the first exchange, which may bring a revocation.
@@ -87,82 +94,137 @@ impl ApiTokens {
         if !*self.synchronized.borrow() {
             self.synchronized.subscribe().wait_for(|done| *done).await.ok()?;
         }
-        let by_hash = self.load().ok()?;
-        let record = by_hash.get(&fingerprint(secret.as_bytes())).filter(|record| is_valid(record))?;
+        let contents = self.load().ok()?;
+        let record =
+            contents.tokens.get(&fingerprint(secret.as_bytes())).filter(|record| is_valid(record))?;
         Some(User::of_token(&record.token.name, record.token.scope))
     }
 
     /// The description of the token with this secret.
     pub fn token(&self, secret: &str) -> Option<Token> {
-        Some(self.load().ok()?.get(&fingerprint(secret.as_bytes()))?.token.clone())
+        Some(self.load().ok()?.tokens.get(&fingerprint(secret.as_bytes()))?.token.clone())
     }
 
+    /// The intact records.
     pub fn records(&self) -> anyhow::Result<Vec<TokenRecord>> {
-        Ok(self.load()?.values().cloned().collect())
+        Ok(self.load()?.tokens.values().cloned().collect())
+    }
+
+    pub fn offer(&self) -> anyhow::Result<Records> {
+        Ok(self.load()?.records.clone())
+    }
+
+    pub fn damage(&self) -> Option<Damage> {
+        self.load().map_or_else(Some, |contents| contents.damage.clone())
     }
 
     /// Stores a new token and returns its secret.
     pub fn create(&self, token: Token) -> anyhow::Result<String> {
         let secret = format!("{PREFIX}{}", super::tokens::random_hex()?);
-        self.merge(vec![TokenRecord { sha256: fingerprint(secret.as_bytes()), revoked: false, token }])?;
+        self.merge(&to_records(&[TokenRecord {
+            sha256: fingerprint(secret.as_bytes()),
+            revoked: false,
+            token,
+        }]))?;
         Ok(secret)
     }
 
-    /// Adds unknown records and revocations. The order of merges does not matter.
-    pub fn merge(&self, records: Vec<TokenRecord>) -> anyhow::Result<()> {
-        let _writing = self.writing.lock().unwrap_or_else(PoisonError::into_inner);
-        let old = self.load()?;
-        let mut by_hash = ByHash::clone(&old);
-        for record in records {
-            let revoked = record.revoked;
-            by_hash.entry(record.sha256.clone()).or_insert(record).revoked |= revoked;
+    /// Revokes the tokens with this name. Returns whether there was one to revoke.
+    pub fn revoke(&self, name: &str) -> anyhow::Result<bool> {
+        let mut named = self.offer()?;
+        named.retain(|_, record| record.value["token"]["name"] == name && record.version == 0);
+        for record in named.values_mut() {
+            record.version = 1;
+            record.value["revoked"] = json!(true);
         }
-        by_hash
-            .retain(|_, record| record.token.expires_at.saturating_add(RETENTION_SECONDS) > unix_seconds());
-        if by_hash == *old {
-            return Ok(());
-        }
-        if revoked_count(&by_hash) > revoked_count(&old) {
-            // Exchange at once, so that this node's status also names the nodes that lack the revocation.
-            self.exchange_due.notify_one();
-        }
-        let file = OnDisk { format_version: format::CURRENT, records: by_hash.into_values().collect() };
-        let written = files::write_whole(&self.path, &serde_json::to_vec_pretty(&file)?, 0o600);
-        *self.cached.lock().unwrap_or_else(PoisonError::into_inner) = None;
-        written.with_context(|| format!("cannot write {}", self.path.display()))
+        Ok(!named.is_empty() && self.merge(&named)?)
     }
 
-    /// Returns the records, from the cache if the file is unchanged.
-    fn load(&self) -> anyhow::Result<Arc<ByHash>> {
+    /// Stores what is new in `theirs`, and returns whether there was any. A damaged file is replaced.
+    pub fn merge(&self, theirs: &Records) -> anyhow::Result<bool> {
+        let _writing = self.writing.lock().unwrap_or_else(PoisonError::into_inner);
+        let old = self.load()?;
+        let mut records = old.records.clone();
+        records.extend(Replica::of(records.clone()).news(theirs, merge::all_fields));
+        records.retain(|_, record| {
+            let expires_at = record.value["token"]["expires_at"].as_u64().unwrap_or_default();
+            expires_at.saturating_add(RETENTION_SECONDS) > unix_seconds()
+        });
+        if records == old.records && old.damage.is_none() {
+            return Ok(false);
+        }
+        let bytes = serde_json::to_vec_pretty(&OnDisk {
+            format_version: format::CURRENT,
+            records: encode(&records),
+        })?;
+        let write = if old.damage.is_some() { state::replace_keeping_old } else { files::write_whole };
+        let written = write(&self.path, &bytes, 0o600);
+        *self.cached.lock().unwrap_or_else(PoisonError::into_inner) = None;
+        written.with_context(|| format!("cannot write {}", self.path.display()))?;
+        old.damage.iter().for_each(|damage| tracing::warn!("{damage}; it has been replaced"));
+        Ok(records != old.records)
+    }
+
+    /// Returns the contents, from the cache if the file is unchanged. It fails if the file may be intact and cannot be read.
+    fn load(&self) -> Result<Arc<Contents>, Damage> {
         let stamp = FileStamp::read(&self.path);
         let mut cached = self.cached.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(cache) = cached.as_ref().filter(|cache| cache.stamp == stamp) {
-            return Ok(cache.by_hash.clone());
+            return Ok(cache.contents.clone());
         }
-        let records = self.read().with_context(|| format!("cannot use {}", self.path.display()))?;
-        let by_hash: Arc<ByHash> =
-            Arc::new(records.into_iter().map(|record| (record.sha256.clone(), record)).collect());
-        *cached = Some(Cache { stamp, by_hash: by_hash.clone() });
-        Ok(by_hash)
-    }
-
-    /// Reads the file. A damaged one is set aside, and counts as empty.
-    fn read(&self) -> anyhow::Result<Vec<TokenRecord>> {
-        let Some(bytes) = files::read_optional(&self.path)? else { return Ok(Vec::new()) };
-        format::check_json(&bytes, format::CURRENT)?;
-        Ok(serde_json::from_slice(&bytes).map(|file: OnDisk| file.records).unwrap_or_else(|error| {
-            let aside = files::set_aside(&self.path);
-            tracing::error!(
-                "the API tokens are damaged ({error}) and were moved to {}; other nodes will restore them",
-                aside.display()
-            );
-            Vec::new()
-        }))
+        let contents =
+            Arc::new(match StateFile::<OnDisk>::read_json(&self.path, format::CURRENT).into_result() {
+                Ok(file) => {
+                    let (records, is_whole) = decode(file.map(|file| file.records).unwrap_or_default());
+                    let tokens = to_tokens(&records)
+                        .into_iter()
+                        .map(|record| (record.sha256.clone(), record))
+                        .collect();
+                    let damage = (!is_whole)
+                        .then(|| Damage::invalid(&self.path, "a token does not match its checksum"));
+                    Contents { records, tokens, damage }
+                }
+                Err(damage) if damage.is_replaceable() => {
+                    Contents { damage: Some(damage), ..Contents::default() }
+                }
+                Err(damage) => return Err(damage),
+            });
+        *cached = Some(Cache { stamp, contents: contents.clone() });
+        Ok(contents)
     }
 }
 
-fn revoked_count(records: &ByHash) -> usize {
-    records.values().filter(|record| is_revoked(record)).count()
+/// Converts records to the form in which they are stored and sent.
+pub fn encode(records: &Records) -> Vec<Value> {
+    let with_checksum = |(hash, record): (&String, &Record)| {
+        let mut value = record.value.clone();
+        value[CHECKSUM] = json!(record.checksum(hash));
+        value
+    };
+    records.iter().map(with_checksum).collect()
+}
+
+/// The inverse of [`encode`]. It drops damaged records, and also returns whether there was none.
+pub fn decode(values: Vec<Value>) -> (Records, bool) {
+    let decode_one = |mut value: Value| {
+        let checksum = value.as_object_mut()?.shift_remove(CHECKSUM);
+        let TokenRecord { sha256, revoked, .. } = TokenRecord::deserialize(&value).ok()?;
+        let record = Record { version: u64::from(revoked), value };
+        // A revocation counts in any case. Damage does not spell `true`, and an administrator may have written it.
+        let is_intact = revoked || checksum.is_none_or(|checksum| checksum == record.checksum(&sha256));
+        is_intact.then(|| Records::from([(sha256, record)]))
+    };
+    let count = values.len();
+    let intact: Vec<Records> = values.into_iter().filter_map(decode_one).collect();
+    (merge::merge(&intact, merge::all_fields), intact.len() == count)
+}
+
+pub fn to_records(tokens: &[TokenRecord]) -> Records {
+    decode(tokens.iter().map(|token| json!(token)).collect()).0
+}
+
+pub fn to_tokens(records: &Records) -> Vec<TokenRecord> {
+    records.values().filter_map(|record| TokenRecord::deserialize(&record.value).ok()).collect()
 }
 
 /// Whether the token is neither revoked nor expired.
@@ -198,11 +260,44 @@ mod tests {
 
         files::write_whole(&tokens.path, b"{\"reco", 0o600).unwrap();
         assert_eq!(tokens.user(&secret).await, None);
-        tokens.merge(stale.clone()).unwrap();
+        tokens.merge(&to_records(&stale)).unwrap();
         assert_eq!(tokens.user(&secret).await.unwrap().scope(), Some(Scope::Write));
 
-        tokens.merge(vec![TokenRecord { revoked: true, ..stale[0].clone() }]).unwrap();
-        tokens.merge(stale).unwrap();
+        tokens.merge(&to_records(&[TokenRecord { revoked: true, ..stale[0].clone() }])).unwrap();
+        tokens.merge(&to_records(&stale)).unwrap();
         assert_eq!(tokens.user(&secret).await, None);
+    }
+
+    /// A store whose only token has a field of a later version.
+    fn with_later_field() -> (tempfile::TempDir, ApiTokens) {
+        let temp = tempfile::tempdir().unwrap();
+        let tokens = ApiTokens::new(&Paths::below(temp.path()));
+        let token = json!({
+            "name": "ci", "scope": "read", "created_by": "root", "created_at": 0, "expires_at": u64::MAX, "later": ["web"],
+        });
+        tokens.merge(&decode(vec![json!({"sha256": "hash", "revoked": false, "token": token})]).0).unwrap();
+        (temp, tokens)
+    }
+
+    #[test]
+    fn an_unknown_field_survives_the_copy_of_an_older_node_and_a_revocation() {
+        let (_temp, tokens) = with_later_field();
+        assert!(!tokens.merge(&to_records(&tokens.records().unwrap())).unwrap());
+        assert!(tokens.revoke("ci").unwrap());
+        assert_eq!(tokens.offer().unwrap()["hash"].value["token"]["later"], json!(["web"]));
+    }
+
+    #[test]
+    fn a_record_that_fails_its_checksum_is_neither_used_nor_offered() {
+        let (_temp, tokens) = with_later_field();
+        let (intact, text) = (tokens.offer().unwrap(), std::fs::read_to_string(&tokens.path).unwrap());
+        std::fs::write(&tokens.path, text.replace("read", "write")).unwrap();
+        assert!(
+            tokens.records().unwrap().is_empty()
+                && tokens.offer().unwrap().is_empty()
+                && tokens.damage().is_some()
+        );
+        tokens.merge(&intact).unwrap();
+        assert_eq!(std::fs::read_to_string(&tokens.path).unwrap(), text);
     }
 }

@@ -5,11 +5,12 @@
 //! secret, and a replayed request changes nothing.
 
 use crate::app::App;
-use crate::auth::api_tokens::is_revoked;
+use crate::auth::api_tokens::{self, is_revoked};
 use crate::cluster_files::{self, Target};
 use crate::http::{self, Call, Reply};
 use crate::known_hosts::Destination;
 use crate::peers;
+use crate::replication::{self, Kind};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use rhapsody_host::files;
@@ -102,7 +103,8 @@ fn signed_response(app: &App, body: &[u8]) -> Option<String> {
     if request.to != local_name && cluster_files::node_names(app).contains(&local_name) {
         return None;
     }
-    let merged = app.api_tokens.merge(request.revoked.into_iter().filter(is_revoked).collect());
+    let revoked = api_tokens::to_records(&Vec::from_iter(request.revoked.into_iter().filter(is_revoked)));
+    let merged = if revoked.is_empty() { Ok(()) } else { replication::receive(app, Kind::Tokens, &revoked) };
     let records = merged.and_then(|()| app.api_tokens.records());
     let records = records.inspect_err(|error| tracing::error!("cannot store revocations: {error:#}")).ok()?;
     let revoked = records.into_iter().filter(is_revoked).collect();

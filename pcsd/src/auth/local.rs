@@ -4,6 +4,7 @@ use anyhow::{Context, bail};
 use argon2::{Algorithm, Argon2, Params, Version};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
+use rhapsody_host::state::StateFile;
 use rhapsody_host::{Paths, files, format};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -37,15 +38,7 @@ struct Account {
 }
 
 fn load(paths: &Paths) -> anyhow::Result<Users> {
-    let path = paths.pcsd(FILE_NAME);
-    match files::read_optional(&path).with_context(|| format!("cannot read {}", path.display()))? {
-        None => Ok(Users::default()),
-        Some(bytes) => {
-            format::check_json(&bytes, format::CURRENT)
-                .with_context(|| format!("cannot use {}", path.display()))?;
-            serde_json::from_slice(&bytes).with_context(|| format!("{} is damaged", path.display()))
-        }
-    }
+    Ok(StateFile::read_json(&paths.pcsd(FILE_NAME), format::CURRENT).into_result()?.unwrap_or_default())
 }
 
 pub fn exists(paths: &Paths, user: &str) -> bool {

@@ -1,23 +1,42 @@
-//! Exchanges API tokens between nodes, and tracks which nodes have not confirmed a revocation.
+//! Sends API tokens to other nodes, and tracks which nodes have not confirmed a revocation.
 
-use super::api_tokens::is_revoked;
+use super::api_tokens::{self, is_revoked};
 use super::{User, cluster_key};
 use crate::app::App;
 use crate::cluster_files;
 use crate::known_hosts::Destination;
-use crate::peers::{self, PeerError};
+use crate::peers::{self, PeerError, Responses};
+use crate::replication::{self, Kind, Occasion, Records};
 use anyhow::Context;
+use rhapsody_host::state::StateFile;
 use rhapsody_host::{files, format};
-use rhapsody_rest::TOKEN_SYNC;
-use rhapsody_rest::tokens::{Records, TokenRecord};
+use rhapsody_rest::Call;
+use rhapsody_rest::tokens::TokenRecord;
 use rhapsody_status::Warning;
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-const EXCHANGE_INTERVAL: Duration = Duration::from_secs(10);
+pub const TOKEN_SYNC: Call<WholeRecords, WholeRecords> = Call::new(rhapsody_rest::TOKEN_SYNC.name);
+
+/// The tokens of one node, with the fields that the declared type lacks.
+#[derive(Serialize, Deserialize)]
+pub struct WholeRecords {
+    records: Vec<Value>,
+}
+
+impl WholeRecords {
+    pub fn new(records: &Records) -> WholeRecords {
+        WholeRecords { records: api_tokens::encode(records) }
+    }
+
+    pub fn intact(self) -> Records {
+        api_tokens::decode(self.records).0
+    }
+}
 
 /// The records that each node sent in one exchange.
 type RecordsByNode = BTreeMap<String, Vec<TokenRecord>>;
@@ -36,10 +55,8 @@ impl Confirmations {
         app.paths.state().join("api-token-revocations.json")
     }
 
-    /// Without a usable file, every node has to confirm again.
-    fn load(app: &App) -> Confirmations {
-        let bytes = files::read_optional(&Self::path(app)).ok().flatten().unwrap_or_default();
-        serde_json::from_slice(&bytes).unwrap_or_default()
+    fn load(app: &App) -> StateFile<Confirmations> {
+        StateFile::read_json(&Self::path(app), format::CURRENT)
     }
 
     /// Tracks exactly the `revoked` tokens. A new one needs the confirmation of all `nodes`; a node confirms a
@@ -66,24 +83,31 @@ fn local_revocations(app: &App) -> anyhow::Result<Vec<TokenRecord>> {
     Ok(app.api_tokens.records()?.into_iter().filter(is_revoked).collect())
 }
 
-/// Exchanges the token lists with all other nodes, and returns the nodes for which that failed.
+/// Sends records to the nodes, and returns theirs.
+pub async fn trade(
+    app: &Arc<App>,
+    nodes: &[String],
+    offer: &Records,
+    timeout: Duration,
+) -> Responses<Records> {
+    let responses =
+        peers::call_all(app, nodes, TOKEN_SYNC, &WholeRecords::new(offer), &User::superuser(), timeout).await;
+    responses.into_iter().map(|(node, response)| (node, response.map(WholeRecords::intact))).collect()
+}
+
+/// Exchanges the tokens with all other nodes, and returns the nodes for which that failed.
 ///
 /// A node that refuses the exchange is still sent the revocations, authenticated by the cluster key. So a failed node
 /// may have them all the same; [`unconfirmed`] lists those that do not.
 pub async fn exchange(app: &Arc<App>, timeout: Duration) -> anyhow::Result<Vec<(String, PeerError)>> {
-    let local = Records { records: app.api_tokens.records()? };
-    let revoked = local_revocations(app)?;
-    let nodes = cluster_files::other_names(app);
-    let mut reported = RecordsByNode::new();
-    let mut failed = Vec::new();
-    for (node, reply) in peers::call_all(app, &nodes, TOKEN_SYNC, &local, &User::superuser(), timeout).await {
-        match reply {
-            Ok(response) => {
-                reported.insert(node, response.records);
-            }
-            Err(error) => failed.push((node, error)),
-        }
-    }
+    let responses =
+        replication::exchange(app, Kind::Tokens, &Records::new(), Occasion::Command, timeout).await?;
+    let nodes: Vec<String> = responses.iter().map(|(node, _)| node.clone()).collect();
+    let tokens_of = |(node, response): &(String, Result<Records, _>)| {
+        Some((node.clone(), api_tokens::to_tokens(response.as_ref().ok()?)))
+    };
+    let mut reported: RecordsByNode = responses.iter().filter_map(tokens_of).collect();
+    let (failed, revoked) = (replication::failures(responses), local_revocations(app)?);
     // A node that is up but refused the request can still receive the revocations.
     let refusing = failed.iter().filter(|(_, error)| !error.is_silence());
     let fallbacks: Vec<_> = refusing
@@ -91,10 +115,14 @@ pub async fn exchange(app: &Arc<App>, timeout: Duration) -> anyhow::Result<Vec<(
             Some((node.clone(), exchange_revocations(app, node, &revoked, timeout).await?))
         })
         .collect();
-    reported.extend(futures_util::future::join_all(fallbacks).await.into_iter().flatten());
+    let by_key: RecordsByNode =
+        futures_util::future::join_all(fallbacks).await.into_iter().flatten().collect();
     // This host may have left the cluster while it waited.
     if app.paths.corosync_conf().exists() {
-        app.api_tokens.merge(reported.values().flatten().cloned().collect())?;
+        for revocations in by_key.values().filter(|revocations| !revocations.is_empty()) {
+            replication::receive(app, Kind::Tokens, &api_tokens::to_records(revocations))?;
+        }
+        reported.extend(by_key);
         store_confirmations(app, &nodes, &reported)?;
     }
     Ok(failed)
@@ -104,10 +132,14 @@ pub async fn exchange(app: &Arc<App>, timeout: Duration) -> anyhow::Result<Vec<(
 fn store_confirmations(app: &App, nodes: &[String], reported: &RecordsByNode) -> anyhow::Result<()> {
     static UPDATING: Mutex<()> = Mutex::new(());
     let _updating = UPDATING.lock().unwrap_or_else(PoisonError::into_inner);
-    let old = Confirmations::load(app);
+    // Without a usable file, every node has to confirm again.
+    let (old, is_damaged) = match Confirmations::load(app).into_result() {
+        Ok(old) => (old.unwrap_or_default(), false),
+        Err(_) => (Confirmations::default(), true),
+    };
     let mut new = Confirmations { format_version: format::CURRENT, ..old.clone() };
     new.update(&local_revocations(app)?, nodes, reported);
-    if new.missing == old.missing {
+    if new.missing == old.missing && !is_damaged {
         return Ok(());
     }
     let path = Confirmations::path(app);
@@ -146,7 +178,13 @@ pub fn unconfirmed(app: &App) -> BTreeMap<String, BTreeSet<String>> {
     if revoked.is_empty() {
         return BTreeMap::new();
     }
-    let mut missing = Confirmations::load(app).missing;
+    let mut missing = match Confirmations::load(app).into_result() {
+        Ok(stored) => stored.unwrap_or_default().missing,
+        Err(_) => {
+            let all_nodes = BTreeSet::from_iter(cluster_files::other_names(app));
+            revoked.iter().map(|record| (record.sha256.clone(), all_nodes.clone())).collect()
+        }
+    };
     let mut by_token = BTreeMap::<String, BTreeSet<String>>::new();
     for record in revoked {
         let nodes = missing.remove(&record.sha256).unwrap_or_default();
@@ -165,24 +203,4 @@ pub fn warnings(app: &App) -> Vec<Warning> {
         Warning { code: "TOKEN_REVOCATION_PENDING", text }
     };
     unconfirmed(app).into_iter().map(warning).collect()
-}
-
-/// Exchanges tokens periodically, to update nodes that were off, cut off or added later. A cluster without tokens has
-/// no such traffic.
-pub async fn keep_synchronized(app: Arc<App>) {
-    let tokens = &app.api_tokens;
-    let mut was_woken = false;
-    loop {
-        // After a start or a join, requests with an API token wait for the first exchange, which may bring
-        // revocations. They are released even if it fails, so that tokens stay usable while the other nodes are down.
-        let is_awaited = !*tokens.synchronized.borrow();
-        let is_due = is_awaited || was_woken || tokens.records().is_ok_and(|records| !records.is_empty());
-        if is_due && let Err(error) = exchange(&app, peers::STATUS_TIMEOUT).await {
-            tracing::error!("cannot synchronize the API tokens: {error:#}");
-        }
-        if is_awaited {
-            tokens.synchronized.send_replace(true);
-        }
-        was_woken = tokio::time::timeout(EXCHANGE_INTERVAL, tokens.exchange_due.notified()).await.is_ok();
-    }
 }

@@ -8,6 +8,7 @@ mod file;
 use super::{SECONDS_PER_DAY, SUPERUSER, standing};
 use crate::settings;
 use anyhow::Context;
+use rhapsody_host::state::{self, Damage};
 use rhapsody_host::{Paths, unix_seconds};
 use rhapsody_tls::hex;
 use sha2::{Digest, Sha256};
@@ -165,6 +166,21 @@ impl Tokens {
             }
         }
         self.store().map(|()| Vec::new())
+    }
+
+    /// Rewrites a damaged file from memory. Returns the damage if that fails, or if the hosts' tokens were lost at a start.
+    pub fn repair(&self) -> Option<Damage> {
+        if let Some(damage) = file::load(&self.path).damage() {
+            if !damage.is_replaceable() || self.store().is_err() {
+                return Some(damage);
+            }
+            tracing::warn!("{damage}; it has been restored");
+        }
+        let has_hosts = self.read_lock().values().any(Token::is_for_host);
+        let is_lost = !has_hosts && state::lost_version(&self.path).is_some();
+        is_lost.then(|| {
+            Damage::invalid(&self.path, "its tokens are lost, so the other nodes cannot reach this one")
+        })
     }
 
     fn read_lock(&self) -> RwLockReadGuard<'_, ByHash> {

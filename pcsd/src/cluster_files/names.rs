@@ -1,4 +1,4 @@
-//! The names of this host's cluster and of its nodes, from corosync.conf.
+//! The names of this host's cluster and of its nodes, from the corosync.conf in force.
 
 use crate::app::App;
 

@@ -4,8 +4,8 @@ use super::corosync_conf;
 use crate::app::App;
 use crate::auth::accounts;
 use crate::permissions;
+use crate::replication::{self, Kind};
 use anyhow::Context;
-use rhapsody_conf::Conf;
 use rhapsody_host::files;
 use std::path::{Path, PathBuf};
 
@@ -65,8 +65,7 @@ impl Target<'_> {
     pub fn path(self, app: &App) -> PathBuf {
         match self {
             Target::CorosyncAuthkey => {
-                let text = crate::corosync::text(&app.paths).ok().flatten().unwrap_or_default();
-                app.paths.at(&Conf::parse(&text).unwrap_or_default().settings().keyfile)
+                app.paths.at(&crate::corosync::usable(&app.paths).unwrap_or_default().settings().keyfile)
             }
             Target::PacemakerAuthkey => app.paths.pacemaker_authkey(),
             Target::CorosyncConf => app.paths.corosync_conf(),
@@ -74,11 +73,6 @@ impl Target<'_> {
             Target::DisasterRecovery => app.paths.pcsd("disaster-recovery"),
             Target::Booth { name, .. } => app.paths.booth().join(name),
         }
-    }
-
-    /// Whether `file` is newer than `other`. Only the settings have a version; any other file counts as newer.
-    fn is_newer(self, file: &[u8], other: &[u8]) -> bool {
-        self != Target::Settings || permissions::is_newer(file, other)
     }
 
     pub(super) fn mode(self) -> u32 {
@@ -112,8 +106,8 @@ impl Target<'_> {
             Some(_) if overwrite == Overwrite::Nothing && self != Target::CorosyncConf => {
                 return Ok(Outcome::Conflict);
             }
-            Some(current) if overwrite == Overwrite::Older && !self.is_newer(bytes, current) => {
-                return Ok(Outcome::Conflict);
+            _ if overwrite == Overwrite::Older && self == Target::Settings => {
+                return merge_settings(app, bytes, current.is_some());
             }
             _ => {}
         }
@@ -132,6 +126,17 @@ impl Target<'_> {
         }
         Ok(if current.is_some() { Outcome::Replaced } else { Outcome::Created })
     }
+}
+
+/// Merges the permissions of another node with this node's. It is a conflict if the result is not that node's list.
+fn merge_settings(app: &App, bytes: &[u8], has_file: bool) -> anyhow::Result<Outcome> {
+    let theirs = permissions::parse(bytes)?;
+    replication::receive(app, Kind::Permissions, &theirs)?;
+    Ok(match permissions::offer(&app.paths)? {
+        merged if merged != theirs => Outcome::Conflict,
+        _ if has_file => Outcome::Replaced,
+        _ => Outcome::Created,
+    })
 }
 
 /// Pacemaker's own programs, where they are installed, read this key as hacluster.

@@ -1,11 +1,13 @@
 //! `token create`, `list` and `revoke`, and the exchange of tokens between nodes.
 
 use super::{Ctx, Done};
+use crate::auth::token_sync::WholeRecords;
 use crate::auth::{SECONDS_PER_DAY, api_tokens::is_valid, token_sync};
 use crate::peers::PeerError;
+use crate::replication::{self, Kind};
 use rhapsody_api::{Report, messages};
 use rhapsody_host::unix_seconds;
-use rhapsody_rest::tokens::{Create, Created, Records, Revoke, Token, TokenRecord};
+use rhapsody_rest::tokens::{Create, Created, Revoke, Token, TokenRecord};
 use rhapsody_rest::{Nothing, TOKEN_SYNC};
 use std::time::Duration;
 
@@ -21,12 +23,22 @@ fn records(ctx: &Ctx) -> Done<Vec<TokenRecord>> {
     or_storage_error(ctx, ctx.app.api_tokens.records())
 }
 
+/// Fetches the tokens from the other nodes if this node's file is damaged.
+async fn repair(ctx: &Ctx) -> Done {
+    if ctx.app.api_tokens.damage().is_some() {
+        exchange(ctx).await?;
+    }
+    Ok(())
+}
+
 fn or_storage_error<T>(ctx: &Ctx, result: anyhow::Result<T>) -> Done<T> {
     result.map_err(|error| ctx.stop(messages::unable_to_save_tokens(error)))
 }
 
 /// The tokens that are not revoked, sorted by name.
 pub async fn list(ctx: &Ctx, _: Nothing) -> Done<Vec<Token>> {
+    repair(ctx).await?;
+    or_storage_error(ctx, ctx.app.api_tokens.damage().map_or(Ok(()), |damage| Err(damage.into())))?;
     let mut tokens: Vec<Token> =
         records(ctx)?.into_iter().filter(|record| !record.revoked).map(|record| record.token).collect();
     tokens.sort_by(|a, b| (&a.name, a.created_at).cmp(&(&b.name, b.created_at)));
@@ -45,6 +57,7 @@ pub async fn create(ctx: &Ctx, request: Create) -> Done<Created> {
         let allowed = "a lifetime of up to ten years, such as 15min, 12h or 30d";
         return Err(ctx.stop(messages::invalid_option_value("expires", expires, allowed)));
     };
+    repair(ctx).await?;
     let existing = records(ctx)?;
     if existing.iter().any(|record| is_valid(record) && record.token.name == name) {
         return Err(ctx.stop(messages::id_already_exists_for_token(&name)));
@@ -83,14 +96,12 @@ fn lifetime_seconds(text: &str) -> Option<u64> {
 
 /// Revokes a token on all nodes. Fails if a node that may be serving requests has not confirmed the revocation.
 pub async fn revoke(ctx: &Ctx, request: Revoke) -> Done {
-    let named =
-        records(ctx)?.into_iter().filter(|record| !record.revoked && record.token.name == request.name);
-    let revoked: Vec<TokenRecord> = named.map(|record| TokenRecord { revoked: true, ..record }).collect();
+    repair(ctx).await?;
+    let is_revoked_now = or_storage_error(ctx, ctx.app.api_tokens.revoke(&request.name))?;
     // Repeating the command retries the nodes that missed it.
-    if revoked.is_empty() && !token_sync::unconfirmed(&ctx.app).contains_key(&request.name) {
+    if !is_revoked_now && !token_sync::unconfirmed(&ctx.app).contains_key(&request.name) {
         return Err(ctx.stop(messages::token_not_found(&[request.name])));
     }
-    or_storage_error(ctx, ctx.app.api_tokens.merge(revoked))?;
     let mut failed = exchange(ctx).await?;
     let unconfirmed = token_sync::unconfirmed(&ctx.app).remove(&request.name).unwrap_or_default();
     failed.retain(|(node, _)| unconfirmed.contains(node));
@@ -119,11 +130,11 @@ async fn offline_nodes(ctx: &Ctx) -> Vec<String> {
 }
 
 /// Merges another node's list, and returns the result.
-pub async fn sync(ctx: &Ctx, theirs: Records) -> Done<Records> {
+pub async fn sync(ctx: &Ctx, theirs: WholeRecords) -> Done<WholeRecords> {
     // Fail on a host that has left the cluster: it must not get the tokens back.
     ctx.nodes()?;
-    or_storage_error(ctx, ctx.app.api_tokens.merge(theirs.records))?;
-    Ok(Records { records: records(ctx)? })
+    or_storage_error(ctx, replication::receive(&ctx.app, Kind::Tokens, &theirs.intact()))?;
+    Ok(WholeRecords::new(&or_storage_error(ctx, ctx.app.api_tokens.offer())?))
 }
 
 /// Sends the tokens to all nodes, and warns of each that does not receive them.

@@ -3,6 +3,7 @@
 
 use super::hosts::{self, unreachable_report};
 use super::{Ctx, Done, Stop};
+use crate::known_hosts::Host;
 use crate::peers::{self, PeerRequest};
 use crate::{cluster_files, tls};
 use rhapsody_api::{Report, messages};
@@ -81,16 +82,13 @@ fn warn_of_pins(ctx: &Ctx) {
     }
 }
 
-/// Pins `fingerprint` for the known hosts that `matches` selects by name and current pin, and distributes the file.
+/// Pins `fingerprint` for the known hosts that `matches` selects by name and current pin, and distributes them.
 async fn repin(ctx: &Ctx, matches: impl Fn(&str, Option<&String>) -> bool, fingerprint: &str) -> Done {
-    let changed = ctx.app.known_hosts.change(|hosts| {
-        for (name, host) in hosts.iter_mut() {
-            if matches(name, host.cert_sha256.as_ref()) {
-                host.cert_sha256 = Some(fingerprint.to_owned());
-            }
-        }
-    });
-    let file = changed.map_err(|error| ctx.stop(messages::unable_to_save_known_hosts(error)))?;
-    hosts::distribute(ctx, file).await;
-    Ok(())
+    let matching = hosts::load(ctx)?
+        .known_hosts
+        .into_iter()
+        .filter(|(name, host)| matches(name, host.cert_sha256.as_ref()));
+    let pinned = |(name, host)| (name, Some(Host { cert_sha256: Some(fingerprint.to_owned()), ..host }));
+    let changes = matching.map(pinned).collect();
+    hosts::distribute(ctx, &changes).await
 }

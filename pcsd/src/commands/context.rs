@@ -109,6 +109,10 @@ impl Ctx {
     pub fn nodes(&self) -> Done<Vec<String>> {
         let nodes = cluster_files::node_names(&self.app);
         if nodes.is_empty() {
+            if let Some(damage) = rhapsody_engine::corosync_conf::on_disk(&self.app.paths).damage() {
+                let path = damage.path().display().to_string();
+                return Err(self.stop(messages::unable_to_read_corosync_config(&path, damage.reason())));
+            }
             return Err(self.stop(messages::unable_to_read_corosync_config_no_cluster()));
         }
         Ok(nodes)

@@ -9,7 +9,7 @@ use crate::status;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use rhapsody_api::{Message, Report, messages};
 use rhapsody_conf::Conf;
-use rhapsody_host::files;
+use rhapsody_host::state::StateFile;
 use rhapsody_rest::Nothing;
 use rhapsody_rest::dr::{Role, SetSite, Site, SiteStatus, Sites, Statuses};
 use rhapsody_rest::state::StatusOf;
@@ -21,9 +21,8 @@ const FILE_TYPE: &str = "pcs_disaster_recovery_conf";
 /// Reads this node's file. Returns `None` if no recovery site is configured.
 fn load(ctx: &Ctx) -> Done<Option<Sites>> {
     let path = Target::DisasterRecovery.path(&ctx.app);
-    let unable = |reason: String| ctx.stop(messages::dr_config_unreadable(path.display(), reason));
-    let bytes = files::read_optional(&path).map_err(|error| unable(error.to_string()))?;
-    bytes.map(|bytes| serde_json::from_slice(&bytes).map_err(|error| unable(error.to_string()))).transpose()
+    let sites = StateFile::read_json(&path, u32::MAX).into_result();
+    sites.map_err(|damage| ctx.stop(messages::dr_config_unreadable(path.display(), damage.reason())))
 }
 
 /// Like [`load`], but fails if no recovery site is configured.

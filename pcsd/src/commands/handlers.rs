@@ -25,6 +25,12 @@ type Handler = for<'a> fn(&'a Ctx, Value) -> Running<'a, Value>;
 /// Computes a command's dry run from the live CIB and its parameters.
 type Previewer = for<'a> fn(&'a Ctx, &'a Cib, Value) -> Running<'a, Scenario>;
 
+/// The types that handlers take and return. They are the declared ones, unless a handler keeps fields that those lack.
+mod calls {
+    pub use crate::auth::token_sync::TOKEN_SYNC;
+    pub use rhapsody_rest::*;
+}
+
 /// One of pcsd's own commands.
 struct Row {
     name: &'static str,
@@ -83,8 +89,8 @@ macro_rules! handlers {
         static HANDLERS: [Row; declared::ALL.len()] = [$(Row {
             name: rhapsody_rest::$id.name,
             handler: |ctx, params| Box::pin(async move {
-                let request = ctx.parse_request(rhapsody_rest::$id, params)?;
-                serialize_output(ctx, rhapsody_rest::$id, $handler(ctx, request).await?)
+                let request = ctx.parse_request(calls::$id, params)?;
+                serialize_output(ctx, calls::$id, $handler(ctx, request).await?)
             }),
             previewer: previewer!($id $($preview)?),
         }),*];
@@ -118,6 +124,7 @@ handlers! {
     AUTH_AUTH_HOSTS => hosts::auth;
     AUTH_KNOWN_HOSTS_CHANGE => hosts::change;
     HOST_AUTH_TOKEN => hosts::auth_token;
+    HOST_AUTH_TOKEN_FORCED => hosts::auth_token_forced;
     HOST_DEAUTH => hosts::deauth;
     HOST_LIST => hosts::list;
     PCSD_STATUS => hosts::pcsd_status;
@@ -217,6 +224,7 @@ handlers! {
     UPDATE_SYNC_OPTIONS => sync_options::update;
 
     CONFIG_CHECKPOINTS => config::checkpoint::list;
+    CONFIG_CHECKPOINTS_DAMAGED => config::checkpoint::damaged;
     CONFIG_CHECKPOINT => config::checkpoint::get;
     CONFIG_APPLY => config::apply::run, preview config::apply::preview;
     CONFIG_PUT => config::apply::run, preview config::apply::preview;
@@ -236,6 +244,7 @@ handlers! {
     CLUSTER_CHECK_USAGE => readiness::spares::describe_usage;
     CLUSTER_CHECK_COMPARE => readiness::spares::compare_locally;
     CLUSTER_CHECK_RESULTS => readiness::probes::receive_results;
+    CLUSTER_CHECK_FILES => crate::state_files::swap;
     CLUSTER_CHECK_SHARE => readiness::probes::receive_from_older;
 
     CLUSTER_CIB => cib::get;

@@ -1,14 +1,11 @@
 //! `host auth`, `host deauth` and `pcsd status`.
 
-mod distribution;
-
-pub use distribution::distribute;
-
 use super::{Ctx, Done};
 use crate::app::App;
 use crate::cluster_files;
-use crate::known_hosts::{Host, HostsFile};
+use crate::known_hosts::{Destination, Host, HostsFile};
 use crate::peers::{self, PeerError, PeerRequest};
+use crate::replication::{self, Kind, Occasion, documents};
 use indexmap::IndexMap;
 use rhapsody_api::{Report, messages};
 use rhapsody_rest::Nothing;
@@ -28,19 +25,11 @@ pub async fn auth(ctx: &Ctx, params: Auth) -> Done {
         return Err(ctx.stop(messages::invalid_hosts(HOSTS_MAX)));
     }
     let timeout = ctx.request_timeout(LOGIN_TIMEOUT);
-    // Read the file before any password is sent, because without its pins any certificate would be accepted.
-    let known_hosts = load(ctx)?.known_hosts;
-    if !params.force_flags.force()
-        && let Err(error) = ctx.app.known_hosts.check_not_lost()
-    {
-        let report = Report::error(messages::unable_to_read_known_hosts(format!("{error:#}")));
-        return Err(ctx.fail(report.forceable("FORCE")));
-    }
-    // `--force` ignores the pins, and so accepts a host whose certificate has changed.
-    let pinned_hosts = if params.force_flags.force() { BTreeMap::new() } else { known_hosts };
+    let destinations = params.hosts.iter().map(|(name, credentials)| (name, &credentials.dest_list));
+    let mut pins = pins_of(ctx, destinations.collect(), params.force_flags.force())?;
     let mut logins = Vec::new();
     for (name, credentials) in params.hosts {
-        let pin = pin_of(&pinned_hosts, &name, &credentials);
+        let pin = pins.remove(&name);
         let task = tokio::spawn(log_in(ctx.app.clone(), name.clone(), credentials, pin, timeout));
         logins.push((name, task));
     }
@@ -50,7 +39,7 @@ pub async fn auth(ctx: &Ctx, params: Auth) -> Done {
         let result = task.await.unwrap_or_else(|_| Err(PeerError::Refused("internal error".into())));
         match result {
             Ok(Some(host)) => {
-                added.insert(name, host);
+                added.insert(name, Some(host));
             }
             Ok(None) => ctx.report(Report::error(messages::incorrect_credentials()).on_node(name)),
             Err(error @ PeerError::Changed { .. }) => {
@@ -60,33 +49,84 @@ pub async fn auth(ctx: &Ctx, params: Auth) -> Done {
         }
     }
 
-    let names: Vec<String> = added.keys().cloned().collect();
-    let file = add(ctx, added)?;
-    for name in names {
-        ctx.report(Report::info(messages::authorization_successful()).on_node(name));
+    add(ctx, added).await
+}
+
+/// Returns the pins of those hosts that have one. With `force` there are none, so that a changed certificate is accepted.
+///
+/// It fails if a pin may be lost, because a password or token would then go to a host with any certificate.
+fn pins_of(
+    ctx: &Ctx,
+    hosts: Vec<(&String, &Vec<Destination>)>,
+    force: bool,
+) -> Done<BTreeMap<String, String>> {
+    let forceable = |reason: String| {
+        ctx.fail(Report::error(messages::unable_to_read_known_hosts(reason)).forceable("FORCE"))
+    };
+    let known_hosts = match ctx.app.known_hosts.load() {
+        Err(damage) if !damage.is_replaceable() => {
+            return Err(ctx.stop(messages::unable_to_read_known_hosts(damage)));
+        }
+        _ if force => return Ok(BTreeMap::new()),
+        file => file.map_err(|damage| forceable(damage.to_string()))?.known_hosts,
+    };
+    let mut pins = BTreeMap::new();
+    for (name, dest_list) in hosts {
+        if let Some(pin) = pin_of(&known_hosts, name, dest_list) {
+            pins.insert(name.clone(), pin);
+        } else if let Some(aside) = ctx.app.known_hosts.lost_version() {
+            let aside = aside.display();
+            return Err(forceable(format!(
+                "{aside} is damaged, and may have had the certificate of '{name}'; remove that file"
+            )));
+        }
     }
-    distribute(ctx, file).await;
-    Ok(())
+    Ok(pins)
 }
 
 /// Returns the pinned certificate of a host, even if it is known by another name at the same address.
-fn pin_of(known_hosts: &BTreeMap<String, Host>, name: &str, credentials: &Credentials) -> Option<String> {
-    let new_host = Host { dest_list: credentials.dest_list.clone(), token: String::new(), cert_sha256: None };
-    let destinations = new_host.destinations(name);
-    let is_same_host = |known_name: &str, host: &Host| {
+fn pin_of(known_hosts: &BTreeMap<String, Host>, name: &str, dest_list: &[Destination]) -> Option<String> {
+    let destinations =
+        Host { dest_list: dest_list.to_vec(), token: String::new(), cert_sha256: None }.destinations(name);
+    let is_same_host = |(known_name, host): &(&String, &Host)| {
         known_name.eq_ignore_ascii_case(name)
             || host.destinations(known_name).iter().any(|destination| destinations.contains(destination))
     };
-    let (_, host) = known_hosts
-        .get_key_value(name)
-        .or_else(|| known_hosts.iter().find(|(known_name, host)| is_same_host(known_name, host)))?;
-    host.cert_sha256.clone()
+    let mut candidates =
+        known_hosts.get_key_value(name).into_iter().chain(known_hosts.iter().filter(is_same_host));
+    candidates.find_map(|(_, host)| host.cert_sha256.clone())
 }
 
-/// Adds hosts to this node's file, and returns the new file.
-fn add(ctx: &Ctx, added: BTreeMap<String, Host>) -> Done<HostsFile> {
-    let changed = ctx.app.known_hosts.change(|hosts| hosts.extend(added));
-    changed.map_err(|error| ctx.stop(messages::unable_to_save_known_hosts(error)))
+async fn add(ctx: &Ctx, added: BTreeMap<String, Option<Host>>) -> Done {
+    distribute(ctx, &added).await?;
+    for name in added.into_keys() {
+        ctx.report(Report::info(messages::authorization_successful()).on_node(name));
+    }
+    Ok(())
+}
+
+/// Changes known hosts on all nodes, so that any of them can manage the cluster. `None` removes a host. A node that does
+/// not store the change gets a warning.
+pub async fn distribute(ctx: &Ctx, changes: &BTreeMap<String, Option<Host>>) -> Done {
+    let not_saved =
+        |error: anyhow::Error| ctx.stop(messages::unable_to_save_known_hosts(format!("{error:#}")));
+    if changes.is_empty() {
+        return Ok(());
+    }
+    if cluster_files::node_names(&ctx.app).is_empty() {
+        let edit = |hosts: &mut BTreeMap<String, Host>| {
+            hosts.retain(|name, _| !changes.contains_key(name));
+            hosts.extend(changes.iter().filter_map(|(name, host)| Some((name.clone(), host.clone()?))));
+        };
+        return ctx.app.known_hosts.change(edit).map_err(not_saved);
+    }
+    let removals = ctx.app.known_hosts.publish(changes).map_err(not_saved)?;
+    let timeout = ctx.timeout_at_least(documents::TIMEOUT);
+    let responses = replication::exchange(&ctx.app, Kind::Hosts, &removals, Occasion::Command, timeout).await;
+    for (node, error) in replication::failures(responses.map_err(not_saved)?) {
+        ctx.report(Report::warning(messages::unable_to_synchronize_known_hosts(error)).on_node(node));
+    }
+    Ok(())
 }
 
 pub fn load(ctx: &Ctx) -> Done<HostsFile> {
@@ -98,22 +138,42 @@ pub fn load(ctx: &Ctx) -> Done<HostsFile> {
 
 /// Adds the hosts that already accept the given token to the known hosts.
 pub async fn auth_token(ctx: &Ctx, params: AuthToken) -> Done {
+    add_with_token(ctx, params, false).await
+}
+
+/// The same, but pins the certificates that the hosts have now.
+pub async fn auth_token_forced(ctx: &Ctx, params: AuthToken) -> Done {
+    add_with_token(ctx, params, true).await
+}
+
+async fn add_with_token(ctx: &Ctx, params: AuthToken, force: bool) -> Done {
     let request =
         PeerRequest::get("remote/check_auth", &ctx.user).with_timeout(ctx.request_timeout(LOGIN_TIMEOUT));
+    let mut pins =
+        pins_of(ctx, params.hosts.iter().map(|(name, host)| (name, &host.dest_list)).collect(), force)?;
     let mut added = BTreeMap::new();
     for (name, addresses) in params.hosts {
-        let host = Host { dest_list: addresses.dest_list, token: params.token.clone(), cert_sha256: None };
-        match peers::send(&ctx.app, &name, &host, &request).await {
-            Ok(_) => {
-                ctx.report(Report::info(messages::authorization_successful()).on_node(name.clone()));
-                let dest_list = host.destinations(&name);
-                added.insert(name, Host { dest_list, ..host });
+        let host = Host {
+            dest_list: addresses.dest_list,
+            token: params.token.clone(),
+            cert_sha256: pins.remove(&name),
+        };
+        match peers::send_seeing_certificate(&ctx.app, &name, &host, &request).await {
+            Ok((_, certificate)) => {
+                // A new host is pinned at its next connection, because provisioning may still replace its certificate.
+                let cert_sha256 = certificate.filter(|_| force || host.cert_sha256.is_some());
+                added.insert(
+                    name.clone(),
+                    Some(Host { dest_list: host.destinations(&name), cert_sha256, ..host }),
+                );
+            }
+            Err(error @ PeerError::WrongCertificate) => {
+                ctx.report(unreachable_report(&name, &request.path, &error).forceable("FORCE"));
             }
             Err(error) => ctx.report(unreachable_report(&name, &request.path, &error)),
         }
     }
-    distribute(ctx, add(ctx, added)?).await;
-    Ok(())
+    add(ctx, added).await
 }
 
 /// Tries the host's addresses in order. Returns `None` if the credentials are wrong.
@@ -160,12 +220,12 @@ pub async fn change(ctx: &Ctx, params: Change) -> Done {
         }
         hosts.extend(params.hosts_to_add);
     });
-    changed.map(drop).map_err(|error| ctx.stop(messages::unable_to_save_known_hosts(error)))
+    changed.map_err(|error| ctx.stop(messages::unable_to_save_known_hosts(error)))
 }
 
 /// Removes the named hosts, or all hosts if none is named.
 pub async fn deauth(ctx: &Ctx, params: Deauth) -> Done {
-    let mut file = load(ctx)?;
+    let file = load(ctx)?;
     let unknown: Vec<&str> = params
         .hosts
         .iter()
@@ -176,16 +236,8 @@ pub async fn deauth(ctx: &Ctx, params: Deauth) -> Done {
         let known_names: Vec<&str> = file.known_hosts.keys().map(String::as_str).collect();
         return Err(ctx.stop(messages::host_not_found_to_deauth(&unknown, &known_names)));
     }
-    if params.hosts.is_empty() {
-        file.known_hosts.clear();
-    } else {
-        file.known_hosts.retain(|name, _| !params.hosts.contains(name));
-    }
-    file.data_version += 1;
-    // Distribute the file before it is stored here, because reaching the nodes may need the tokens that it removes.
-    distribute(ctx, file.clone()).await;
-    let accepted = ctx.app.known_hosts.accept(file, true);
-    accepted.map(drop).map_err(|error| ctx.stop(messages::unable_to_save_known_hosts(error)))
+    let names = if params.hosts.is_empty() { file.known_hosts.into_keys().collect() } else { params.hosts };
+    distribute(ctx, &names.into_iter().map(|name| (name, None)).collect()).await
 }
 
 /// Lists the known hosts with their addresses and pins, but without tokens.

@@ -1,23 +1,17 @@
 //! The `permission` commands, which manage the list of users' and groups' permissions. All nodes have the same list.
 
 use super::{Ctx, Done};
-use crate::app::App;
 use crate::auth::{self, User, accounts, local};
 use crate::cluster_files;
-use crate::peers::{self, PeerError, PeerRequest};
+use crate::peers;
 use crate::permissions::{self, Access, LEVELS, List, Permission};
+use crate::replication::{self, Kind, Occasion, Records, documents};
 use rhapsody_api::{Message, Report, messages};
 use rhapsody_host::Paths;
-use rhapsody_rest as rest;
 use rhapsody_rest::Nothing;
 use rhapsody_rest::permissions::{Entry, Listed, ReplacePermissions};
-use serde_json::{Value, json};
 use std::collections::BTreeSet;
-use std::sync::Arc;
-use std::time::Duration;
 
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
-const SYNC_INTERVAL: Duration = Duration::from_secs(60);
 /// The kinds of accounts that an entry can name.
 const KINDS: &[&str] = &["user", "group"];
 
@@ -58,33 +52,34 @@ pub async fn replace(ctx: &Ctx, request: ReplacePermissions) -> Done {
         return Err(ctx.stop(messages::command_invalid_payload(problem)));
     }
     new.retain(|entry| !entry.allow.is_empty());
-    catch_up(&ctx.app).await;
+    catch_up(ctx).await?;
     let old = load(ctx)?;
     if accounts_with_full(&old.permissions) != accounts_with_full(&new) {
         require_full(ctx)?;
     }
-    let list = List { permissions: new, data_version: old.data_version + 1 };
-    let text = permissions::write(&ctx.app.paths, &list)
-        .map_err(|error| ctx.stop(messages::permissions_not_saved(error)))?;
-    distribute(ctx, &text).await;
-    Ok(())
+    permissions::change(&ctx.app.paths, |entries| *entries = new)
+        .map_err(|error| ctx.stop(messages::permissions_not_saved(format!("{error:#}"))))?;
+    distribute(ctx).await
 }
 
 /// Sets the permissions of a user or group. An entry without levels removes them.
 pub async fn set(ctx: &Ctx, entry: Entry) -> Done {
     let entry = validated(ctx, entry)?;
-    catch_up(&ctx.app).await;
+    catch_up(ctx).await?;
     let previous = load(ctx)?.permissions.into_iter().find(|old| account(old) == account(&entry));
     if has_full(&entry) || previous.as_ref().is_some_and(has_full) {
         require_full(ctx)?;
     }
     let wider_by_group = wider_group_warning(ctx, &entry);
     let no_effect = no_effect_warning(&ctx.app.paths, &entry);
-    let text = permissions::change(&ctx.app.paths, entry)
-        .map_err(|error| ctx.stop(messages::permissions_not_saved(error)))?;
+    let replace_entry = |entries: &mut Vec<Entry>| {
+        entries.retain(|old| account(old) != account(&entry));
+        entries.push(entry);
+    };
+    permissions::change(&ctx.app.paths, replace_entry)
+        .map_err(|error| ctx.stop(messages::permissions_not_saved(format!("{error:#}"))))?;
     no_effect.into_iter().chain(wider_by_group).for_each(|message| ctx.warning(message));
-    distribute(ctx, &text).await;
-    Ok(())
+    distribute(ctx).await
 }
 
 /// The kind and the name of an entry's account, which together identify the entry.
@@ -139,65 +134,40 @@ fn wider_group_warning(ctx: &Ctx, entry: &Entry) -> Option<Message> {
     Some(messages::permissions_of_group(&entry.name, &group.name, &group.allow))
 }
 
-/// Synchronizes the list periodically, so that a node that was off or cut off gets the changes that it missed.
-pub async fn keep_synchronized(app: Arc<App>) {
-    let mut interval = tokio::time::interval(SYNC_INTERVAL);
-    loop {
-        interval.tick().await;
-        if super::sync_options::is_on(&app.paths) {
-            catch_up(&app).await;
+/// Adopts the list that is current in the cluster before a change. This node may have been off when it was last changed.
+async fn catch_up(ctx: &Ctx) -> Done {
+    replication::exchange(
+        &ctx.app,
+        Kind::Permissions,
+        &Records::new(),
+        Occasion::Command,
+        peers::STATUS_TIMEOUT,
+    )
+    .await
+    .map_err(|error| ctx.stop(messages::permissions_not_saved(format!("{error:#}"))))?;
+    // The change would give a file that may be damaged to all nodes.
+    match permissions::edited(&ctx.app.paths).filter(|_| !cluster_files::other_names(&ctx.app).is_empty()) {
+        Some(damage) => {
+            Err(ctx.stop(messages::permissions_unreadable(format!("{damage}; {}", permissions::EDITED_FIX))))
         }
+        None => Ok(()),
     }
 }
 
-/// Adopts the list that is current in the cluster. This node may have been off when it was changed.
-pub async fn catch_up(app: &Arc<App>) {
-    let Ok(local) = permissions::list(&app.paths) else { return };
-    let (nodes, user) = (cluster_files::other_names(app), User::superuser());
+/// Sends the list to the other nodes, and warns of each that does not store it.
+async fn distribute(ctx: &Ctx) -> Done {
+    let timeout = ctx.timeout_at_least(documents::TIMEOUT);
     let responses =
-        peers::call_all(app, &nodes, rest::PERMISSIONS_LIST, &Nothing {}, &user, peers::STATUS_TIMEOUT).await;
-    let peer_lists = responses.into_iter().filter_map(|(_, response)| {
-        let Listed { permissions, data_version } = response.ok()?;
-        Some(List { permissions, data_version: data_version? })
-    });
-    let agreed = List::agreed(peer_lists.chain([local.clone()]).collect());
-    // A newer list may have arrived during the requests.
-    let is_unchanged = permissions::list(&app.paths).is_ok_and(|current| current == local);
-    let Some(agreed) = agreed.filter(|agreed| *agreed != local && is_unchanged) else { return };
-    match permissions::write(&app.paths, &agreed) {
-        Ok(_) => tracing::warn!("the permissions differed between nodes; see 'rhapsody permission'"),
-        Err(error) => tracing::error!("cannot synchronize the permissions with the cluster: {error:#}"),
+        replication::exchange(&ctx.app, Kind::Permissions, &Records::new(), Occasion::Command, timeout)
+            .await
+            .map_err(|error| ctx.stop(messages::permissions_not_saved(format!("{error:#}"))))?;
+    for (node, error) in replication::failures(responses) {
+        ctx.report(
+            Report::warning(messages::permissions_not_sent(error.message("remote/set_configs")))
+                .on_node(node),
+        );
     }
-}
-
-/// Sends the file to the other nodes, and warns of each that does not store it.
-async fn distribute(ctx: &Ctx, text: &str) {
-    let file = json!({"permissions": {
-        "type": "pcs_settings_conf", "data": text, "rewrite_existing": true, "if_newer": true,
-    }});
-    // Send as the superuser, because the user is already authorized.
-    let request =
-        PeerRequest::post("remote/put_file", &User::superuser(), &[("data_json", &file.to_string())])
-            .with_timeout(ctx.timeout_at_least(REQUEST_TIMEOUT));
-    let nodes = cluster_files::other_names(&ctx.app);
-    for (node, response) in peers::send_all(&ctx.app, &nodes, &request).await {
-        if let Err(error) = response.and_then(|response| check_stored(&response)) {
-            let message = messages::permissions_not_sent(error.message(&request.path));
-            ctx.report(Report::warning(message).on_node(node));
-        }
-    }
-}
-
-/// Checks that a response of `remote/put_file` confirms the file.
-fn check_stored(response: &str) -> Result<(), PeerError> {
-    let response: Value = serde_json::from_str(response).unwrap_or_default();
-    let file = &response["files"]["permissions"];
-    let reason = match file["code"].as_str() {
-        Some("written" | "rewritten" | "same_content") => return Ok(()),
-        Some("conflict") => "they were changed concurrently on that node",
-        _ => file["message"].as_str().unwrap_or("unexpected response"),
-    };
-    Err(PeerError::Refused(reason.to_owned()))
+    Ok(())
 }
 
 #[cfg(test)]

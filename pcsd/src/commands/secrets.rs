@@ -85,10 +85,16 @@ pub async fn delete(ctx: &Ctx, request: DeleteSecret) -> Done {
     write_on_all_nodes(ctx, &name, None).await
 }
 
-/// Distributes this node's secret files to all nodes, including files that were written by other means.
+/// Distributes this node's secret files to all nodes, including files that were written by other means. A damaged
+/// file is fetched again first, and stops the command if no node has it.
 pub async fn sync(ctx: &Ctx, _: Nothing) -> Done {
     cluster::check_acls(ctx).await?;
+    let damaged = ctx.app.secrets.store().damage();
     distribute(ctx).await?;
+    let left = ctx.app.secrets.store().damage();
+    for damage in damaged.iter().filter(|damage| !left.contains(damage)) {
+        ctx.warning(messages::secret_error(&format!("{damage}; the other nodes' version has replaced it")));
+    }
     let write = select_writer(ctx).await?;
     or_secret_error(ctx, rewrite_all(&mut ctx.app.secrets.store(), write))?;
     ctx.report_all(distribute(ctx).await?);
@@ -97,18 +103,21 @@ pub async fn sync(ctx: &Ctx, _: Nothing) -> Done {
 
 /// Writes each secret again with its current value. That gives it a new version, which replaces those of other nodes.
 fn rewrite_all(store: &mut Store, write: Writer) -> anyhow::Result<()> {
-    for name in store.names().iter() {
-        let value = store.value(name)?;
-        write(store, name, Some(value))?;
-    }
-    Ok(())
+    let read = |name: SecretName| {
+        let value = store
+            .value(&name)
+            .map_err(|error| anyhow::anyhow!("{error:#}; store it again with 'cibsecret set'"))?;
+        Ok((name, value))
+    };
+    let values = store.names().into_iter().map(read).collect::<anyhow::Result<Vec<_>>>()?;
+    values.into_iter().try_for_each(|(name, value)| write(store, &name, Some(value)))
 }
 
 /// Handles another node's exchange: takes over its newer records, and returns this node's.
 pub async fn exchange(ctx: &Ctx, received: SecretRecords) -> Done<SecretRecords> {
     // Fail on a host that has left the cluster: it must not get the secrets back.
     ctx.nodes()?;
-    or_secret_error(ctx, ctx.app.secrets.receive(received).and_then(|()| ctx.app.secrets.offer()))
+    or_secret_error(ctx, secrets::respond(&ctx.app, received))
 }
 
 /// Sets a secret's files on all nodes, or removes them if `value` is `None`.

@@ -1,8 +1,9 @@
-//! The options that pause or disable this node's periodic synchronization of the permissions.
+//! The options that pause or disable this node's periodic synchronization of the permissions and known hosts.
 
 use super::{Ctx, Done};
 use rhapsody_api::messages;
-use rhapsody_host::{Paths, files, unix_seconds};
+use rhapsody_host::state::StateFile;
+use rhapsody_host::{Paths, files, format, unix_seconds};
 use rhapsody_rest::permissions::SyncOptions;
 use serde::{Deserialize, Serialize};
 
@@ -12,7 +13,7 @@ const DISABLE: &str = "sync_thread_disable";
 const ENABLE: &str = "sync_thread_enable";
 /// The options of a request, as pcs names them.
 pub const NAMES: [&str; 4] = [PAUSE, RESUME, DISABLE, ENABLE];
-const FILE: &str = "sync-options";
+pub const FILE: &str = "sync-options";
 
 /// The contents of [`FILE`].
 #[derive(Default, Serialize, Deserialize)]
@@ -24,8 +25,10 @@ struct Stored {
 
 /// Reads the options. A damaged file turns synchronization on, so that a revoked permission does not stay valid.
 fn load(paths: &Paths) -> Stored {
-    let bytes = files::read_optional(&paths.pcsd(FILE)).ok().flatten().unwrap_or_default();
-    serde_json::from_slice(&bytes).unwrap_or_default()
+    match StateFile::read_json(&paths.pcsd(FILE), format::CURRENT) {
+        StateFile::Intact(stored) => stored,
+        _ => Stored::default(),
+    }
 }
 
 /// Whether the synchronization is neither disabled nor paused.

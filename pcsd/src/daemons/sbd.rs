@@ -54,7 +54,9 @@ pub fn settings(paths: &Paths) -> std::io::Result<BTreeMap<String, String>> {
 pub fn write_config(paths: &Paths, text: &str) -> std::io::Result<()> {
     // Refuse a text that could not be read back.
     let text = input::stream(text.as_bytes(), Kind::Settings)?;
-    files::write_whole(&sysconfig::path(paths), text.as_bytes(), 0o644)
+    files::write_whole(&sysconfig::path(paths), text.as_bytes(), 0o644)?;
+    // An outdated copy could make the new file look cut short.
+    sysconfig::keep_intact_copy(paths, &text).or_else(|_| files::remove(&paths.sbd_intact()).map(drop))
 }
 
 /// Checks that a path exists and is a block device.

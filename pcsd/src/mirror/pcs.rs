@@ -1,18 +1,19 @@
 //! `/var/lib/pcsd`, where pcs and configuration management read and write permissions, known hosts and the certificate.
 //!
 //! Each file exists twice: "ours" in Rhapsody's directory, and "theirs" in `/var/lib/pcsd`. Each pass compares both with
-//! their digests from the last pass, and copies the side that has changed to the other.
+//! their digests from the last pass, and copies the side that has changed to the other. A damaged file is never copied.
 //!
 //! An import may store a file in another format or with another version. Their file is nevertheless left as it was
 //! written until ours changes again, so that a tool such as Ansible finds nothing to do on its second run.
 
 use crate::app::App;
-use crate::known_hosts::HostsFile;
+use crate::known_hosts::{self, HostsFile};
 use crate::pcs_defaults::PcsDefaults;
 use crate::permissions;
 use crate::tls::{CERTIFICATE_FILE, KEY_FILE, NEVER_SERVED};
 use anyhow::{Context, bail};
 use rhapsody_host::known_hosts::DEFAULT_PORT;
+use rhapsody_host::state::{Damage, StateFile};
 use rhapsody_host::{Paths, files};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -27,21 +28,40 @@ const REPLACED: &str = ".replaced";
 /// Deleted files are restored once their directory has been unchanged for this long. A purge of pcs removes the
 /// directory with `rm -r`, which fails if a file reappears meanwhile.
 const RESTORE_DELAY: Duration = Duration::from_secs(1);
+/// A file of ours is restored only if it is still damaged after this time, because a program may be writing it.
+const WRITE_TIME: Duration = Duration::from_millis(300);
 
 /// Files that only make sense together.
 struct Group {
     names: &'static [&'static str],
     /// Checks their contents, in the order of `names`, and puts them into effect.
     import: fn(&App, &[&[u8]]) -> anyhow::Result<()>,
+    /// Checks our files.
+    damage: fn(&App) -> Option<Damage>,
+    /// Whether their files replace ours if those are damaged.
+    restores: bool,
 }
 
 const GROUPS: [Group; 3] = [
     Group {
         names: &[permissions::FILE_NAME],
         import: |app, files| permissions::import(&app.paths, files[0]),
+        damage: |app| permissions::damage(&app.paths),
+        restores: true,
     },
-    Group { names: &["known-hosts"], import: |app, files| import_hosts(app, files[0]) },
-    Group { names: &[CERTIFICATE_FILE, KEY_FILE], import: |app, files| app.tls.replace(files[0], files[1]) },
+    Group {
+        names: &[known_hosts::FILE_NAME],
+        import: |app, files| import_hosts(app, files[0]),
+        damage: |app| app.known_hosts.damage(),
+        restores: true,
+    },
+    Group {
+        names: &[CERTIFICATE_FILE, KEY_FILE],
+        import: |app, files| app.tls.replace(files[0], files[1]),
+        damage: |app| app.tls.damage(),
+        // An administrator may have replaced the certificate, and not yet the key.
+        restores: false,
+    },
 ];
 
 /// Adopts the file whatever its version, but never lowers the version.
@@ -79,9 +99,12 @@ impl PcsFiles {
     /// Loads the state. Call this before the first certificate is generated.
     pub fn load(paths: &Paths, port: u16) -> PcsFiles {
         // A missing or damaged state counts as empty. Both sides then count as changed, and the newer one wins.
-        let state = files::read_optional(&paths.pcsd(STATE)).ok().flatten().unwrap_or_default();
+        let last_digests = match StateFile::read_json(&paths.pcsd(STATE), u32::MAX) {
+            StateFile::Intact(digests) => digests,
+            _ => BTreeMap::new(),
+        };
         PcsFiles {
-            last_digests: serde_json::from_slice(&state).unwrap_or_default(),
+            last_digests,
             had_certificate: paths.pcsd(CERTIFICATE_FILE).exists() && !paths.pcsd(NEVER_SERVED).exists(),
             is_foreign: is_foreign(paths, port),
         }
@@ -107,7 +130,22 @@ impl PcsFiles {
         if last == Some(&current) || (is_deleted && has_just_changed(&their_directory)) {
             return Ok(());
         }
-        match self.choose_step(name, &current, &ours, &theirs) {
+        let step = match (group.damage)(app) {
+            None => self.choose_step(name, &current, &ours, &theirs),
+            Some(damage) => {
+                let is_renewed = last.is_none_or(|last| last.theirs != current.theirs);
+                if !damage.is_replaceable() || theirs.modified.is_none() || !(group.restores || is_renewed) {
+                    return Err(damage.into());
+                }
+                std::thread::sleep(WRITE_TIME);
+                Step::Import
+            }
+        };
+        // The step is right only for the files that were checked. Their change causes another pass.
+        if Snapshot::read(&our_directory, group)?.digest() != current.ours {
+            return Ok(());
+        }
+        match step {
             Step::Nothing => {}
             Step::Import => {
                 let path = their_directory.join(name);
@@ -255,8 +293,7 @@ mod tests {
     async fn written_permissions_apply_and_outrank_those_of_other_nodes() {
         let (_root, paths) = host();
         let file = paths.at(DIRECTORY).join("pcs_settings.conf");
-        let before = permissions::List { data_version: 7, ..permissions::list(&paths).unwrap() };
-        permissions::write(&paths, &before).unwrap();
+        (0..7).for_each(|_| permissions::change(&paths, |_| ()).unwrap());
         let (mut mirror, app) = start(&paths);
         fs::write(&file, READ_ONLY).unwrap();
         assert!(mirror.synchronize(&app).is_empty());
@@ -302,6 +339,31 @@ mod tests {
             assert!(mirror.synchronize(&app)[0].to_string().ends_with("pcs_settings.conf is not applied"));
             assert_eq!(levels(&paths), ["read"]);
         }
+    }
+
+    #[tokio::test]
+    async fn a_damaged_file_never_replaces_the_copy_for_pcs() {
+        let (_root, paths) = host();
+        let theirs = |name: &str| paths.at(DIRECTORY).join(name);
+        fs::write(theirs("pcs_settings.conf"), READ_ONLY).unwrap();
+        fs::write(theirs("known-hosts"), r#"{"format_version":1,"known_hosts":{"a":{"token":"t"}}}"#)
+            .unwrap();
+        let (mut mirror, app) = start(&paths);
+        for name in GROUPS.iter().flat_map(|group| group.names) {
+            let (ours, copy) = (fs::read(paths.pcsd(name)).unwrap(), fs::read(theirs(name)).unwrap());
+            fs::write(paths.pcsd(name), &ours[..ours.len() / 2]).unwrap();
+            let is_restored = mirror.synchronize(&app).is_empty();
+            assert_eq!(is_restored, !name.starts_with("pcsd."), "{name}");
+            assert_eq!(fs::read(theirs(name)).unwrap(), copy, "{name}");
+            if !is_restored {
+                fs::write(paths.pcsd(name), ours).unwrap();
+            }
+        }
+        assert!(GROUPS.iter().all(|group| (group.damage)(&app).is_none()));
+        assert_eq!(
+            (levels(&paths), app.known_hosts.get("a").unwrap().token),
+            (vec!["read".into()], "t".into())
+        );
     }
 
     #[tokio::test]

@@ -18,7 +18,7 @@ pub enum PeerError {
     WrongCertificate,
     /// Like `WrongCertificate`, but during a login, with the pinned fingerprint and the one that the host presented.
     Changed { known: String, shown: String },
-    /// The site's authorities refuse the certificate, for this reason.
+    /// The site's authorities refuse the certificate, or the pins cannot be read, for this reason.
     Untrusted(String),
     /// The host does not accept the token.
     NotAuthenticated,

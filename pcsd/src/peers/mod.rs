@@ -8,7 +8,7 @@ mod single;
 pub use client::Peers;
 pub use error::PeerError;
 pub use request::{COMMAND_REQUEST_TIMEOUT, PeerRequest, REQUEST_TIMEOUT, STATUS_TIMEOUT};
-pub use single::{Grant, log_in, post_unverified, send};
+pub use single::{Grant, log_in, post_unverified, send, send_seeing_certificate};
 
 use crate::app::App;
 use crate::auth::User;
@@ -67,7 +67,7 @@ pub async fn send_all(app: &Arc<App>, names: &[String], request: &PeerRequest) -
 }
 
 /// Sends each host its own request, in parallel. The responses are in the order of `names`. A name that is not among
-/// the known hosts gets [`PeerError::Unknown`], and so does every name if their file cannot be read.
+/// the known hosts gets [`PeerError::Unknown`].
 ///
 /// A repeated name gets one request and one response. The names may come from a user, who could otherwise exhaust the
 /// file descriptors by repeating one.
@@ -77,7 +77,15 @@ pub async fn send_each(
     request_for: impl Fn(&str) -> PeerRequest,
 ) -> Responses<String> {
     let names: IndexSet<&String> = names.iter().collect();
-    let known_hosts = app.known_hosts.load().map(|file| file.known_hosts).unwrap_or_default();
+    let known_hosts = match app.known_hosts.load() {
+        Ok(file) => file.known_hosts,
+        Err(damage) => {
+            return names
+                .into_iter()
+                .map(|name| (name.clone(), Err(PeerError::Untrusted(damage.to_string()))))
+                .collect();
+        }
+    };
     // If corosync.conf gives no names, a node goes by its address until it has been connected. The known hosts are stored
     // by name, so such an address has to be traced back to the name that resolves to it.
     let needs_addresses =

@@ -14,6 +14,16 @@ use tokio::time::Instant;
 
 /// Sends one request to one host, trying its addresses in order. A 400 is [`PeerError::Refused`].
 pub async fn send(app: &App, name: &str, host: &Host, request: &PeerRequest) -> Result<String, PeerError> {
+    send_seeing_certificate(app, name, host, request).await.map(|(text, _)| text)
+}
+
+/// Like [`send`], but also returns the fingerprint of the certificate that was accepted.
+pub async fn send_seeing_certificate(
+    app: &App,
+    name: &str,
+    host: &Host,
+    request: &PeerRequest,
+) -> Result<(String, Option<String>), PeerError> {
     let deadline = Instant::now() + request.timeout;
     let remaining = || deadline.saturating_duration_since(Instant::now());
     let mut last_error = PeerError::TimedOut(request.timeout);
@@ -49,7 +59,7 @@ async fn send_to(
     destination: &Destination,
     request: &PeerRequest,
     timeout: Duration,
-) -> Result<String, PeerError> {
+) -> Result<(String, Option<String>), PeerError> {
     let trust =
         Trust::new(host.cert_sha256.as_deref(), app.paths.site_authorities(), name, &destination.addr);
     let (client, certificate_to_pin) = if host.cert_sha256.is_some() {
@@ -71,13 +81,14 @@ async fn send_to(
         .map_err(|error| classify(&error, request.timeout))?;
     let status = response.status().as_u16();
     let text = read_body(response, request.timeout).await?;
+    let seen = certificate_to_pin.and_then(|seen| seen.take());
     if status == 200
-        && let Some(fingerprint) = certificate_to_pin.and_then(|seen| seen.take())
+        && let Some(fingerprint) = &seen
     {
-        app.known_hosts.pin(name, &host.token, &fingerprint);
+        app.known_hosts.pin(name, &host.token, fingerprint);
     }
     match status {
-        200 => Ok(text),
+        200 => Ok((text, seen.or_else(|| host.cert_sha256.clone()))),
         400 => Err(PeerError::Refused(text)),
         401 => Err(PeerError::NotAuthenticated),
         403 => Err(PeerError::Denied),

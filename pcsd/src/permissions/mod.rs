@@ -5,7 +5,10 @@
 
 mod file;
 
-pub use file::{List, change, import, is_newer, list, text, write};
+pub use file::{
+    EDITED_FIX, List, change, compare, damage, edited, granted_by_both, import, list, merge, offer, parse,
+    text,
+};
 pub use rhapsody_ops::Permission;
 
 use crate::auth::{self, User};

@@ -1,18 +1,20 @@
-//! Keeps the secrets of all nodes equal. Nodes merge their records, so one that was off or is new catches up by itself.
+//! Sends the secrets to other nodes, and tracks which nodes lack one that the configuration needs.
 
+mod files;
 pub mod store;
 
 use crate::app::App;
 use crate::auth::User;
 use crate::cluster_files;
-use crate::peers::{self, PeerError};
+use crate::peers::{self, PeerError, Responses};
+use crate::replication::{self, Kind, Occasion, Records};
 use rhapsody_agents_run::local_secrets::PLACEHOLDER;
 use rhapsody_cib::Cib;
 use rhapsody_conf::Conf;
 use rhapsody_host::Paths;
 use rhapsody_ops::resource::tree;
 use rhapsody_rest::files::ConfOf;
-use rhapsody_rest::secrets::{SecretName, SecretRecords};
+use rhapsody_rest::secrets::{SecretName, SecretRecord, SecretRecords};
 use rhapsody_rest::{CLUSTER_COROSYNC, SECRET_EXCHANGE};
 use rhapsody_status::Warning;
 use std::collections::BTreeMap;
@@ -22,8 +24,6 @@ use store::Store;
 
 /// The timeout for each node in an exchange.
 pub const EXCHANGE_TIMEOUT: Duration = Duration::from_secs(10);
-/// The time between two exchanges in the background.
-const INTERVAL: Duration = Duration::from_secs(10);
 
 pub struct Secrets {
     store: Mutex<Store>,
@@ -40,28 +40,9 @@ impl Secrets {
         self.store.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// This node's records and the names of its secrets, for an exchange.
-    pub fn offer(&self) -> anyhow::Result<SecretRecords> {
-        let store = self.store();
-        Ok(SecretRecords { records: store.records()?, present: store.names() })
-    }
-
-    /// Whether this node has any secret, or the record of a deleted one. False if the index cannot be read.
+    /// Whether this node has any secret, or the record of a deleted one.
     pub fn are_used(&self) -> bool {
-        self.offer().is_ok_and(|local| !local.records.is_empty() || !local.present.is_empty())
-    }
-
-    /// Merges the records that a peer has sent. If that adds or removes a secret here, the peer has probably sent the same
-    /// change to the other nodes. `names_by_peer` is then cleared until the next exchange, so that the status does not
-    /// warn about missing secrets on the basis of outdated lists.
-    pub fn receive(&self, received: SecretRecords) -> anyhow::Result<()> {
-        let mut store = self.store();
-        let before = store.names();
-        store.merge(received.records)?;
-        if store.names() != before {
-            self.names_by_peer().clear();
-        }
-        Ok(())
+        self.store().is_used()
     }
 
     fn names_by_peer(&self) -> MutexGuard<'_, BTreeMap<String, Vec<SecretName>>> {
@@ -69,30 +50,73 @@ impl Secrets {
     }
 }
 
+fn encode(app: &App, records: &Records) -> SecretRecords {
+    let record = |(key, record): (&String, &replication::Record)| {
+        let value = record.value.as_str().map(str::to_owned);
+        Some(SecretRecord { name: store::name_of(key)?, version: record.version, value })
+    };
+    SecretRecords {
+        records: records.iter().filter_map(record).collect(),
+        present: app.secrets.store().names(),
+    }
+}
+
+/// Drops an empty value: `cibsecret sync` on a node of 0.3.0 sends one for a damaged file.
+fn decode(records: Vec<SecretRecord>) -> Records {
+    let usable = records
+        .into_iter()
+        .filter(|record| record.value.as_deref() != Some("") && store::check_name(&record.name).is_ok());
+    usable.map(|record| store::record(&record.name, record.version, record.value)).collect()
+}
+
+/// Sends records to the nodes, and returns theirs.
+pub async fn trade(
+    app: &Arc<App>,
+    nodes: &[String],
+    offer: &Records,
+    timeout: Duration,
+) -> Responses<Records> {
+    let request = encode(app, offer);
+    let responses = peers::call_all(app, nodes, SECRET_EXCHANGE, &request, &User::superuser(), timeout).await;
+    let mut names_by_peer = app.secrets.names_by_peer();
+    names_by_peer.retain(|node, _| nodes.contains(node));
+    let mut unpack = |node: &String, SecretRecords { records, present }| {
+        names_by_peer.insert(node.clone(), present);
+        decode(records)
+    };
+    responses
+        .into_iter()
+        .map(|(node, response)| (node.clone(), response.map(|theirs| unpack(&node, theirs))))
+        .collect()
+}
+
+/// Stores the records that a peer has sent, and returns this node's.
+///
+/// If that adds or removes a secret here, the peer has probably sent the same change to the other nodes. `names_by_peer` is
+/// then cleared until the next exchange, so that the status does not warn on the basis of outdated lists.
+pub fn respond(app: &App, received: SecretRecords) -> anyhow::Result<SecretRecords> {
+    let before = app.secrets.store().names();
+    replication::receive(app, Kind::Secrets, &decode(received.records))?;
+    let records = app.secrets.store().records()?;
+    let response = encode(app, &records);
+    if response.present != before {
+        app.secrets.names_by_peer().clear();
+    }
+    Ok(response)
+}
+
 /// Exchanges records with all other nodes, and returns those that were not reached. A node that was removed from the
 /// cluster deletes its distributed secrets instead.
 pub async fn exchange(app: &Arc<App>, timeout: Duration) -> anyhow::Result<Vec<(String, PeerError)>> {
-    let nodes = cluster_files::other_names(app);
-    if was_removed(app, &nodes, timeout).await {
+    if was_removed(app, &cluster_files::other_names(app), timeout).await {
         app.secrets.store().remove_distributed()?;
         return Ok(Vec::new());
     }
-    let local = app.secrets.offer()?;
-    let responses = peers::call_all(app, &nodes, SECRET_EXCHANGE, &local, &User::superuser(), timeout).await;
-    let mut missed = Vec::new();
-    for (node, response) in responses {
-        match response {
-            // This host may have left the cluster while it waited.
-            Ok(_) if !app.paths.corosync_conf().exists() => {}
-            Ok(received) => {
-                app.secrets.store().merge(received.records)?;
-                app.secrets.names_by_peer().insert(node, received.present);
-            }
-            Err(error) => missed.push((node, error)),
-        }
-    }
-    app.secrets.names_by_peer().retain(|node, _| nodes.contains(node));
-    Ok(missed)
+    // A failure leaves the damage, which has a finding, and must not hold up the other secrets.
+    let _ = app.secrets.store().restore_checksums();
+    replication::exchange(app, Kind::Secrets, &Records::new(), Occasion::Command, timeout)
+        .await
+        .map(replication::failures)
 }
 
 /// Whether this node was removed from the cluster while it was off. That is assumed if it has no quorum, at least one
@@ -118,19 +142,6 @@ async fn was_removed(app: &Arc<App>, nodes: &[String], timeout: Duration) -> boo
             && listed.iter().all(|node| node.name != name)
     };
     !peer_confs.is_empty() && peer_confs.iter().all(is_newer_without_this_node)
-}
-
-/// Exchanges the secrets periodically. After the first exchange, a cluster without secrets has no such traffic.
-pub async fn keep_synchronized(app: Arc<App>) {
-    let mut is_first = true;
-    loop {
-        if (std::mem::take(&mut is_first) || app.secrets.are_used())
-            && let Err(error) = exchange(&app, EXCHANGE_TIMEOUT).await
-        {
-            tracing::error!("cannot synchronize the secrets: {error:#}");
-        }
-        tokio::time::sleep(INTERVAL).await;
-    }
 }
 
 /// The secrets that a configuration refers to.

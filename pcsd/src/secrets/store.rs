@@ -8,19 +8,19 @@
 //!   every change with quorum, however old.
 //! - A value that was restored from a backup on one node has version 0, and loses against both.
 
+use super::files::SecretFiles;
+use crate::replication::{self, Record, Records, Replica, merge};
 use anyhow::{Context, Result, ensure};
-use rhapsody_cib::digest::md5_hex;
+use rhapsody_agents_run::local_secrets::CHECKSUM_SUFFIX;
 use rhapsody_engine::files::names_in;
+use rhapsody_host::state::{self, Damage, StateFile};
 use rhapsody_host::{Paths, files, format};
-use rhapsody_rest::secrets::{SecretName, SecretRecord};
+use rhapsody_rest::secrets::SecretName;
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 use std::collections::BTreeMap;
-use std::os::unix::fs::PermissionsExt;
-use std::path::{Path, PathBuf};
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::path::PathBuf;
 
-/// Turns the name of a secret's file into that of the file with its MD5 checksum.
-const CHECKSUM_SUFFIX: &str = ".sign";
 /// The limit for a resource's id and a parameter's name, each of which becomes the name of a file.
 const NAME_BYTES_MAX: usize = 200;
 /// Pacemaker 2.1 cannot load a longer value.
@@ -28,11 +28,23 @@ const VALUE_BYTES_MAX: usize = 254;
 /// Separates the versions of changes with quorum from those without. In microseconds it is a time in the year 2001.
 const QUORATE_VERSION_MIN: u64 = 1_000_000_000_000_000;
 
-#[derive(Clone, Copy, Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 struct Version {
     number: u64,
-    /// Deletions are recorded, because a node that was off would otherwise bring the secret back.
     deleted: bool,
+    /// The checksum of the record. A node of 0.3.0 writes none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    checksum: Option<String>,
+}
+
+type Versions = BTreeMap<SecretName, Version>;
+
+impl Version {
+    /// Whether `value` is the one that was distributed; `None` if there is no checksum to tell.
+    fn matches(&self, name: &SecretName, value: Option<&str>) -> Option<bool> {
+        let (key, record) = record(name, self.number, value.map(str::to_owned));
+        self.checksum.as_ref().map(|checksum| *checksum == record.checksum(&key))
+    }
 }
 
 /// The file that has the version of each distributed secret.
@@ -48,16 +60,14 @@ pub struct Store {
     index: PathBuf,
 }
 
-/// The two files of one secret.
-struct SecretFiles {
-    value: PathBuf,
-    checksum: PathBuf,
+/// A secret as a replicated record, with its key.
+pub fn record(name: &SecretName, version: u64, value: Option<String>) -> (String, Record) {
+    (format!("{}/{}", name.resource, name.parameter), Record { version, value: json!(value) })
 }
 
-impl SecretFiles {
-    fn exist(&self) -> bool {
-        self.value.exists() && self.checksum.exists()
-    }
+pub fn name_of(key: &str) -> Option<SecretName> {
+    key.split_once('/')
+        .map(|(resource, parameter)| SecretName { resource: resource.into(), parameter: parameter.into() })
 }
 
 /// Refuses a name that is not safe as a path, or that would collide with a checksum's file.
@@ -94,11 +104,7 @@ impl Store {
 
     fn files(&self, name: &SecretName) -> Result<SecretFiles> {
         check_name(name)?;
-        let directory = self.directory.join(&name.resource);
-        Ok(SecretFiles {
-            value: directory.join(&name.parameter),
-            checksum: directory.join(format!("{}{CHECKSUM_SUFFIX}", name.parameter)),
-        })
+        Ok(SecretFiles::new(&self.directory, name))
     }
 
     /// The names of all secrets on this node, including those that pcsd did not write.
@@ -114,38 +120,97 @@ impl Store {
         names
     }
 
-    /// The value, whether or not it matches its checksum.
-    pub fn value(&self, name: &SecretName) -> Result<String> {
-        first_line(&self.files(name)?.value)
+    pub fn is_used(&self) -> bool {
+        self.versions().is_ok_and(|versions| !versions.is_empty()) || !self.names().is_empty()
     }
 
-    /// The value, if it matches its checksum.
+    /// Reads a secret. It is intact if it matches the checksum of its record or that of Pacemaker, or has neither.
+    fn read(&self, name: &SecretName, version: Option<&Version>) -> StateFile<String> {
+        let files = SecretFiles::new(&self.directory, name);
+        files.read_value().and_then(|value| {
+            let is_distributed = version
+                .filter(|version| !version.deleted)
+                .and_then(|version| version.matches(name, Some(&value)));
+            match (is_distributed, files.matches_checksum(&value)) {
+                (Some(true), _) | (_, Some(true)) => Ok(value),
+                _ if value.is_empty() => Err(Damage::invalid(files.path(), "it is empty")),
+                (None, None) => Ok(value),
+                _ => Err(Damage::invalid(files.path(), "it does not match its checksum")),
+            }
+        })
+    }
+
+    /// The value, unless it is damaged.
+    pub fn value(&self, name: &SecretName) -> Result<String> {
+        let files = self.files(name)?;
+        let value = self.read(name, self.versions().unwrap_or_default().get(name)).into_result()?;
+        value.with_context(|| format!("{} does not exist", files.path().display()))
+    }
+
+    /// The value, if Pacemaker's checksum confirms it.
     pub fn verified(&self, name: &SecretName) -> Result<String> {
-        let paths = self.files(name)?;
-        let value = first_line(&paths.value)?;
+        let (files, value) = (self.files(name)?, self.value(name)?);
         ensure!(
-            first_line(&paths.checksum)? == md5_hex(value.as_bytes()),
+            files.matches_checksum(&value) == Some(true),
             "{} does not match its checksum",
-            paths.value.display()
+            files.path().display()
         );
         Ok(value)
     }
 
-    /// Returns the records to offer to other nodes. Files that pcsd did not write are left out, because they may differ
-    /// between nodes on purpose. So is a secret whose files are missing or fail their checksum, so that the damage does
-    /// not spread.
-    pub fn records(&self) -> Result<Vec<SecretRecord>> {
-        let record = |(name, version): (SecretName, Version)| {
-            let value = if version.deleted { None } else { Some(self.verified(&name).ok()?) };
-            Some(SecretRecord { name, version: version.number, value })
-        };
-        Ok(self.versions()?.into_iter().filter_map(record).collect())
+    /// The damaged secrets, and the index if it is damaged.
+    pub fn damage(&self) -> Vec<Damage> {
+        let versions = self.versions().unwrap_or_default();
+        let secrets =
+            self.names().into_iter().filter_map(|name| self.read(&name, versions.get(&name)).damage());
+        secrets.chain(self.read_index().damage()).collect()
+    }
+
+    /// Files that pcsd did not write are left out, because they may differ between nodes on purpose.
+    fn replica(&self, versions: &Versions) -> Replica {
+        let mut replica = Replica::default();
+        for (name, version) in versions {
+            let stored =
+                if version.deleted { Ok(None) } else { self.read(name, Some(version)).into_result() };
+            let is_present = matches!(stored, Ok(Some(_)));
+            let (key, record) = record(name, version.number, stored.unwrap_or_default());
+            let value = record.value.as_str();
+            let is_signed =
+                |value| SecretFiles::new(&self.directory, name).matches_checksum(value) == Some(true);
+            match version.matches(name, value) {
+                _ if !version.deleted && !is_present => replica.add_damaged(key, version.number),
+                Some(true) => drop(replica.records.insert(key, record)),
+                None if value.is_none_or(is_signed) => drop(replica.records.insert(key, record)),
+                Some(false) if is_present => replica.add_edited(key, version.number),
+                _ => replica.add_damaged(key, version.number),
+            }
+        }
+        replica
+    }
+
+    /// The records to offer to other nodes.
+    pub fn records(&self) -> Result<Records> {
+        Ok(self.replica(&self.versions()?).records)
+    }
+
+    /// Rewrites each of Pacemaker's checksums that is damaged or missing, if the record's checksum confirms the value.
+    pub fn restore_checksums(&mut self) -> Result<()> {
+        for (name, version) in self.versions()? {
+            let files = self.files(&name)?;
+            if let StateFile::Intact(value) = files.read_value()
+                && version.matches(&name, Some(&value)) == Some(true)
+                && files.matches_checksum(&value) != Some(true)
+            {
+                files.write(&value, false)?;
+            }
+        }
+        Ok(())
     }
 
     /// Sets a secret, or deletes it if `value` is `None`, on a node with quorum. If two nodes change the same secret
     /// before they exchange their records, the later change by their clocks wins.
     pub fn put(&mut self, name: &SecretName, value: Option<String>) -> Result<()> {
-        self.put_at(now_us(), name, value)
+        self.put_at(replication::version_now(), name, value)
     }
 
     /// Sets or deletes a secret without quorum, as on the first node of a new cluster. Fails if this node has a value
@@ -157,99 +222,92 @@ impl Store {
             None => !self.names().contains(name),
         };
         ensure!(is_replaceable, "this node has no quorum, so it cannot replace or delete a secret");
-        self.put_at(now_us() / 1000, name, value)
+        self.put_at(replication::version_now() / 1000, name, value)
     }
 
     /// Restores a secret from a backup on one node. It gets the lowest version, so any other node's value replaces it.
     pub fn restore_from_backup(&mut self, name: &SecretName, value: &str) -> Result<()> {
-        let mut versions = self.versions()?;
-        self.write(name, Some(value))?;
-        versions.insert(name.clone(), Version { number: 0, deleted: false });
-        self.write_index(&versions)
-    }
-
-    fn write_index(&self, versions: &BTreeMap<SecretName, Version>) -> Result<()> {
-        let index =
-            Index { format_version: format::CURRENT, versions: versions.clone().into_iter().collect() };
-        files::write_whole(&self.index, &serde_json::to_vec(&index)?, 0o600)
-            .with_context(|| format!("cannot write {}", self.index.display()))
+        self.store(Records::from([record(name, 0, Some(value.to_owned()))]))
     }
 
     /// Stores a change with the version `now`, or just above the previous one if the clock is behind that.
     fn put_at(&mut self, now: u64, name: &SecretName, value: Option<String>) -> Result<()> {
-        let version = self.versions()?.get(name).map_or(now, |old| now.max(old.number.saturating_add(1)));
-        self.merge(vec![SecretRecord { name: name.clone(), version, value }])
+        check_name(name)?;
+        let versions = self.versions()?;
+        // If the index cannot be written, fail before the value has changed.
+        self.write_index(&versions)?;
+        let version = versions.get(name).map_or(now, |old| now.max(old.number.saturating_add(1)));
+        self.store(Records::from([record(name, version, value)]))
     }
 
-    /// Stores each record that is unknown here or has a higher version. A record with the same version is stored only if
-    /// this node has lost its files, which it thereby restores.
-    pub fn merge(&mut self, records: Vec<SecretRecord>) -> Result<()> {
+    /// Stores what is new in `theirs`, and returns whether there was any. A damaged index is replaced.
+    pub fn merge(&mut self, theirs: &Records) -> Result<bool> {
+        let replica = self.replica(&self.versions()?);
+        let mut news = replica.news(theirs, merge::either);
+        // Two values of one version were restored or edited on their nodes, and each is the only copy.
+        news.retain(|key, new| replica.records.get(key).is_none_or(|own| own.version < new.version));
+        let has_news = !news.is_empty();
+        self.store(news)?;
+        if self.read_index().damage().is_some() {
+            self.write_index(&Versions::new())?;
+        }
+        Ok(has_news)
+    }
+
+    fn store(&self, records: Records) -> Result<()> {
+        if records.is_empty() {
+            return Ok(());
+        }
         let mut versions = self.versions()?;
-        for SecretRecord { name, version, value } in records {
-            let is_lost = value.is_some() && !self.files(&name)?.exist();
-            let is_adopted = match versions.get(&name) {
-                Some(local) => version > local.number || (version == local.number && is_lost),
-                None => true,
-            };
-            if is_adopted {
-                self.write(&name, value.as_deref())?;
-                versions.insert(name, Version { number: version, deleted: value.is_none() });
-                self.write_index(&versions)?;
+        let distributed = self.replica(&versions).records;
+        for (key, record) in records {
+            let name = name_of(&key).context("a secret has no name")?;
+            let files = self.files(&name)?;
+            match record.value.as_str() {
+                Some(value) => files.write(value, !distributed.contains_key(&key))?,
+                None => files.remove()?,
             }
+            let checksum = Some(record.checksum(&key));
+            versions
+                .insert(name, Version { number: record.version, deleted: record.value.is_null(), checksum });
+            self.write_index(&versions)?;
         }
         Ok(())
     }
 
     /// Removes the files of all distributed secrets, when this node leaves the cluster.
     pub fn remove_distributed(&mut self) -> Result<()> {
-        self.versions()?.keys().try_for_each(|name| self.write(name, None))
+        self.versions()?.keys().try_for_each(|name| self.files(name)?.remove())
     }
 
-    /// Writes the files of a secret, or removes them if `value` is `None`.
-    fn write(&self, name: &SecretName, value: Option<&str>) -> Result<()> {
-        let paths = self.files(name)?;
-        let result = match value {
-            Some(value) => self.write_files(&paths, value),
-            None => files::remove(&paths.value).and(files::remove(&paths.checksum)).map(drop),
-        };
-        result.with_context(|| format!("cannot write {}", paths.value.display()))
+    fn read_index(&self) -> StateFile<Versions> {
+        StateFile::read_json(&self.index, format::CURRENT).and_then(|index: Index| {
+            let has_valid_names = index.versions.iter().all(|(name, _)| check_name(name).is_ok());
+            has_valid_names
+                .then(|| index.versions.into_iter().collect())
+                .ok_or_else(|| Damage::invalid(&self.index, "a name is not valid"))
+        })
     }
 
-    fn write_files(&self, paths: &SecretFiles, value: &str) -> std::io::Result<()> {
-        files::write_whole(&paths.value, format!("{value}\n").as_bytes(), 0o600)?;
-        files::write_whole(&paths.checksum, format!("{}\n", md5_hex(value.as_bytes())).as_bytes(), 0o600)?;
-        std::fs::set_permissions(&self.directory, PermissionsExt::from_mode(0o700))
-    }
-
-    /// Reads the index. A damaged one is set aside, and counts as empty.
-    fn versions(&self) -> Result<BTreeMap<SecretName, Version>> {
-        let context = || format!("cannot read {}", self.index.display());
-        let Some(bytes) = files::read_optional(&self.index).with_context(context)? else {
-            return Ok(BTreeMap::new());
-        };
-        format::check_json(&bytes, format::CURRENT).with_context(context)?;
-        match serde_json::from_slice::<Index>(&bytes) {
-            Ok(index) => Ok(index.versions.into_iter().collect()),
-            Err(error) => {
-                let aside = files::set_aside(&self.index);
-                tracing::error!(
-                    "{}: {error}; it is kept as {}, and other nodes will restore it",
-                    context(),
-                    aside.display()
-                );
-                Ok(BTreeMap::new())
-            }
+    /// With a damaged index, no version is known. The files then count as this node's own, until other nodes send theirs.
+    fn versions(&self) -> Result<Versions> {
+        match self.read_index().into_result() {
+            Err(damage) if !damage.is_replaceable() => Err(damage.into()),
+            versions => Ok(versions.unwrap_or_default().unwrap_or_default()),
         }
     }
-}
 
-fn now_us() -> u64 {
-    SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |time| time.as_micros() as u64)
-}
-
-fn first_line(path: &Path) -> Result<String> {
-    let text = std::fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()))?;
-    Ok(text.lines().next().unwrap_or_default().trim_end().to_owned())
+    fn write_index(&self, versions: &Versions) -> Result<()> {
+        let index =
+            Index { format_version: format::CURRENT, versions: versions.clone().into_iter().collect() };
+        let write = if self.read_index().damage().is_some() {
+            state::replace_keeping_old
+        } else {
+            files::write_whole
+        };
+        write(&self.index, &serde_json::to_vec(&index)?, 0o600)
+            .with_context(|| format!("cannot write {}", self.index.display()))
+    }
 }
 
 #[cfg(test)]
@@ -269,7 +327,7 @@ mod tests {
         let of_others = store.records().unwrap();
         store.restore_from_backup(&password, "spring").unwrap();
         assert_eq!(store.verified(&password).unwrap(), "spring");
-        store.merge(of_others).unwrap();
+        store.merge(&of_others).unwrap();
         assert_eq!(store.verified(&password).unwrap(), "autumn");
     }
 
@@ -280,12 +338,12 @@ mod tests {
         let password = name("db", "password");
         store.put(&password, Some("pä ss".into())).unwrap();
         let stale = store.records().unwrap();
-        files::remove(&store.files(&password).unwrap().value).unwrap();
+        files::remove(store.files(&password).unwrap().path()).unwrap();
         assert!(store.records().unwrap().is_empty());
-        store.merge(stale.clone()).unwrap();
+        store.merge(&stale).unwrap();
         assert_eq!(store.verified(&password).unwrap(), "pä ss");
         store.put(&password, None).unwrap();
-        store.merge(stale).unwrap();
+        store.merge(&stale).unwrap();
         assert!(store.names().is_empty());
     }
 
@@ -298,11 +356,72 @@ mod tests {
         alone.put_without_quorum(&password, Some("typo".into())).unwrap();
         alone.put_without_quorum(&password, Some("draft".into())).unwrap();
         assert_eq!(alone.verified(&password).unwrap(), "draft");
-        quorate.merge(alone.records().unwrap()).unwrap();
-        alone.merge(quorate.records().unwrap()).unwrap();
+        quorate.merge(&alone.records().unwrap()).unwrap();
+        alone.merge(&quorate.records().unwrap()).unwrap();
         assert!(alone.put_without_quorum(&password, Some("minority".into())).is_err());
         assert!(alone.put_without_quorum(&password, None).is_err());
         assert_eq!([quorate, alone].map(|store| store.verified(&password).unwrap()), ["real", "real"]);
+    }
+
+    /// A store with the secret `db/password`, the path of its file, and its records as other nodes have them.
+    fn with_password() -> (tempfile::TempDir, Store, PathBuf, Records) {
+        let temp = tempfile::tempdir().unwrap();
+        let mut store = Store::new(&Paths::below(temp.path()));
+        store.put(&name("db", "password"), Some("tiger".into())).unwrap();
+        let (file, records) = (store.directory.join("db/password"), store.records().unwrap());
+        (temp, store, file, records)
+    }
+
+    #[test]
+    fn a_damaged_secret_is_neither_used_nor_offered_and_is_kept_when_it_is_restored() {
+        let (_temp, mut store, file, of_others) = with_password();
+        let password = name("db", "password");
+        for damaged in [&b""[..], b"tig", b"lion\n", b"\xff"] {
+            std::fs::write(&file, damaged).unwrap();
+            assert!(store.value(&password).is_err() && store.records().unwrap().is_empty());
+            assert_eq!(store.damage().len(), 1);
+            assert!(store.merge(&of_others).unwrap());
+            assert_eq!(store.verified(&password).unwrap(), "tiger");
+        }
+        let contents = || {
+            file.parent()
+                .unwrap()
+                .read_dir()
+                .unwrap()
+                .map(|entry| std::fs::read(entry.unwrap().path()).unwrap())
+        };
+        assert!(contents().any(|bytes| bytes == b"lion\n") && store.names().len() == 1);
+        store.put(&password, None).unwrap();
+        assert_eq!(contents().count(), 0);
+    }
+
+    #[test]
+    fn a_damaged_checksum_is_restored_and_a_signed_edit_stays_on_its_node() {
+        let (_temp, mut store, file, of_others) = with_password();
+        let password = name("db", "password");
+        std::fs::write(file.with_extension("sign"), "").unwrap();
+        store.restore_checksums().unwrap();
+        assert_eq!(store.verified(&password).unwrap(), "tiger");
+        store.files(&password).unwrap().write("lion", false).unwrap();
+        assert!(
+            !store.merge(&of_others).unwrap()
+                && store.records().unwrap().is_empty()
+                && store.damage().is_empty()
+        );
+        assert_eq!(store.verified(&password).unwrap(), "lion");
+    }
+
+    #[test]
+    fn an_index_without_checksums_opens_whole_and_a_damaged_one_is_fetched_again() {
+        let (_temp, mut store, _, of_others) = with_password();
+        let version = json!({"number": of_others["db/password"].version, "deleted": false});
+        let of_0_3_0 = json!({"format_version": 1, "versions": [[name("db", "password"), version]]});
+        std::fs::write(&store.index, of_0_3_0.to_string()).unwrap();
+        assert_eq!(store.records().unwrap(), of_others);
+        std::fs::write(&store.index, "{").unwrap();
+        assert!(store.records().unwrap().is_empty() && store.damage().len() == 1);
+        store.merge(&of_others).unwrap();
+        assert_eq!((store.records().unwrap(), store.damage()), (of_others, Vec::new()));
     }
 
     #[test]

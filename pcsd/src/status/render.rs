@@ -79,6 +79,8 @@ impl Inputs {
         if acl_filter::count_elements(&cib) < element_count {
             status.seen_in_part();
         } else {
+            // The path of a secret names its resource.
+            status.warnings.extend(crate::state_files::warnings(app));
             status.warnings.extend(self.readiness_warning.take());
         }
         if self.options.as_pcs {

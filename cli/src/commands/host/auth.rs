@@ -40,7 +40,8 @@ fn store_token(context: &mut Context, hosts: &Hosts, token: &str) -> Done {
         .map(|(name, dest_list)| (name.clone(), Addresses { dest_list: dest_list.clone() }))
         .collect();
     let request = AuthToken { hosts, token: token.to_owned() };
-    context.run(rest::HOST_AUTH_TOKEN, &request)
+    let call = if context.options.force() { rest::HOST_AUTH_TOKEN_FORCED } else { rest::HOST_AUTH_TOKEN };
+    context.run(call, &request)
 }
 
 /// Logs in from this process, and stores the tokens in the calling user's own known-hosts file. With `force`, a host may

@@ -4,6 +4,7 @@ use super::{ByHash, Token, TokenHash};
 use crate::auth::{SUPERUSER, standing};
 use crate::settings;
 use anyhow::Context;
+use rhapsody_host::state::{Damage, StateFile};
 use rhapsody_host::{Paths, files, format, unix_seconds};
 use rhapsody_tls::hex;
 use serde::{Deserialize, Serialize};
@@ -14,7 +15,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 #[derive(Serialize, Deserialize)]
 struct OnDisk {
     #[serde(default)]
-    format_version: u32,
+    format_version: Option<u32>,
     tokens: Vec<StoredToken>,
     /// The checksum of `tokens` as compact JSON.
     sha256: String,
@@ -37,22 +38,28 @@ pub(super) struct Contents {
     pub(super) is_format_0: bool,
 }
 
+/// Reads the tokens, and the format if the file names it.
+pub(super) fn load(path: &Path) -> StateFile<(ByHash, Option<u32>)> {
+    StateFile::read_json(path, format::CURRENT).and_then(|file: OnDisk| {
+        let format_version = file.format_version;
+        let by_hash = parse(file).ok_or_else(|| Damage::invalid(path, "it does not match its checksum"))?;
+        Ok((by_hash, format_version))
+    })
+}
+
 /// Reads the file. A missing one has no tokens, and neither has a damaged one, which is set aside.
 pub(super) fn read(path: &Path) -> anyhow::Result<Contents> {
-    let bytes = files::read_optional(path).with_context(|| format!("cannot read {}", path.display()))?;
-    let format_version = format::check_json(bytes.as_deref().unwrap_or_default(), format::CURRENT)
-        .with_context(|| format!("cannot use {}", path.display()))?;
-    let by_hash = match bytes {
-        None => ByHash::new(),
-        Some(bytes) => parse(&bytes).unwrap_or_else(|| {
+    let (by_hash, format_version) = match load(path).into_result() {
+        Ok(contents) => contents.unwrap_or_default(),
+        Err(damage) if damage.is_replaceable() => {
             let aside = files::set_aside(path);
             tracing::error!(
-                "{} is damaged and was moved to {}; all hosts and users must authenticate again",
-                path.display(),
+                "{damage}; it was moved to {}, and all hosts and users must authenticate again",
                 aside.display()
             );
-            ByHash::new()
-        }),
+            Default::default()
+        }
+        Err(damage) => return Err(damage.into()),
     };
     // A missing `format_version` does not prove format 0, because some files of format 1 lack it too. A token with a
     // `standing` rules format 0 out. A file of format 1 that has only hosts' tokens is taken for format 0, which
@@ -64,8 +71,7 @@ pub(super) fn read(path: &Path) -> anyhow::Result<Contents> {
 }
 
 /// Returns `None` if the file is malformed or its checksum is wrong.
-fn parse(bytes: &[u8]) -> Option<ByHash> {
-    let file: OnDisk = serde_json::from_slice(bytes).ok()?;
+fn parse(file: OnDisk) -> Option<ByHash> {
     if checksum(&file.tokens).ok()? != file.sha256 {
         return None;
     }
@@ -106,7 +112,7 @@ pub(super) fn to_stored(by_hash: &ByHash) -> Vec<StoredToken> {
 pub(super) fn write(path: &Path, mut tokens: Vec<StoredToken>) -> anyhow::Result<()> {
     tokens.sort_by(|a, b| (a.created, &a.sha256).cmp(&(b.created, &b.sha256)));
     let sha256 = checksum(&tokens)?;
-    let bytes = serde_json::to_vec_pretty(&OnDisk { format_version: format::CURRENT, tokens, sha256 })?;
+    let bytes = serde_json::to_vec_pretty(&OnDisk { format_version: Some(format::CURRENT), tokens, sha256 })?;
     files::write_whole(path, &bytes, 0o600).with_context(|| format!("cannot write {}", path.display()))
 }
 

@@ -13,6 +13,19 @@ pub async fn list(ctx: &Ctx, _: Nothing) -> Done<Checkpoints> {
     Ok(Checkpoints { checkpoints: stored })
 }
 
+/// Returns the numbers of the checkpoints that cannot be read. It reads all of them, so the list does not.
+pub async fn damaged(ctx: &Ctx, _: Nothing) -> Done<Vec<u64>> {
+    let (checkpoints, app) = (list(ctx, Nothing {}).await?.checkpoints, ctx.app.clone());
+    let is_damaged = move |number: &u64| match app.engine().checkpoint(*number) {
+        // Pacemaker's files carry no checksum.
+        Ok(Some(xml)) => app.engine().capabilities().external_daemons && Cib::parse(&xml).is_err(),
+        Ok(None) => false,
+        Err(_) => true,
+    };
+    let check = move || checkpoints.iter().map(|checkpoint| checkpoint.number).filter(is_damaged).collect();
+    tokio::task::spawn_blocking(check).await.map_err(|_| ctx.stop(messages::internal_error()))
+}
+
 /// Returns the CIB of a checkpoint, filtered for the user.
 pub async fn get(ctx: &Ctx, params: CheckpointOf) -> Done<String> {
     let number = params.number;

@@ -75,8 +75,9 @@ async fn obstacles(app: &App, target: EngineKind, xml: &str) -> anyhow::Result<V
     let mut obstacles = target.obstacles(cib, cluster_files::own_name(app)).await?;
     let store = app.secrets.store();
     // Only the secrets that this node has a value for are verified.
+    let present = store.names();
     let unusable =
-        secrets.iter().filter(|name| store.value(name).is_ok()).filter_map(|name| store.verified(name).err());
+        secrets.iter().filter(|name| present.contains(name)).filter_map(|name| store.verified(name).err());
     obstacles.extend(unusable.map(|error| format!("{error:#}; run 'cibsecret sync'")));
     obstacles.extend(quorum_device::switch_obstacle(app, target.capabilities()));
     Ok(obstacles)

@@ -137,9 +137,7 @@ pub fn finished(paths: &Paths) -> anyhow::Result<Finished> {
 
 /// Reads a JSON file, if it exists.
 pub fn read<T: serde::de::DeserializeOwned>(path: &Path) -> anyhow::Result<Option<T>> {
-    let context = || format!("cannot read {}", path.display());
-    let bytes = files::read_optional(path).with_context(context)?;
-    bytes.map(|bytes| serde_json::from_slice(&bytes).with_context(context)).transpose()
+    Ok(rhapsody_host::state::StateFile::read_json(path, u32::MAX).into_result()?)
 }
 
 /// Records the end of the switch, and removes its guard and its state.

@@ -4,7 +4,6 @@ use super::resources::Validations;
 use super::{blocking, spares};
 use crate::app::App;
 use rhapsody_cib::Cib;
-use rhapsody_conf::Conf;
 use rhapsody_engine::{EngineError, VersionKey};
 use rhapsody_procedures::View;
 use rhapsody_readiness::{Evidence, Readiness, ResourceProblem, Scope, Site, Standings};
@@ -74,7 +73,7 @@ impl Cache {
         (is_current && prediction.scope >= scope).then(|| prediction.readiness.clone())
     }
 
-    pub(super) fn clear_prediction(&self) {
+    pub fn clear_prediction(&self) {
         self.cached().prediction = None;
     }
 
@@ -119,10 +118,9 @@ impl Cache {
 
 /// Collects the inputs of a prediction other than the CIB.
 pub(super) async fn site(app: &App) -> Site {
-    let conf = crate::corosync::text(&app.paths).ok().flatten().map(|text| Conf::parse(&text));
-    let now = rhapsody_host::unix_seconds() as i64;
-    let mut site = Site::new(now, conf.as_ref().and_then(|parsed| parsed.as_ref().ok()));
-    site.conf_errors.extend(conf.and_then(Result::err).map(|error| format!("this corosync.conf: {error}")));
+    let mut site =
+        Site::new(rhapsody_host::unix_seconds() as i64, crate::corosync::usable(&app.paths).as_ref());
+    site.file_findings = crate::state_files::findings(app);
     site.expected_votes = app.engine().quorum().await.ok().map(|quorum| quorum.expected_votes);
     let cached = app.readiness.cached();
     let evidence = cached.evidence.clone();

@@ -26,7 +26,7 @@ const PAF_AGENT: &str = "pgsqlms";
 /// Adds the results of all host probes to the evidence.
 pub async fn probe(app: &App, candidates: &[Candidate], evidence: &mut NodeEvidence) {
     let here = cluster_files::own_name(app);
-    let conf = crate::corosync::text(&app.paths).ok().flatten().and_then(|text| Conf::parse(&text).ok());
+    let conf = crate::corosync::usable(&app.paths);
     let ((), name_warnings) = tokio::join!(
         units::probe(app, &here, candidates, evidence),
         unresolvable_names(&here, conf.as_ref())

@@ -27,8 +27,9 @@ use rhapsody_rest::readiness::{Check, CheckChange};
 use rhapsody_status::Warning;
 use std::sync::Arc;
 
-/// The ids of the findings for which the status has a warning of its own.
-const SHOWN_BY_STATUS: [&str; 3] = ["no-quorum", "no-fence-device", "fencing-blocked"];
+/// The codes of the findings for which the status has a warning of its own.
+const SHOWN_BY_STATUS: [&str; 4] =
+    ["no-quorum", "no-fence-device", "fencing-blocked", crate::state_files::DAMAGED];
 
 /// Runs `work` on a blocking thread, and turns a panic into an error.
 async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, EngineError> {
@@ -50,7 +51,7 @@ pub async fn status_warning(app: &App) -> Option<Warning> {
 /// Returns the first unacknowledged error, or `None` if the status already shows that error.
 fn first_problem(readiness: &Readiness) -> Option<String> {
     let first = readiness.findings.iter().find(|finding| finding.error && finding.acknowledged.is_none())?;
-    (!SHOWN_BY_STATUS.contains(&first.id.as_str())).then(|| first.text.clone())
+    (!SHOWN_BY_STATUS.contains(&first.id.split('@').next()?)).then(|| first.text.clone())
 }
 
 /// Requires that the user may see the whole CIB, because the result names resources and constraints.
@@ -77,7 +78,8 @@ pub async fn check(ctx: &Ctx, request: Check) -> Done<Readiness> {
     require_whole_view(ctx).await?;
     let refused = |error| cluster::refused(ctx, &error);
     if request.probe && Access::Needs(Permission::Write).allows(&ctx.user, &ctx.app.paths) {
-        probes::renew(&ctx.app, resources::Depth::Validate).await.map_err(refused)?;
+        let probing = probes::renew(&ctx.app, resources::Depth::Validate);
+        tokio::join!(probing, crate::state_files::refresh(&ctx.app, true)).0.map_err(refused)?;
     }
     if !request.fail.is_empty() {
         return check_combination(ctx, cib::whole(ctx).await?, request.fail).await;

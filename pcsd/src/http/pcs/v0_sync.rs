@@ -5,13 +5,13 @@ use crate::cluster_files::{self, Outcome, Overwrite, Target};
 use crate::http::{Call, Reply};
 use crate::known_hosts::{Host, HostsFile};
 use crate::permissions;
+use crate::replication::{self, Kind};
 use serde::Serialize;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 
-// The names of the two files in pcs's protocol.
-const KNOWN_HOSTS: &str = "known-hosts";
-const SETTINGS: &str = "pcs_settings.conf";
+const KNOWN_HOSTS: &str = crate::known_hosts::FILE_NAME;
+const SETTINGS: &str = permissions::FILE_NAME;
 
 /// Edits the known hosts as `data_json={"known_hosts_add": {..}, "known_hosts_remove": {} or []}` specifies.
 pub async fn known_hosts_change(call: Call) -> Result<Reply, Reply> {
@@ -65,7 +65,7 @@ pub async fn get_sync_capabilities(_call: Call) -> Reply {
     Reply::v0(&json!({"syncable_configs": [SETTINGS, KNOWN_HOSTS]}))
 }
 
-/// Returns both files, if this host is a node of the cluster `cluster_name`.
+/// Returns both files, if this host is a node of the cluster `cluster_name`. The text of a damaged one is null.
 pub async fn get_configs(call: Call) -> Result<Reply, Reply> {
     let Some(name) = cluster_files::cluster_name(&call.app) else {
         return Err(refusal("not_in_cluster"));
@@ -73,15 +73,20 @@ pub async fn get_configs(call: Call) -> Result<Reply, Reply> {
     if name != call.form().get("cluster_name").unwrap_or_default() {
         return Err(refusal("wrong_cluster_name"));
     }
-    let known_hosts = load_known_hosts(&call.app)?;
     let configs = json!({
-        KNOWN_HOSTS: {"type": "file", "text": known_hosts.text()},
+        KNOWN_HOSTS: {"type": "file", "text": call.app.known_hosts.load().ok().map(|file| file.text())},
         SETTINGS: {"type": "file", "text": permissions::text(&call.app.paths).ok()},
     });
-    Ok(Reply::v0(&json!({"status": "ok", "cluster_name": name, "configs": configs})))
+    let mut response = json!({"status": "ok", "cluster_name": name, "configs": configs});
+    if !crate::commands::sync_options::is_on(&call.app.paths) {
+        response["paused"] = json!(true);
+    }
+    Ok(Reply::v0(&response))
 }
 
 /// Stores each file that is newer than this host's, or each with `force`, and returns the outcome for each.
+///
+/// Only Rhapsody sends `merge`. The files' records are then merged with this host's, and an error has a reason.
 pub async fn set_configs(call: Call) -> Result<Reply, Reply> {
     let data = call.form().json("configs").map_err(|_| refusal("bad_json"))?;
     // A host outside of a cluster matches the empty name.
@@ -91,21 +96,27 @@ pub async fn set_configs(call: Call) -> Result<Reply, Reply> {
     }
     let configs = data["configs"].as_object().ok_or_else(|| refusal("bad_json"))?;
     let force = data["force"].as_bool().unwrap_or(false);
+    let merge = data["merge"] == true;
 
-    let mut outcomes = Map::new();
+    let (mut outcomes, mut reasons) = (Map::new(), Map::new());
     for (name, config) in configs {
         let text = config["text"].as_str().unwrap_or_default();
         let outcome = match name.as_str() {
-            KNOWN_HOSTS => store_known_hosts(&call.app, text, force),
-            SETTINGS => store_settings(&call.app, text, force),
-            _ => SyncResult::NotSupported,
+            KNOWN_HOSTS => store_known_hosts(&call.app, text, force, merge),
+            SETTINGS => store_settings(&call.app, text, force, merge),
+            _ => Ok(SyncResult::NotSupported),
         };
-        outcomes.insert(name.clone(), json!(outcome));
+        reasons.extend(outcome.as_ref().err().map(|error| (name.clone(), json!(format!("{error:#}")))));
+        outcomes.insert(name.clone(), json!(outcome.unwrap_or(SyncResult::Error)));
     }
-    Ok(Reply::v0(&json!({"status": "ok", "result": outcomes})))
+    let mut response = json!({"status": "ok", "result": outcomes});
+    if merge {
+        response["reasons"] = Value::Object(reasons);
+    }
+    Ok(Reply::v0(&response))
 }
 
-/// The result of [`set_configs`] for one file. pcs's protocol has no place for the reason of an error.
+/// The result of [`set_configs`] for one file.
 #[derive(Serialize)]
 #[serde(rename_all = "snake_case")]
 enum SyncResult {
@@ -119,25 +130,21 @@ enum SyncResult {
     NotSupported,
 }
 
-fn store_known_hosts(app: &App, text: &str, force: bool) -> SyncResult {
-    let Ok(file) = HostsFile::parse(text) else { return SyncResult::Error };
-    match app.known_hosts.accept(file, force) {
-        Ok(true) => SyncResult::Accepted,
-        Ok(false) => SyncResult::Rejected,
-        Err(_) => SyncResult::Error,
+fn store_known_hosts(app: &App, text: &str, force: bool, merge: bool) -> anyhow::Result<SyncResult> {
+    let file = HostsFile::parse(text)?;
+    if merge {
+        replication::receive(app, Kind::Hosts, &app.known_hosts.restore_from(&file)?)?;
+    } else if !app.known_hosts.accept(file, force)? {
+        return Ok(SyncResult::Rejected);
     }
+    Ok(SyncResult::Accepted)
 }
 
-fn store_settings(app: &App, text: &str, force: bool) -> SyncResult {
-    if serde_json::from_str::<Map<String, Value>>(text).is_err() {
-        return SyncResult::Error;
-    }
+fn store_settings(app: &App, text: &str, force: bool, merge: bool) -> anyhow::Result<SyncResult> {
+    permissions::parse(text.as_bytes())?;
     let overwrite = if force { Overwrite::Anything } else { Overwrite::Older };
-    match Target::Settings.write(app, text.as_bytes(), overwrite) {
-        Ok(Outcome::Created | Outcome::Replaced | Outcome::Unchanged) => SyncResult::Accepted,
-        Ok(Outcome::Conflict) => SyncResult::Rejected,
-        Err(_) => SyncResult::Error,
-    }
+    let outcome = Target::Settings.write(app, text.as_bytes(), overwrite)?;
+    Ok(if outcome == Outcome::Conflict && !merge { SyncResult::Rejected } else { SyncResult::Accepted })
 }
 
 fn load_known_hosts(app: &App) -> Result<HostsFile, Reply> {

@@ -219,10 +219,9 @@ impl Store {
 
 fn load(paths: &Paths) -> Records {
     let path = Store::path(paths);
-    let loaded = files::read_optional(&path)
-        .and_then(|bytes| bytes.map_or(Ok(Records::new()), |bytes| Ok(serde_json::from_slice(&bytes)?)));
-    loaded.unwrap_or_else(|error| {
-        tracing::warn!("cannot read {}, so no service is proven on this node: {error}", path.display());
+    let loaded = rhapsody_host::state::StateFile::read_json(&path, u32::MAX).into_result();
+    loaded.map(Option::unwrap_or_default).unwrap_or_else(|damage| {
+        tracing::warn!("{damage}; no service is proven on this node");
         Records::new()
     })
 }

@@ -1,0 +1,185 @@
+//! Keeps secrets, API tokens, permissions and known hosts equal on all nodes.
+//!
+//! Each kind keeps its own file and its own route, and presents its content as [`Records`]. Nodes exchange and merge
+//! those, so they need no leader and no running cluster. A damaged record is not offered, and comes back with the next
+//! exchange.
+
+pub mod documents;
+pub mod merge;
+mod progress;
+#[cfg(test)]
+mod tests;
+
+pub use merge::{Record, Records, Replica};
+pub use progress::Progress;
+
+use crate::app::App;
+use crate::auth::token_sync;
+use crate::peers::{self, Responses};
+use crate::{cluster_files, permissions, secrets};
+use merge::Tie;
+use std::sync::Arc;
+use std::time::{Duration, Instant, UNIX_EPOCH};
+
+/// The time between two exchanges while there is a reason for them.
+pub const INTERVAL: Duration = Duration::from_secs(10);
+/// The time between two exchanges otherwise.
+const QUIET_INTERVAL: Duration = Duration::from_secs(60);
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Kind {
+    Secrets,
+    Tokens,
+    Permissions,
+    Hosts,
+}
+
+/// Who has started an exchange.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Occasion {
+    Command,
+    /// It leaves out the nodes whose synchronization is paused.
+    Periodic,
+}
+
+impl Kind {
+    pub const ALL: [Kind; 4] = [Kind::Secrets, Kind::Tokens, Kind::Permissions, Kind::Hosts];
+
+    pub fn name(self) -> &'static str {
+        match self {
+            Kind::Secrets => "secrets",
+            Kind::Tokens => "API tokens",
+            Kind::Permissions => "permissions",
+            Kind::Hosts => "known hosts",
+        }
+    }
+
+    fn tie(self) -> Tie {
+        match self {
+            Kind::Secrets | Kind::Hosts => merge::either,
+            Kind::Tokens => merge::all_fields,
+            Kind::Permissions => permissions::granted_by_both,
+        }
+    }
+
+    /// This node's intact records. It fails only if the file may be intact and cannot be read.
+    fn offer(self, app: &App) -> anyhow::Result<Records> {
+        match self {
+            Kind::Secrets => app.secrets.store().records(),
+            Kind::Tokens => app.api_tokens.offer(),
+            Kind::Permissions => permissions::offer(&app.paths),
+            Kind::Hosts => app.known_hosts.offer(),
+        }
+    }
+
+    /// Stores what is new in `records`. Returns whether there was any.
+    fn store(self, app: &App, records: &Records) -> anyhow::Result<bool> {
+        match self {
+            Kind::Secrets => app.secrets.store().merge(records),
+            Kind::Tokens => app.api_tokens.merge(records),
+            Kind::Permissions => permissions::merge(&app.paths, records),
+            Kind::Hosts => app.known_hosts.merge(records),
+        }
+    }
+}
+
+/// The version for a change at this moment: the time in microseconds since 1970.
+pub fn version_now() -> u64 {
+    UNIX_EPOCH.elapsed().map_or(0, |time| time.as_micros() as u64)
+}
+
+/// Stores the records that another node has sent.
+pub fn receive(app: &App, kind: Kind, records: &Records) -> anyhow::Result<()> {
+    match kind.store(app, records) {
+        Ok(false) => {}
+        // The next exchange shows which nodes lack the change, so that the status names them here too.
+        Ok(true) if kind == Kind::Tokens => app.replication.wake(kind),
+        Ok(true) => app.replication.unsettle(kind),
+        Err(error) => {
+            app.replication.set_store_error(kind, Some(format!("{error:#}")));
+            return Err(error);
+        }
+    }
+    Ok(())
+}
+
+/// Sends this node's records to all other nodes, and stores theirs. A node whose response is `Ok` has stored ours.
+///
+/// `change` is stored here only after it has been sent, because it may remove the tokens that are needed for that.
+pub async fn exchange(
+    app: &Arc<App>,
+    kind: Kind,
+    change: &Records,
+    occasion: Occasion,
+    timeout: Duration,
+) -> anyhow::Result<Responses<Records>> {
+    let nodes = cluster_files::other_names(app);
+    let offer = merge::merge([&kind.offer(app)?, change], kind.tie());
+    let responses = match kind {
+        Kind::Secrets => secrets::trade(app, &nodes, &offer, timeout).await,
+        Kind::Tokens => token_sync::trade(app, &nodes, &offer, timeout).await,
+        Kind::Permissions | Kind::Hosts => {
+            documents::trade(app, kind, &nodes, &offer, occasion, timeout).await
+        }
+    };
+    app.replication.record(kind, &offer, &responses);
+    let received: Vec<&Records> =
+        responses.iter().filter_map(|(_, response)| response.as_ref().ok()).collect();
+    // Without any response, there is nothing to replace a damaged file with. This host may also have left the cluster.
+    if (!received.is_empty() || !change.is_empty()) && app.paths.corosync_conf().exists() {
+        let merged = merge::merge(received.into_iter().chain([change]), kind.tie());
+        app.replication.set_store_error(kind, None);
+        receive(app, kind, &merged)?;
+    }
+    Ok(responses)
+}
+
+/// Exchanges one kind of records in the background, to update nodes that were off, cut off or added later.
+pub async fn keep_synchronized(app: Arc<App>, kind: Kind) {
+    let (mut last, mut logged) = (None::<Instant>, None);
+    loop {
+        // After a start or a join, requests with an API token wait for the first exchange, which may bring revocations.
+        // They are released even if it fails, so that tokens stay usable while the other nodes are down.
+        let is_awaited = kind == Kind::Tokens && !*app.api_tokens.synchronized.borrow();
+        if is_awaited || last.is_none_or(|last| is_due(&app, kind, last)) {
+            last = Some(Instant::now());
+            let error = exchange_periodically(&app, kind).await.err().map(|error| format!("{error:#}"));
+            if let Some(error) = error.as_ref().filter(|_| error != logged) {
+                tracing::error!("cannot synchronize the {}: {error}", kind.name());
+            }
+            logged = error;
+        }
+        if is_awaited {
+            app.api_tokens.synchronized.send_replace(true);
+        }
+        if tokio::time::timeout(INTERVAL, app.replication.woken(kind)).await.is_ok() {
+            last = None;
+        }
+    }
+}
+
+/// A cluster without secrets or tokens has no traffic for them.
+fn is_due(app: &App, kind: Kind, last: Instant) -> bool {
+    let is_regular = match kind {
+        Kind::Secrets => app.secrets.are_used(),
+        Kind::Tokens => kind.offer(app).is_ok_and(|records| !records.is_empty()),
+        Kind::Permissions | Kind::Hosts => {
+            !app.replication.is_settled(kind) || last.elapsed() + INTERVAL > QUIET_INTERVAL
+        }
+    };
+    is_regular || app.replication.has_store_error(kind) || app.state_files.has_damage()
+}
+
+async fn exchange_periodically(app: &Arc<App>, kind: Kind) -> anyhow::Result<()> {
+    match kind {
+        Kind::Secrets => secrets::exchange(app, secrets::EXCHANGE_TIMEOUT).await.map(drop),
+        Kind::Tokens => token_sync::exchange(app, peers::STATUS_TIMEOUT).await.map(drop),
+        _ if !crate::commands::sync_options::is_on(&app.paths) => Ok(()),
+        _ => exchange(app, kind, &Records::new(), Occasion::Periodic, peers::STATUS_TIMEOUT).await.map(drop),
+    }
+}
+
+/// The nodes that have not stored this node's records, with the reason.
+pub fn failures(responses: Responses<Records>) -> Vec<(String, peers::PeerError)> {
+    responses.into_iter().filter_map(|(node, response)| Some((node, response.err()?))).collect()
+}

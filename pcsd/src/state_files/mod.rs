@@ -1,0 +1,231 @@
+//! Makes each damaged file, and each change that a node could not store, a finding on all nodes.
+//!
+//! Every node checks its own files, and swaps the result with the others. The result travels in both the request and the
+//! response, because a node with damaged credentials can often use only one direction.
+
+pub mod scan;
+
+use crate::app::App;
+use crate::auth::User;
+use crate::commands::{Ctx, Done};
+use crate::replication::{self, Kind};
+use crate::{cluster_files, peers};
+use rhapsody_api::messages;
+use rhapsody_readiness::{Finding, warning};
+use rhapsody_rest::CLUSTER_CHECK_FILES;
+use rhapsody_rest::readiness::Document;
+use rhapsody_status::Warning;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+/// The code of the finding about a damaged file.
+pub const DAMAGED: &str = "damaged-file";
+const NOT_STORED: &str = "not-stored";
+/// The report of a node that has been silent for this long is dropped.
+const REPORT_AGE_MAX: Duration = Duration::from_secs(35);
+/// Keys may differ for this long, while a new one is distributed and the reports catch up.
+const KEY_CHANGE_TIME: Duration = Duration::from_secs(15);
+
+/// The state of one node's files.
+#[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+struct Report {
+    node: String,
+    damaged: Vec<scan::Problem>,
+    /// Why the node could not store a change, by the kind of records.
+    store_errors: BTreeMap<String, String>,
+    /// The fingerprint of each key, by its path. A key has no structure that would show damage.
+    keys: BTreeMap<String, String>,
+}
+
+/// The request of one node to another.
+#[derive(Serialize, Deserialize)]
+struct Swap {
+    report: Report,
+    /// The recipient checks its files first. Otherwise it responds with its last report.
+    wants_new_report: bool,
+}
+
+#[derive(Default)]
+pub struct StateFiles {
+    known: Mutex<Known>,
+    scanner: Mutex<scan::Scanner>,
+}
+
+#[derive(Default)]
+struct Known {
+    /// Each node's last report, with the time of its arrival.
+    reports: BTreeMap<String, (Report, Instant)>,
+    /// Since when the nodes have had different keys, by the path.
+    keys_differ_since: BTreeMap<String, Instant>,
+    /// The findings that the cached result of `cluster check` has.
+    announced: Vec<Finding>,
+}
+
+impl Known {
+    /// The keys that differ, each with the groups of nodes that have the same.
+    fn differing_keys(&self) -> BTreeMap<&String, Vec<String>> {
+        let mut keys: BTreeMap<&String, BTreeMap<&String, Vec<&str>>> = BTreeMap::new();
+        for (node, (report, _)) in &self.reports {
+            for (path, fingerprint) in &report.keys {
+                keys.entry(path).or_default().entry(fingerprint).or_default().push(node);
+            }
+        }
+        keys.retain(|_, groups| groups.len() > 1);
+        keys.into_iter()
+            .map(|(path, groups)| (path, groups.values().map(|nodes| nodes.join(", ")).collect()))
+            .collect()
+    }
+}
+
+impl StateFiles {
+    fn known(&self) -> MutexGuard<'_, Known> {
+        self.known.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Whether any node has a damaged file.
+    pub fn has_damage(&self) -> bool {
+        self.known().reports.values().any(|(report, _)| !report.damaged.is_empty())
+    }
+}
+
+pub async fn watch(app: Arc<App>) {
+    loop {
+        refresh(&app, false).await;
+        tokio::time::sleep(replication::INTERVAL).await;
+    }
+}
+
+/// Checks this node's files, and swaps reports with the other nodes. A node of 0.3.0 has none.
+pub async fn refresh(app: &Arc<App>, wants_new_report: bool) {
+    let swap = Swap { report: check_own_files(app).await, wants_new_report };
+    let (nodes, request) = (cluster_files::other_names(app), Document::new(serde_json::json!(swap)));
+    let responses = peers::call_all(
+        app,
+        &nodes,
+        CLUSTER_CHECK_FILES,
+        &request,
+        &User::superuser(),
+        peers::STATUS_TIMEOUT,
+    )
+    .await;
+    let report = |(node, response): (String, Result<Document, _>)| {
+        Some(Report { node, ..serde_json::from_value(response.ok()?.json).ok()? })
+    };
+    update(app, responses.into_iter().filter_map(report).collect());
+}
+
+/// Handles another node's report, and returns this node's.
+pub async fn swap(ctx: &Ctx, request: Document) -> Done<Document> {
+    let swap: Swap = serde_json::from_value(request.json)
+        .map_err(|error| ctx.stop(messages::command_invalid_payload(error.to_string())))?;
+    update(&ctx.app, vec![swap.report]);
+    let here = cluster_files::own_name(&ctx.app);
+    let last = ctx.app.state_files.known().reports.get(&here).map(|(report, _)| report.clone());
+    let own = match last.filter(|_| !swap.wants_new_report) {
+        Some(report) => report,
+        None => check_own_files(&ctx.app).await,
+    };
+    Ok(Document::new(serde_json::json!(own)))
+}
+
+/// Checks this node's files, and records the result.
+async fn check_own_files(app: &Arc<App>) -> Report {
+    let task_app = app.clone();
+    let check = move || {
+        let app = &*task_app;
+        // The result is recorded under this lock, so that an older one never replaces it.
+        let mut scanner = app.state_files.scanner.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut report = Report { node: cluster_files::own_name(app), ..Report::default() };
+        if app.paths.corosync_conf().exists() {
+            (report.damaged, report.keys) = scanner.scan(app);
+            report.store_errors = app.replication.store_errors();
+        }
+        update(app, vec![report.clone()]);
+        report
+    };
+    tokio::task::spawn_blocking(check).await.unwrap_or_default()
+}
+
+/// Records new reports. Those of hosts that are no members are dropped.
+fn update(app: &App, reports: Vec<Report>) {
+    let (here, members) = (cluster_files::own_name(app), cluster_files::node_names(app));
+    let mut known = app.state_files.known();
+    for report in reports {
+        let old = known.reports.get(&report.node).map(|(old, _)| old.damaged.as_slice()).unwrap_or_default();
+        for problem in report.damaged.iter().filter(|problem| !old.contains(problem)) {
+            app.replication.wake_all();
+            if report.node == here {
+                tracing::error!("{} is damaged: {}", problem.path, problem.reason);
+            }
+        }
+        known.reports.insert(report.node.clone(), (report, Instant::now()));
+    }
+    known.reports.retain(|node, (_, time)| {
+        *node == here || (members.contains(node) && time.elapsed() < REPORT_AGE_MAX)
+    });
+    let since = |path: &String| {
+        (path.clone(), known.keys_differ_since.get(path).copied().unwrap_or_else(Instant::now))
+    };
+    known.keys_differ_since = known.differing_keys().into_keys().map(since).collect();
+    let findings = findings_of(app, &known);
+    if findings != known.announced {
+        known.announced = findings;
+        app.readiness.clear_prediction();
+    }
+}
+
+/// The findings for `cluster check`.
+pub fn findings(app: &App) -> Vec<Finding> {
+    findings_of(app, &app.state_files.known())
+}
+
+fn findings_of(app: &App, known: &Known) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    let mut unstored = BTreeMap::new();
+    for kind in Kind::ALL {
+        for (node, reason) in app.replication.lagging(kind) {
+            unstored.insert((node, kind.name().to_owned()), reason);
+        }
+    }
+    for (node, (report, _)) in &known.reports {
+        for scan::Problem { path, reason, fix, prevents_start } in &report.damaged {
+            let text = format!("{path} on {node} is damaged: {reason}");
+            findings.push(Finding {
+                error: *prevents_start,
+                ..warning(format!("{DAMAGED}@{path}@{node}"), text, fix)
+            });
+        }
+        unstored.extend(
+            report.store_errors.iter().map(|(kind, reason)| ((node.clone(), kind.clone()), reason.clone())),
+        );
+    }
+    for ((node, kind), reason) in unstored {
+        let id = format!("{NOT_STORED}@{}@{node}", kind.to_lowercase().replace(' ', "-"));
+        let text = format!("{node} has not stored the last change of the {kind}: {reason}");
+        findings.push(warning(id, text, "correct that; the node then catches up by itself"));
+    }
+    for (path, mut groups) in known.differing_keys() {
+        if known.keys_differ_since.get(path).is_some_and(|since| since.elapsed() > KEY_CHANGE_TIME) {
+            groups.sort();
+            let text = format!("{path} differs between {}", groups.join(" and "));
+            findings.push(warning(
+                format!("key-differs@{path}"),
+                text,
+                "copy the key that is in use to all nodes",
+            ));
+        }
+    }
+    findings
+}
+
+/// The same as warnings of the status.
+pub fn warnings(app: &App) -> Vec<Warning> {
+    let warning = |finding: Finding| {
+        let code = if finding.id.starts_with(NOT_STORED) { "CHANGE_NOT_STORED" } else { "FILE_DAMAGED" };
+        Warning { code, text: finding.text }
+    };
+    findings(app).into_iter().map(warning).collect()
+}
