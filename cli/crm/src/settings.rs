@@ -118,7 +118,8 @@ impl Settings {
         } else {
             String::new()
         };
-        std::fs::write(&file, with_preferences(&old_text, &self.saved)).map_err(write_error)
+        rhapsody_host::text_file::replace(&file, &with_preferences(&old_text, &self.saved))
+            .map_err(write_error)
     }
 }
 

@@ -179,6 +179,6 @@ pub fn write(name: &str, cib: &Cib) -> CommandResult {
     let path = shadow_path(name)?;
     let write_error = |error: std::io::Error| format!("cannot write {}: {error}", path.display());
     std::fs::create_dir_all(directory()?).map_err(write_error)?;
-    std::fs::write(&path, cib.to_xml()).map_err(write_error)?;
+    rhapsody_host::text_file::replace(&path, &cib.to_xml()).map_err(write_error)?;
     Ok(())
 }

@@ -33,6 +33,8 @@ pub fn list(context: &mut Context, words: &[String]) -> Done {
         eprintln!("No checkpoints available");
     }
     let checkpoints = listing.checkpoints;
+    let damaged = damaged_numbers(context)?;
+    let heading = |checkpoint: &Checkpoint| heading(checkpoint, damaged.contains(&checkpoint.number));
     let (older, newest) = checkpoints.split_at(checkpoints.len().saturating_sub(described_count(context)));
     for checkpoint in older {
         context.line(printable::line(&heading(checkpoint)));
@@ -51,8 +53,24 @@ pub fn list(context: &mut Context, words: &[String]) -> Done {
     Ok(())
 }
 
-fn heading(checkpoint: &Checkpoint) -> String {
-    format!("checkpoint {}: date {}", checkpoint.number, format_local(checkpoint.written as i64))
+fn heading(checkpoint: &Checkpoint, is_damaged: bool) -> String {
+    let number = checkpoint.number;
+    let heading = format!("checkpoint {number}: date {}", format_local(checkpoint.written as i64));
+    if !is_damaged {
+        heading
+    } else if crate::version::is_called_pcs() {
+        // Scripts expect nothing after the date.
+        eprintln!("Warning: checkpoint {number} is damaged");
+        heading
+    } else {
+        format!("{heading} (damaged)")
+    }
+}
+
+/// The numbers of the checkpoints that cannot be restored. An older pcsd does not know the request, and names none.
+fn damaged_numbers(context: &mut Context) -> Result<Vec<u64>, Failure> {
+    let response = context.run_raw(rest::CONFIG_CHECKPOINTS_DAMAGED, &Nothing {})?;
+    Ok(rest::CONFIG_CHECKPOINTS_DAMAGED.answer(response.result).unwrap_or_default())
 }
 
 /// Returns the CIB of a checkpoint, or `None` if pcsd refuses the request or the CIB cannot be parsed. Such a checkpoint

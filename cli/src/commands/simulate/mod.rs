@@ -163,5 +163,6 @@ fn save_files(config: &Config, original: &Document, simulation: &Simulation) -> 
 }
 
 fn write_file(path: &str, text: &str) -> Done {
-    std::fs::write(path, text).map_err(|error| Failure::Message(format!("cannot write {path}: {error}")))
+    rhapsody_host::text_file::replace(path.as_ref(), text)
+        .map_err(|error| Failure::Message(format!("cannot write {path}: {error}")))
 }
