@@ -211,6 +211,10 @@ watchdog: programs
 recovery: setup programs
 	RHAPSODY_REQUIRE_ALL=1 $(CARGO) test -q -p rhapsody-tests --test live -- --ignored service_events:: fence_test:: guards:: permits:: readiness:: secrets::
 
+.PHONY: damaged
+damaged: setup programs
+	RHAPSODY_REQUIRE_ALL=1 $(CARGO) test -q -p rhapsody-tests --test live -- --ignored damaged_files::
+
 .PHONY: installed
 installed: setup programs
 	RHAPSODY_REQUIRE_ALL=1 $(CARGO) test -q -p rhapsody-tests --test live package:: -- --ignored

@@ -6,6 +6,7 @@ mod awaited;
 mod bad_input;
 mod corosync_conf;
 mod crm;
+mod damaged_files;
 mod engines;
 mod fence_test;
 mod fencing;
