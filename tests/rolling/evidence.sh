@@ -58,7 +58,8 @@ test_less_ready() {
   # A repeated drain is the check before a reboot, and changes nothing.
   ok n2 rhapsody node drain n1 --watch 0
   ok n2 rhapsody node drain n1
-  ok n3 rhapsody cluster stop
+  refused 'quorum is lost.* if n1 stopped too, and n1 is drained' n3 rhapsody cluster stop
+  ok n3 rhapsody cluster stop --force
   refused 'n3 has left the cluster' n2 rhapsody node drain n1
   refused 'no quorum without it' n2 rhapsody node drain n1 --force
   expect 'n1 is drained' n2 rhapsody status

@@ -9,7 +9,7 @@ use crate::{cluster_files, local_node};
 use futures_util::future::join_all;
 use indexmap::IndexSet;
 use rhapsody_api::{Report, messages};
-use rhapsody_conf::Conf;
+use rhapsody_engine::corosync_conf;
 use rhapsody_rest::cluster::Where;
 use rhapsody_rest::wait::Wait;
 use rhapsody_rest::{Nothing, declared};
@@ -264,7 +264,7 @@ pub async fn check_quorum_survives(ctx: &Ctx, nodes: &[String]) -> Done {
     let view = texts.iter().filter(|text| !is_stopped(text)).find_map(|text| QuorumView::parse(text));
     let refusal = match view {
         Some(view) if !view.is_quorate => return Ok(()),
-        Some(view) => match conf_in_force(ctx) {
+        Some(view) => match corosync_conf::in_force(&ctx.app.paths).ok().flatten() {
             Some(conf) if view.keeps_quorum(&conf, &stopping) => return Ok(()),
             Some(_) => messages::corosync_quorum_will_be_lost(&stopping),
             None => messages::corosync_quorum_loss_unable_to_check(),
@@ -274,15 +274,6 @@ pub async fn check_quorum_survives(ctx: &Ctx, nodes: &[String]) -> Done {
         None => messages::corosync_quorum_loss_unable_to_check(),
     };
     Err(ctx.fail(Report::error(refusal).forceable("FORCE")))
-}
-
-/// The corosync.conf by which votes are counted. The file may have been edited since the core has loaded it.
-fn conf_in_force(ctx: &Ctx) -> Option<Conf> {
-    let paths = &ctx.app.paths;
-    let is_loaded_here = ctx.app.engine().is_running() && !ctx.app.engine().capabilities().external_daemons;
-    let loaded = std::fs::read_to_string(paths.corosync_conf_in_force()).ok().filter(|_| is_loaded_here);
-    let mut confs = loaded.into_iter().chain(crate::corosync::text(paths).ok().flatten());
-    confs.find_map(|text| Conf::parse(&text).ok().filter(|conf| !conf.settings().nodes.is_empty()))
 }
 
 /// Kills the cluster on this node at once, without notifying its peers. It stays down until it is started again.

@@ -17,6 +17,7 @@ use futures_util::future::{Either, select};
 use rhapsody_api::{Report, messages};
 use rhapsody_conf::Conf;
 use rhapsody_readiness::{Site, has_quorum, text};
+use std::collections::BTreeSet;
 use std::pin::pin;
 use std::time::Duration;
 
@@ -131,7 +132,12 @@ fn predict_loss(new: &Claims, open: &[Claims], view: &View, site: &Site) -> Opti
         _ => return None,
     };
     if let Some(other) = others.first() {
-        reason = format!("{reason}, and {}", other.state);
+        let counted: BTreeSet<&&String> = stopped.iter().filter(|node| !new.is_about(node)).collect();
+        reason = if counted.is_empty() {
+            format!("{reason}, and {}", other.state)
+        } else {
+            format!("{reason} if {} stopped too, and {}", comma_list(counted), other.state)
+        };
     }
     // A new command has checked the quorum itself, but one that continues a record has not.
     let is_refused = new.kind == Claim::FenceTest || !others.is_empty() || (loses_quorum && !own.is_empty());

@@ -1,5 +1,6 @@
 //! The file with the last configuration that this node has seen, by which it recognises restored records.
 
+use rhapsody_host::state::StateFile;
 use rhapsody_host::{Paths, files};
 use rhapsody_procedures::records::restored::Seen;
 use std::path::PathBuf;
@@ -10,11 +11,9 @@ pub fn path(paths: &Paths) -> PathBuf {
 
 /// A node without the file has seen nothing, as after an upgrade, and trusts every record.
 pub fn load(paths: &Paths) -> Seen {
-    let path = path(paths);
-    let loaded = files::read_optional(&path)
-        .and_then(|bytes| bytes.map_or(Ok(Seen::default()), |bytes| Ok(serde_json::from_slice(&bytes)?)));
-    loaded.unwrap_or_else(|error| {
-        tracing::warn!("cannot read {}, so unfinished planned work is stopped: {error}", path.display());
+    let loaded = StateFile::read_json(&path(paths), u32::MAX).into_result();
+    loaded.map(Option::unwrap_or_default).unwrap_or_else(|damage| {
+        tracing::warn!("unfinished planned work is stopped, because {damage}");
         Seen::distrusting()
     })
 }

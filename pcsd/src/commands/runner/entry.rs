@@ -4,6 +4,7 @@ use crate::app::App;
 use crate::commands::{Ctx, Done, on_nodes};
 use crate::peers::PeerError;
 use rhapsody_api::{Message, messages};
+use rhapsody_host::state::StateFile;
 use rhapsody_host::{Paths, files};
 use rhapsody_procedures::files::{Entry, Reply};
 use rhapsody_rest::CLUSTER_PROCEDURE_PART;
@@ -22,10 +23,8 @@ fn path(paths: &Paths) -> PathBuf {
 }
 
 pub fn load(paths: &Paths) -> Result<Entry, String> {
-    let path = path(paths);
-    let entry = files::read_optional(&path)
-        .and_then(|bytes| bytes.map_or(Ok(Entry::default()), |bytes| Ok(serde_json::from_slice(&bytes)?)));
-    entry.map_err(|error| format!("cannot read {}: {error}", path.display()))
+    let entry = StateFile::read_json(&path(paths), u32::MAX).into_result();
+    entry.map(Option::unwrap_or_default).map_err(|damage| damage.to_string())
 }
 
 /// Stores the entry unless this node has a newer one, and returns the one that it has then.
