@@ -265,6 +265,21 @@ async fn an_interrupted_removal_erases_nothing_until_it_is_repeated() {
 }
 
 #[tokio::test]
+async fn a_damaged_key_is_not_given_to_a_new_node() {
+    const KEY: &str = "etc/corosync/authkey";
+    let (hosts, token) = three().await;
+    let mut two_nodes = three_nodes(json!({}));
+    let third = two_nodes["nodes"].as_array_mut().unwrap().pop();
+    let answer = hosts[0].run_command(&token, "cluster.setup", two_nodes).await;
+    assert_eq!(answer["task_finish_type"], "SUCCESS", "{answer:#}");
+    std::fs::write(hosts[0].root.join(KEY), "cut").unwrap();
+    let add = json!({"nodes": [third], "force_flags": ["FORCE"]});
+    let refused = hosts[0].run_command(&token, "cluster.add_nodes", add).await;
+    assert!(refused.to_string().contains("a key cannot have 3 bytes"), "{refused:#}");
+    assert!(!hosts[2].root.join(KEY).exists() && !read(&hosts[1], CONF).contains("name: n3"));
+}
+
+#[tokio::test]
 async fn a_key_that_one_node_cannot_store_is_taken_back() {
     const KEY: &str = "etc/corosync/authkey";
     let (hosts, tokens) = cluster().await;

@@ -186,6 +186,12 @@ fn read_key(path: &Path, lengths: std::ops::RangeInclusive<usize>) -> StateFile<
     })
 }
 
+/// The damage of a key that the cluster uses.
+pub fn key_damage(app: &App) -> Option<Damage> {
+    let is_used = crate::corosync::usable(&app.paths).is_some_and(|conf| !conf.settings().crypto.is_none());
+    corosync_key(app).damage().filter(|_| is_used).or_else(|| pacemaker_key(app).damage())
+}
+
 fn missing_key(app: &App) -> Option<Damage> {
     let (conf, path) = (crate::corosync::usable(&app.paths)?, Target::CorosyncAuthkey.path(app));
     let is_needed = conf.inline_key().is_none() && !conf.settings().crypto.is_none();
@@ -207,9 +213,6 @@ fn checkpoint_damage(app: &App) -> Option<Damage> {
 
 /// Fails if a file that belongs into a backup is damaged. The secrets are checked when they are read.
 pub fn check_for_backup(app: &App) -> Result<(), Damage> {
-    let is_key_used =
-        crate::corosync::usable(&app.paths).is_some_and(|conf| !conf.settings().crypto.is_none());
-    let keys = corosync_key(app).damage().filter(|_| is_key_used).or_else(|| pacemaker_key(app).damage());
-    let damage = conf_damage(app).or(keys).or_else(|| permissions::damage(&app.paths));
+    let damage = conf_damage(app).or_else(|| key_damage(app)).or_else(|| permissions::damage(&app.paths));
     damage.or_else(|| checkpoint_damage(app)).map_or(Ok(()), Err)
 }

@@ -97,6 +97,10 @@ fn entries_for(names: &[String], known_hosts: &BTreeMap<String, Host>) -> Map<St
 
 /// Gives the new hosts the files that a node needs, except corosync.conf.
 async fn send_keys_and_permissions(ctx: &Ctx, new: &[String]) -> Done {
+    if let Some(damage) = crate::state_files::scan::key_damage(&ctx.app) {
+        let path = damage.path().display().to_string();
+        return Err(ctx.stop(messages::file_distribution_error_unreadable(&path, damage.reason())));
+    }
     let mut by_label = Map::new();
     for (label, file_type, target) in [
         ("corosync authkey", "corosync_authkey", Target::CorosyncAuthkey),
