@@ -129,13 +129,13 @@ async fn test(ctx: &Ctx, request: Test, is_forced: bool) -> Done<Vec<TestedNode>
     let mut tested: Vec<_> = targets.iter().map(|node| verdict::of_node(&facts, node)).collect();
     risks::warnings(&facts, &quorum, &tested).into_iter().for_each(|risk| ctx.warning(risk));
     for node in &mut tested {
+        // It comes first, because the advice for an obstacle can be `--force`, which would override it unseen.
+        if request.really {
+            runner::admit(ctx, &declared::STONITH_TEST, std::slice::from_ref(&node.node), is_forced).await?;
+        }
         let result = match verdict::obstacle(&facts, &node.levels) {
             Some(obstacle) => Err(obstacle.to_owned()),
-            None if request.really => {
-                let fenced = std::slice::from_ref(&node.node);
-                runner::admit(ctx, &declared::STONITH_TEST, fenced, is_forced).await?;
-                reboot::run(ctx, &facts, node, request.wait_seconds).await
-            }
+            None if request.really => reboot::run(ctx, &facts, node, request.wait_seconds).await,
             None => Ok(()),
         };
         if let Err(reason) = result {
