@@ -88,6 +88,7 @@ impl Record {
                     .to_owned();
             }
         };
-        format!("{finish} to finish it, or '{ABANDON}' to abandon it")
+        let caveat = if self.kind == Claim::Key { ", which copies no key" } else { "" };
+        format!("{finish} to finish it, or '{ABANDON}' to abandon it{caveat}")
     }
 }
