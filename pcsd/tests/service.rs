@@ -222,7 +222,7 @@ async fn a_hung_host_does_not_hold_up_the_others() {
 }
 
 #[test]
-fn root_needs_no_token_on_the_local_socket() {
+fn the_owner_of_the_tree_needs_no_token_on_the_local_socket() {
     use std::io::{Read, Write};
     let pcsd = Pcsd::start();
     let socket = pcsd.root.join("run/rhapsody/pcsd.sock");
@@ -236,12 +236,6 @@ fn root_needs_no_token_on_the_local_socket() {
     .unwrap();
     let mut answer = String::new();
     stream.read_to_string(&mut answer).unwrap();
-    let is_root =
-        std::fs::metadata(&socket).is_ok_and(|meta| std::os::unix::fs::MetadataExt::uid(&meta) == 0);
-    if is_root {
-        assert!(answer.starts_with("HTTP/1.1 200") && answer.contains("SUCCESS"), "{answer}");
-    } else {
-        assert!(answer.contains("NOT_AUTHORIZED"), "{answer}");
-    }
+    assert!(answer.starts_with("HTTP/1.1 200") && answer.contains("SUCCESS"), "{answer}");
     assert!(answer.contains("x-content-type-options: nosniff"), "{answer}");
 }
