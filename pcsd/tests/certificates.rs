@@ -91,11 +91,14 @@ async fn a_pin_survives_a_token_and_force_for_another_host() {
         run("auth.auth_hosts", json!({"hosts": {format!("n{n}"): host}, "force_flags": flags})).await
     };
     let with_token = json!({"hosts": {"n2": {"dest_list": dest(2)}}, "token": hosts[1].token().await});
-    assert!(run("rhapsody.host.auth_token", with_token.clone()).await);
     renew(&hosts[1], &issued("n2", &authority())).await;
     assert!(!run("rhapsody.host.auth_token", with_token.clone()).await);
     assert!(log_in(3, &["FORCE"]).await && !log_in(2, &[]).await);
-    assert!(run("rhapsody.host.auth_token_forced", with_token).await && log_in(2, &[]).await);
+    assert!(run("rhapsody.host.auth_token_forced", with_token.clone()).await && log_in(2, &[]).await);
+    // This comes last, because its connection stays open across the next renewal.
+    assert!(run("rhapsody.host.auth_token", with_token).await);
+    renew(&hosts[1], &issued("n2", &authority())).await;
+    assert!(!log_in(2, &[]).await);
 
     // The pins are lost with a damaged file. Forcing one host does not accept the others.
     std::fs::write(hosts[0].root.join("var/lib/rhapsody/pcsd/known-hosts"), "{").unwrap();

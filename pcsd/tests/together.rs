@@ -272,7 +272,7 @@ async fn a_damaged_key_is_not_given_to_a_new_node() {
     let third = two_nodes["nodes"].as_array_mut().unwrap().pop();
     let answer = hosts[0].run_command(&token, "cluster.setup", two_nodes).await;
     assert_eq!(answer["task_finish_type"], "SUCCESS", "{answer:#}");
-    std::fs::write(hosts[0].root.join(KEY), "cut").unwrap();
+    rhapsody_host::files::write_whole(&hosts[0].root.join(KEY), b"cut", 0o400).unwrap();
     let add = json!({"nodes": [third], "force_flags": ["FORCE"]});
     let refused = hosts[0].run_command(&token, "cluster.add_nodes", add).await;
     assert!(refused.to_string().contains("a key cannot have 3 bytes"), "{refused:#}");

@@ -148,7 +148,7 @@ Membership information
         let node = |id| format!("node {{\nname: n{id}\nnodeid: {id}\nring0_addr: n{id}\n}}\n");
         let nodes = (1..=nodes).map(node).collect::<Vec<_>>().concat();
         Conf::parse(&format!(
-            "nodelist {{\n{nodes}}}\nquorum {{\nprovider: corosync_votequorum\n{quorum}\n}}\n"
+            "totem {{\ncluster_name: c\n}}\nnodelist {{\n{nodes}}}\nquorum {{\nprovider: corosync_votequorum\n{quorum}\n}}\n"
         ))
         .unwrap()
     }
