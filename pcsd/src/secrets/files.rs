@@ -72,7 +72,7 @@ impl SecretFiles {
         if self.read_value() != StateFile::Intact(value.to_owned()) {
             if keeps_old && let Some(kept) = state::keep_copy(&self.value, &self.hidden(""))? {
                 tracing::warn!(
-                    "{} was damaged or edited, and is kept as {}",
+                    "the previous value of {} is kept as {}",
                     self.value.display(),
                     kept.display()
                 );

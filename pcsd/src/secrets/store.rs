@@ -132,9 +132,9 @@ impl Store {
                 .filter(|version| !version.deleted)
                 .and_then(|version| version.matches(name, Some(&value)));
             match (is_distributed, files.matches_checksum(&value)) {
-                (Some(true), _) | (_, Some(true)) => Ok(value),
+                // `cibsecret sync` of 0.3.0 gives an emptied file a new checksum.
                 _ if value.is_empty() => Err(Damage::invalid(files.path(), "it is empty")),
-                (None, None) => Ok(value),
+                (Some(true), _) | (_, Some(true)) | (None, None) => Ok(value),
                 _ => Err(Damage::invalid(files.path(), "it does not match its checksum")),
             }
         })
@@ -263,8 +263,10 @@ impl Store {
         for (key, record) in records {
             let name = name_of(&key).context("a secret has no name")?;
             let files = self.files(&name)?;
+            let old = distributed.get(&key).map(|old| old.value.as_str().unwrap_or_default());
             match record.value.as_str() {
-                Some(value) => files.write(value, !distributed.contains_key(&key))?,
+                // A node of 0.3.0 can send a file that was cut short as a new version.
+                Some(value) => files.write(value, old.is_none_or(|old| old.starts_with(value)))?,
                 None => files.remove()?,
             }
             let checksum = Some(record.checksum(&key));
@@ -393,6 +395,22 @@ mod tests {
         assert!(contents().any(|bytes| bytes == b"lion\n") && store.names().len() == 1);
         store.put(&password, None).unwrap();
         assert_eq!(contents().count(), 0);
+    }
+
+    #[test]
+    fn damage_that_an_older_node_has_distributed_is_reported_or_leaves_a_copy() {
+        let temp = tempfile::tempdir().unwrap();
+        let mut store = Store::new(&Paths::below(temp.path()));
+        let password = name("db", "password");
+        store.put(&password, Some("autumn".into())).unwrap();
+        store.merge(&Records::from([record(&password, u64::MAX, Some("aut".into()))])).unwrap();
+        let directory = store.directory.join("db");
+        let is_copy = |file: &String| std::fs::read(directory.join(file)).unwrap() == b"autumn\n";
+        assert!(names_in(&directory).iter().any(is_copy));
+
+        store.files(&password).unwrap().write("", false).unwrap();
+        assert_eq!(store.damage().len(), 1);
+        assert!(store.value(&password).is_err() && store.records().unwrap().is_empty());
     }
 
     #[test]
