@@ -96,9 +96,10 @@ test-build:
 	$(ALL_TESTS) --no-run
 
 # Most of these tests wait for something, so the two halves run at the same time.
+# Only the names of documentation tests contain ".rs". With --doc, cargo would build every library a second time.
 test-libraries: test-build
 	$(ALL_TESTS) --lib --bins --examples -- $(SIMULATED:%=--skip %)
-	$(ALL_TESTS) --doc
+	$(ALL_TESTS) -- .rs
 
 test-programs: test-build
 	$(ALL_TESTS) --test '*' -- $(SIMULATED:%=--skip %)
