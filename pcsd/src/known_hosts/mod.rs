@@ -53,7 +53,7 @@ impl KnownHosts {
         self.load().map(Some).or_else(|damage| if damage.is_replaceable() { Ok(None) } else { Err(damage) })
     }
 
-    /// Reads the file for a change by a command. If its content is lost, it is set aside, and the change starts anew.
+    /// Reads the file for a change by a command. If its content is lost, it is set aside, and a new file is begun.
     fn load_for_change(&self) -> Result<HostsFile, Damage> {
         Ok(self.load_unless_lost()?.unwrap_or_else(|| {
             let aside = files::set_aside(&self.path);

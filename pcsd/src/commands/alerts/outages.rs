@@ -59,7 +59,7 @@ impl Outages {
         self.outages.retain(|id, outage| match services.states.get(id) {
             None => false,
             Some(State::Up { .. }) => outage.is_announced,
-            // Its cause would count as old if the outage began anew after a maintenance.
+            // Its cause would count as old if the outage began again after a maintenance.
             Some(State::Unwatched) => outage.is_announced || outage.cause.is_some(),
             Some(State::Doubtful | State::Down { .. }) => true,
         });
