@@ -1,4 +1,4 @@
-"""Creates a virtual IP, fences its node, watches the failover, and moves the address back."""
+"""Creates a virtual IP, fences its node, watches the failover, moves the address back, and deletes it."""
 # rhapsody_client is generated; see README.md.
 # mypy: disable-error-code="import-not-found"
 
@@ -8,11 +8,12 @@ import os
 import ssl
 import sys
 import time
+import uuid
 from typing import TypeVar
 
 from rhapsody_client import AuthenticatedClient, models
 from rhapsody_client.api.nodes import fence_node, get_node
-from rhapsody_client.api.resources import get_resource, move_resource, put_resource
+from rhapsody_client.api.resources import delete_resource, get_resource, move_resource, put_resource
 
 T = TypeVar("T")
 
@@ -37,16 +38,22 @@ def create(client: AuthenticatedClient, address: str) -> None:
 
 
 def move(client: AuthenticatedClient, node: str) -> None:
-    if running_on(client) != [node]:
-        expect(models.Outcome, move_resource.sync("vip", client=client, body=models.MoveResourceBody(node=node)))
+    expect(models.Outcome, move_resource.sync("vip", client=client, body=models.MoveResourceBody(node=node)))
     print("vip runs on", *running_on(client))
+
+
+def delete(client: AuthenticatedClient) -> None:
+    expect(models.Outcome, delete_resource.sync("vip", client=client))
+    print("vip is deleted")
 
 
 def fence_and_watch(client: AuthenticatedClient, node: str) -> None:
     # The generator has no streaming calls. The stream is opened first, so that no event is missed.
     with client.get_httpx_client().stream("GET", "/v1/events", params={"kind": "failover,fence"}) as stream:
         stream.raise_for_status()
-        expect(models.Outcome, fence_node.sync(node, client=client, body=models.FenceNodeBody()))
+        # A retry with the same key would not fence the node again.
+        key = str(uuid.uuid4())
+        expect(models.Outcome, fence_node.sync(node, client=client, body=models.FenceNodeBody(), idempotency_key=key))
         for line in stream.iter_lines():
             if not line.startswith("data:"):
                 continue
@@ -83,6 +90,7 @@ def main() -> None:
         fence_and_watch(client, args.node)
         wait_until_online(client, args.node)
         move(client, args.node)
+        delete(client)
 
 
 if __name__ == "__main__":

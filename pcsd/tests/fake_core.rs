@@ -33,6 +33,8 @@ pub struct State {
     pub stale: usize,
     pub no_quorum: bool,
     pub busy: bool,
+    /// A fencing is answered only once this is false.
+    pub holds_fencings: bool,
     /// Close the connection on a change, without a response.
     pub dies: bool,
     /// The error to return for a reload of corosync.conf.
@@ -58,6 +60,7 @@ impl FakeCore {
             stale: 0,
             no_quorum: false,
             busy: false,
+            holds_fencings: false,
             dies: false,
             reload_fails: None,
             reloads_without_view: 0,
@@ -94,7 +97,7 @@ fn receive<T: serde::de::DeserializeOwned>(stream: &mut UnixStream) -> std::io::
     Ok(serde_json::from_slice(&body)?)
 }
 
-fn serve(mut stream: UnixStream, state: &Mutex<State>) {
+fn serve(mut stream: UnixStream, state: &Arc<Mutex<State>>) {
     let hello = Hello { protocol: PROTOCOL, build: "fake".into(), name: "n1".into() };
     if send(&mut stream, &hello).is_err() || receive::<Hello>(&mut stream).is_err() {
         return;
@@ -103,7 +106,18 @@ fn serve(mut stream: UnixStream, state: &Mutex<State>) {
         if matches!(frame.request, Request::Apply { .. }) && state.lock().unwrap().dies {
             return;
         }
-        for response in answers(&frame.request, &mut state.lock().unwrap()) {
+        let responses = answers(&frame.request, &mut state.lock().unwrap());
+        if matches!(frame.request, Request::Fence { .. }) {
+            let (mut stream, state) = (stream.try_clone().unwrap(), state.clone());
+            std::thread::spawn(move || {
+                while state.lock().unwrap().holds_fencings {
+                    std::thread::sleep(std::time::Duration::from_millis(10));
+                }
+                let _ = send(&mut stream, &ResponseFrame { id: frame.id, response: Response::Done });
+            });
+            continue;
+        }
+        for response in responses {
             if send(&mut stream, &ResponseFrame { id: frame.id, response }).is_err() {
                 return;
             }

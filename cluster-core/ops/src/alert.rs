@@ -35,6 +35,7 @@ pub struct Alert {
     pub description: Option<String>,
     pub recipients: Vec<Recipient>,
     /// The filter of events. Without one, the alert receives all kinds of event except attribute changes.
+    #[schemars(with = "Option<AlertSelect>")]
     pub select: Option<Value>,
     pub meta_attributes: Vec<Nvset>,
     pub instance_attributes: Vec<Nvset>,
@@ -68,7 +69,7 @@ fn read_alert(doc: &Document, alert: Element) -> Alert {
         path: doc.attr(alert, "path").unwrap_or_default().to_owned(),
         description: doc.attr(alert, "description").map(str::to_owned),
         recipients: recipients.map(|recipient| read_recipient(doc, recipient)).collect(),
-        select: doc.child(alert, "select").map(|select| read_select(doc, select)),
+        select: doc.child(alert, "select").map(|select| json!(read_select(doc, select))),
         meta_attributes: dto::all(doc, alert, "meta_attributes"),
         instance_attributes: dto::all(doc, alert, "instance_attributes"),
     }
@@ -84,22 +85,40 @@ fn read_recipient(doc: &Document, recipient: Element) -> Recipient {
     }
 }
 
-/// Reads an alert's filter of events.
-fn read_select(doc: &Document, select: Element) -> Value {
-    let attributes: Vec<Value> = doc
+/// The kinds of event that an alert receives.
+#[derive(Default, Serialize, JsonSchema)]
+#[serde(default)]
+struct AlertSelect {
+    nodes: bool,
+    fencing: bool,
+    resources: bool,
+    attributes: bool,
+    /// The node attributes whose changes count. If there is none, all do.
+    attributes_select: Vec<SelectedAttribute>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct SelectedAttribute {
+    id: Option<String>,
+    name: Option<String>,
+}
+
+fn read_select(doc: &Document, select: Element) -> AlertSelect {
+    let text = |attribute: Element, name: &str| doc.attr(attribute, name).map(str::to_owned);
+    let attributes_select = doc
         .child(select, "select_attributes")
         .into_iter()
         .flat_map(|list| doc.children_named(list, "attribute"))
-        .map(|attribute| json!({"id": doc.attr(attribute, "id"), "name": doc.attr(attribute, "name")}))
+        .map(|attribute| SelectedAttribute { id: text(attribute, "id"), name: text(attribute, "name") })
         .collect();
     let has_child = |name: &str| doc.child(select, name).is_some();
-    json!({
-        "nodes": has_child("select_nodes"),
-        "fencing": has_child("select_fencing"),
-        "resources": has_child("select_resources"),
-        "attributes": has_child("select_attributes"),
-        "attributes_select": attributes,
-    })
+    AlertSelect {
+        nodes: has_child("select_nodes"),
+        fencing: has_child("select_fencing"),
+        resources: has_child("select_resources"),
+        attributes: has_child("select_attributes"),
+        attributes_select,
+    }
 }
 
 /// Updates the attribute sets of an alert or recipient. New pairs are added in order of their names.

@@ -18,7 +18,7 @@ pub enum Effect {
     Conf,
     /// Hosts, services or the state of the running cluster. Implies `audited`.
     Action,
-    /// Depends on the request, which comes from another node or from a low-level tool.
+    /// Depends on the request, which comes from another node or from a low-level tool. Implies `internal`.
     Internal,
 }
 
@@ -118,6 +118,10 @@ declaration! {
     nested,
     /// Only the CLI runs the command, on a file.
     file_only,
+    /// The command serves other nodes or our own front ends. It can be called, but the OpenAPI document omits it.
+    internal,
+    /// The response has a secret, so it is never stored.
+    secret_result,
 }
 
 impl Declaration {
@@ -125,7 +129,8 @@ impl Declaration {
     pub const fn new(signature: Signature, effect: Effect) -> Declaration {
         let plain = Declaration::without_flags(signature, effect);
         match effect {
-            Effect::Read | Effect::Internal => plain,
+            Effect::Read => plain,
+            Effect::Internal => plain.internal(),
             Effect::Cib => plain.audited().preview(),
             Effect::Conf => plain.audited().alone().claims(Claim::Conf),
             Effect::Action => plain.audited(),

@@ -342,13 +342,13 @@ changes! {
 
     ITEM_DELETE "rhapsody.item.delete" Write
         objects::items::delete: objects::items::ItemId => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, internal }, nothing;
     ITEM_PATCH "rhapsody.item.patch" Write
         objects::items::patch: objects::items::ItemRequest => objects::Written
-        { effect: Cib }, nothing;
+        { effect: Cib, internal }, nothing;
     ITEM_PUT "rhapsody.item.put" Write
         objects::items::put: objects::items::ItemRequest => objects::Written
-        { effect: Cib, creates }, nothing;
+        { effect: Cib, creates, internal }, nothing;
 
     NODE_ATTRIBUTE "rhapsody.node.attribute" Write
         node::attribute::set: node::attribute::Request => ()
@@ -371,10 +371,10 @@ changes! {
 
     OBJECT_PATCH "rhapsody.object.patch" Write
         objects::patch: objects::Request => objects::Written
-        { effect: Cib }, objects::awaits;
+        { effect: Cib, internal }, objects::awaits;
     OBJECT_PUT "rhapsody.object.put" Write
         objects::put: objects::Request => objects::Written
-        { effect: Cib, creates }, objects::awaits;
+        { effect: Cib, creates, internal }, objects::awaits;
 
     RESOURCE_BAN "resource.ban" Write
         resource::moving::ban: resource::moving::Request => ()

@@ -159,6 +159,17 @@ fn an_edit_keeps_the_rest_of_the_object() {
     assert_eq!(console.spec(Kind::Resource, "web"), Some(expected));
 }
 
+#[test]
+fn an_emptied_field_removes_the_state_of_an_operator() {
+    let console = Console::new();
+    for (text, stored) in
+        [("is-managed%3Dfalse&meta.is-managed=false", json!("false")), ("&meta.is-managed=", json!(null))]
+    {
+        console.request("resource", &format!("id=web&meta={text}&step=apply"));
+        assert_eq!(console.spec(Kind::Resource, "web").unwrap()["meta"]["is-managed"], stored);
+    }
+}
+
 /// The hidden field with the values that a form was opened with.
 fn fingerprint(form: &str) -> String {
     let value = form.split(r#"name="fingerprint" value=""#).nth(1).unwrap().split('"').next().unwrap();

@@ -1,6 +1,6 @@
 //! The tables of `docs/rest.md`, generated from the declarations.
 
-use crate::{Declaration, Effect};
+use crate::Declaration;
 use rhapsody_ops::conf;
 
 /// Separates the page's hand-written introduction from the generated tables.
@@ -45,9 +45,12 @@ fn permission_cell(command: &Declaration) -> String {
     if command.alone {
         cell.push_str(", alone");
     }
-    // Every change of the CIB has a dry run, so it needs no mark.
-    if command.preview && command.effect != Effect::Cib {
+    // Every operation on the CIB has a dry run, so it needs no mark.
+    if command.preview && crate::find(command.name()).is_some() {
         cell.push_str(", dry run");
+    }
+    if command.internal {
+        cell.push_str(", internal");
     }
     cell
 }

@@ -90,6 +90,7 @@ pub struct Restart {
     pub node: Option<String>,
     /// How long to wait for the restart: a number of seconds, or a duration such as `2min`.
     #[serde(default)]
+    #[schemars(with = "Wait")]
     pub timeout: Option<Value>,
 }
 

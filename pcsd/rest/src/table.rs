@@ -33,7 +33,7 @@ commands! {
     PCSD_STATUS "rhapsody.pcsd.status" Read: hosts::PcsdStatus => IndexMap<String, String> { effect: Read };
 
     // API tokens.
-    TOKEN_CREATE "rhapsody.token.create" Full: tokens::Create => tokens::Created { effect: Action, creates };
+    TOKEN_CREATE "rhapsody.token.create" Full: tokens::Create => tokens::Created { effect: Action, creates, secret_result };
     TOKEN_LIST "rhapsody.token.list" Read: Nothing => Vec<tokens::Token> { effect: Read };
     TOKEN_REVOKE "rhapsody.token.revoke" Full: tokens::Revoke => () { effect: Action };
     TOKEN_SYNC "rhapsody.token.sync" Superuser:
@@ -65,13 +65,19 @@ commands! {
         cluster::Setup => () { effect: Action, alone, waits: StartOnRequest };
     CLUSTER_START "rhapsody.cluster.start" Write: cluster::Where => () { effect: Action, waits: Start };
     CLUSTER_START_WAITS_FOR "rhapsody.cluster.start_waits_for" Read:
-        cluster::Where => BTreeMap<String, Vec<String>> { effect: Read };
+        cluster::Where => BTreeMap<String, Vec<String>> { effect: Read, internal };
     CLUSTER_STOP "rhapsody.cluster.stop" Write:
         cluster::Where => () { effect: Action, waits: Stop, preview, claims: Claim::Stop };
     CLUSTER_ENABLE "rhapsody.cluster.enable" Write: cluster::Where => () { effect: Action };
     CLUSTER_DISABLE "rhapsody.cluster.disable" Write: cluster::Where => () { effect: Action };
     CLUSTER_DESTROY "rhapsody.cluster.destroy" Full: cluster::Where => () { effect: Action, alone };
     CLUSTER_KILL "rhapsody.cluster.kill" Superuser: Nothing => () { effect: Action };
+
+    // Repeated requests of `/v1`.
+    CLUSTER_STATE_PART "rhapsody.cluster.state_part" Superuser:
+        readiness::Document => readiness::Document { effect: Internal };
+    IDEMPOTENCY_PART "rhapsody.idempotency_part" Superuser:
+        readiness::Document => readiness::Document { effect: Internal, secret: &["json"] };
 
     // The engine.
     ENGINE "rhapsody.cluster.engine" Read: Nothing => engine::EngineInfo { effect: Read };
@@ -122,7 +128,7 @@ commands! {
     // sbd and SCSI fencing.
     SBD_CONFIG "rhapsody.sbd.config" Read: Nothing => IndexMap<String, Option<String>> { effect: Read };
     SBD_STATUS "rhapsody.sbd.status" Read: Nothing => IndexMap<String, fencing::SbdState> { effect: Read };
-    SBD_LOCAL_CONFIG "rhapsody.sbd.local_config" Read: Nothing => Option<String> { effect: Read, nested };
+    SBD_LOCAL_CONFIG "rhapsody.sbd.local_config" Read: Nothing => Option<String> { effect: Read, nested, internal };
     SBD_DISABLE_SBD "sbd.disable_sbd" Full:
         fencing::DisableSbd => () { effect: Action, alone, claims: Claim::Sbd };
     SBD_ENABLE_SBD "sbd.enable_sbd" Full:
@@ -223,16 +229,16 @@ commands! {
     RESOURCE_RESTART "resource.restart" Write:
         resource::Restart => () { effect: Action, waits: Idle, preview };
     RESOURCE_STOP_BEFORE_REMOVAL "rhapsody.resource.stop_before_removal" Write:
-        resource::Removed => () { effect: Action };
+        resource::Removed => () { effect: Action, internal };
     RESOURCE_RELOCATE_RUN "rhapsody.resource.relocate_run" Write:
         resource::Relocate => () { effect: Action, waits: Idle };
     RESOURCE_RELOCATE_CLEAR "rhapsody.resource.relocate_clear" Write: Nothing => () { effect: Action };
 
     // Fencing.
     STONITH_HISTORY "rhapsody.stonith.history" Read: Nothing => Vec<FenceEvent> { effect: Read };
-    STONITH_HISTORY_PART "rhapsody.stonith.history_part" Read: Nothing => Vec<Event> { effect: Read };
+    STONITH_HISTORY_PART "rhapsody.stonith.history_part" Read: Nothing => Vec<Event> { effect: Read, internal };
     STONITH_HISTORY_FORGET "rhapsody.stonith.history_forget" Write:
-        fencing::ForgetHistory => () { effect: Action };
+        fencing::ForgetHistory => () { effect: Action, internal };
     STONITH_HISTORY_CLEANUP "rhapsody.stonith.history_cleanup" Write:
         fencing::CleanHistory => () { effect: Action };
     STONITH_FENCE "rhapsody.stonith.fence" Write:
@@ -244,7 +250,7 @@ commands! {
     STONITH_TEST_FORCED "rhapsody.stonith.test_forced" Write:
         fencing::Test => Vec<fencing::TestedNode> { effect: Action, waits: FencingTest, claims: Claim::FenceTest };
     STONITH_TEST_PART "rhapsody.stonith.test_part" Write:
-        fencing::ProbeDevices => fencing::Probed { effect: Action };
+        fencing::ProbeDevices => fencing::Probed { effect: Action, internal };
 
     // Status and quorum.
     STATUS "rhapsody.status" Read: state::StatusOf => state::Shown { effect: Read };
@@ -259,8 +265,8 @@ commands! {
         wait::Idle => () { effect: Read, waits: Idle };
 
     // Standby, drains, rolling reboots and rehearsals.
-    NODE_STANDBY "rhapsody.node.standby" Write: rolling::NodesOut => () { effect: Action };
-    NODE_MAINTENANCE "rhapsody.node.maintenance" Write: rolling::NodesOut => () { effect: Action };
+    NODE_STANDBY "rhapsody.node.standby" Write: rolling::NodesOut => () { effect: Cib };
+    NODE_MAINTENANCE "rhapsody.node.maintenance" Write: rolling::NodesOut => () { effect: Cib };
     NODE_DRAIN "rhapsody.node.drain" Write:
         rolling::NodeDrain => () { effect: Action, waits: Idle, preview, claims: Claim::Drain };
     NODE_RETURN "rhapsody.node.return" Write: rolling::NodeReturn => () { effect: Action, waits: Idle };
@@ -287,7 +293,7 @@ commands! {
     // Diagnostic reports.
     CLUSTER_REPORT "rhapsody.cluster.report" Full: journal::ReportOf => String { effect: Read, audited };
     CLUSTER_REPORT_PART "rhapsody.cluster.report_part" Full:
-        journal::Period => journal::Files { effect: Read, audited };
+        journal::Period => journal::Files { effect: Read, audited, internal };
 
     // Alerts, health checks and systemd units.
     ALERT_TEST "rhapsody.alert.test" Write: services::AlertTest => () { effect: Action };
@@ -304,14 +310,14 @@ commands! {
 
     // The journal and the stored transitions.
     LOG "rhapsody.log" Read: journal::Log => Vec<journal::OfNode> { effect: Read };
-    LOG_PART "rhapsody.log_part" Read: journal::Period => Vec<Event> { effect: Read, nested };
+    LOG_PART "rhapsody.log_part" Read: journal::Period => Vec<Event> { effect: Read, nested, internal };
     TRANSITIONS "rhapsody.transitions" Read: Nothing => IndexMap<String, journal::Kept> { effect: Read };
-    TRANSITIONS_PART "rhapsody.transitions_part" Read: Nothing => journal::Kept { effect: Read };
+    TRANSITIONS_PART "rhapsody.transitions_part" Read: Nothing => journal::Kept { effect: Read, internal };
     TRANSITION_INPUT "rhapsody.transition_input" Read: journal::InputOf => String { effect: Read };
     EVENTS "rhapsody.events" Read: journal::Events => journal::Page { effect: Read };
 
     // The core's counters, which pcsd relays without parsing them.
-    CORE_STATISTICS "rhapsody.core.statistics" Read: Nothing => Value { effect: Read };
+    CORE_STATISTICS "rhapsody.core.statistics" Read: Nothing => Value { effect: Read, internal };
     // The handler checks the permission for each kind of request, and audits the changes.
     CORE_REQUEST "rhapsody.core.request" Read: state::Asked => Response { effect: Internal };
     // The handler checks the permission of the command that is previewed.

@@ -4,7 +4,7 @@
 //! from a fresh copy of the CIB each time.
 
 use super::resource::awaited::Expectation;
-use super::{Ctx, Done, addresses, checks, cluster};
+use super::{Ctx, Done, addresses, checks, cluster, rolling};
 use rhapsody_api::core::{ConfigVersion, CoreError};
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
@@ -31,6 +31,7 @@ pub fn attempts() -> [Attempt; ATTEMPTS_MAX] {
 /// Runs the guards that need the running cluster and that `--force` overrides, for a change that a user asks for. Those
 /// that need only the configuration have run with its operations; see [`rhapsody_ops::guards`].
 pub async fn review(ctx: &Ctx, old: &Cib, new: &Cib, forced: bool, tries_checks: bool) -> Done {
+    rolling::drains::check_put(ctx, old, new, forced)?;
     addresses::check(ctx, new, old, forced).await?;
     if tries_checks {
         checks::before_change(ctx, old, new, forced).await?;

@@ -5,8 +5,8 @@ use super::preview::Scenario;
 use super::{
     Ctx, Done, alerts, api_tokens, booth, certificate, checks, cib, cluster, cluster_lock, conf, config,
     core, dr, engine, fence_history, fence_test, hosts, lifecycle, live, log, permissions, preview, qdevice,
-    quorum_device, readiness, remote_node, report, resource, rolling, runner, sbd, scsi, secrets, services,
-    setup, start_progress, stored_cib, sync_options, tickets, tokens, transitions, units, wait,
+    quorum_device, readiness, remote_node, repetition, report, resource, rolling, runner, sbd, scsi, secrets,
+    services, setup, start_progress, stored_cib, sync_options, tickets, tokens, transitions, units, wait,
 };
 use crate::status::Rendered;
 use rhapsody_api::messages;
@@ -157,6 +157,9 @@ handlers! {
     CLUSTER_DESTROY => lifecycle::destroy;
     CLUSTER_KILL => lifecycle::kill;
 
+    CLUSTER_STATE_PART => repetition::report_state;
+    IDEMPOTENCY_PART => crate::http::v1::idempotency::serve_node;
+
     ENGINE => engine::show;
     ENGINE_SWITCH => engine::switch;
     ENGINE_SWITCH_PART => engine::node::handle_task;
@@ -277,8 +280,8 @@ handlers! {
     QUORUM_STATUS_TEXT => cluster::quorum_text;
 
     CLUSTER_WAIT_FOR_PCMK_IDLE => wait::command;
-    NODE_STANDBY => rolling::standby::standby;
-    NODE_MAINTENANCE => rolling::standby::maintenance;
+    NODE_STANDBY => rolling::standby::standby, preview rolling::standby::preview_standby;
+    NODE_MAINTENANCE => rolling::standby::maintenance, preview rolling::standby::preview_maintenance;
     NODE_DRAIN => rolling::handlers::drain, preview rolling::handlers::preview_drain;
     NODE_RETURN => rolling::handlers::return_node;
     CLUSTER_REBOOT => rolling::handlers::reboot;

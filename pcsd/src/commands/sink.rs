@@ -22,6 +22,10 @@ pub struct Sink {
     /// Closed when the client has gone away.
     client: Option<watch::Receiver<()>>,
     pub cancellation: Cancellation,
+    /// The request comes from `/v1`, where a repetition is no error, and the response says whether it had an effect.
+    pub may_be_repeated: bool,
+    /// The request is a PUT, which must not end a drain.
+    pub keeps_drains: bool,
 }
 
 impl Sink {

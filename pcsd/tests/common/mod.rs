@@ -158,6 +158,12 @@ impl Pcsd {
         answer
     }
 
+    /// Ends the daemon as a crash would.
+    pub fn kill(&mut self) {
+        self.child.kill().unwrap();
+        self.child.wait().unwrap();
+    }
+
     /// Sends SIGTERM, and returns how long the daemon took to end.
     pub fn terminate(&mut self) -> Duration {
         let started = Instant::now();

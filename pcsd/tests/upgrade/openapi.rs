@@ -100,7 +100,13 @@ impl<'a> Comparison<'a> {
 
 fn breaks(old: &Value, new: &Value) -> BTreeSet<String> {
     let mut comparison = Comparison { old, new, seen: BTreeSet::new(), breaks: BTreeSet::new() };
-    for (path, methods) in fields(&old["paths"]) {
+    // Earlier documents listed the internal commands. Their routes are still served.
+    let is_internal = |path: &str| {
+        path.strip_prefix("/v1/commands/")
+            .and_then(rhapsody_rest::declaration)
+            .is_some_and(|command| command.internal)
+    };
+    for (path, methods) in fields(&old["paths"]).filter(|(path, _)| !is_internal(path)) {
         for (method, operation) in fields(methods) {
             comparison.operation(&format!("{method} {path}"), operation, &new["paths"][path][method]);
         }

@@ -48,11 +48,41 @@ async fn every_route_refuses_expired_revoked_and_under_scoped_tokens() {
             }
         }
     }
-    assert_eq!(public, ["/health", "/v1/resources/{id}/health", "/openapi.json", "/docs"]);
+    assert_eq!(
+        public,
+        ["/v1/login", "/health", "/v1/resources/{id}/health", "/openapi.json", "/docs", "/remote/auth"]
+    );
     assert_eq!(scoped[2].send("POST /v1/commands/rhapsody.token.sync", json!({"records": []})).await.0, 403);
     for (api, status) in [(&expired, 401), (&revoked, 401), (&scoped[1], 403)] {
         let request = api.request("GET /remote/get_configs").header("cookie", "CIB_user=hacluster");
         assert_eq!(request.send().await.unwrap().status(), status);
+    }
+}
+
+#[tokio::test]
+async fn a_login_gives_a_token_only_for_the_right_password() {
+    let pcsd = Pcsd::start();
+    let anonymous = Api { http: client(), base: pcsd.url(""), token: String::new() };
+    let log_in =
+        |password| anonymous.send("POST /v1/login", json!({"username": "hacluster", "password": password}));
+    let (status, problem) = log_in(json!("wrong")).await;
+    assert_eq!((status, &problem["code"]), (401, &json!("INCORRECT_CREDENTIALS")));
+    assert_eq!(log_in(json!(null)).await.0, 422);
+    let token = log_in(json!(PASSWORD)).await.1["token"].as_str().unwrap().to_owned();
+    assert_eq!(Api { token, ..anonymous.clone() }.call("GET /v1/tokens").await.0, 200);
+}
+
+#[tokio::test]
+async fn internal_commands_are_served_but_not_described() {
+    let pcsd = Pcsd::start();
+    let admin = Api::superuser(&pcsd).await;
+    let document = admin.call("GET /openapi.json").await.1;
+    let internal = rhapsody_rest::COMMANDS.iter().map(|row| row.signature).chain(rhapsody_ops::signatures());
+    for command in internal.filter(|command| rhapsody_rest::declaration(command.name).unwrap().internal) {
+        let path = format!("/v1/commands/{}", command.name);
+        assert!(document["paths"].get(&path).is_none(), "{path}");
+        // The unknown parameter stops the request once its route is found.
+        assert_eq!(admin.call(&format!("POST {path}?unknown=1")).await.0, 400, "{path}");
     }
 }
 

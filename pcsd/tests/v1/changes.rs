@@ -96,6 +96,34 @@ async fn a_whole_number_is_stored_as_text() {
 }
 
 #[tokio::test]
+async fn no_put_ends_a_drain_unless_it_is_forced() {
+    let (_pcsd, core, api) = start().await;
+    let (node, snapshot) =
+        (api.call("GET /v1/nodes/n1").await.1["spec"].take(), api.call("GET /v1/config").await.1);
+    let drained =
+        json!({"standby": true, "attributes": {"rhapsody-drain": r#"{"complete":true,"epoch":6}"#}});
+    assert_eq!(api.send("PATCH /v1/nodes/n1", drained).await.0, 200);
+    let (status, outcome) = api.send("PUT /v1/nodes/n1", json!({"attributes": {"rack": 1}})).await;
+    assert_eq!((status, codes(&outcome)), (200, vec!["OPERATOR_STATE_KEPT"]));
+    let before = core.cib();
+    assert!(["standby", "rhapsody-drain", "rack"].iter().all(|name| before.contains(name)), "{before}");
+    for (line, body) in [
+        ("PUT /v1/nodes/n1", node.clone()),
+        ("PUT /v1/nodes/n1?dry_run=true", node.clone()),
+        ("PUT /v1/config", snapshot),
+        ("PUT /v1/config", json!({"nodes": {"n1": {"standby": false}}})),
+    ] {
+        let (status, problem) = api.send(line, body).await;
+        assert!(
+            status == 409 && problem["code"] == "PROCEDURE_CONFLICT" && core.cib() == before,
+            "{problem}"
+        );
+    }
+    assert_eq!(api.send("PUT /v1/nodes/n1?force=true", node).await.0, 200);
+    assert!(!core.cib().contains("standby"));
+}
+
+#[tokio::test]
 async fn a_task_keeps_its_outcome_for_its_owner() {
     let (_pcsd, core, api) = start().await;
     let other = api.new_token("other", "full", "1h").await;

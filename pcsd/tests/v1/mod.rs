@@ -4,8 +4,11 @@ mod access;
 mod changes;
 mod config;
 mod http;
+mod idempotency;
 mod items;
+mod repeat;
 mod security;
+mod vocabulary;
 
 use crate::common::*;
 use serde_json::{Value, json};

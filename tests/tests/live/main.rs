@@ -28,6 +28,7 @@ mod plans;
 mod power_check;
 mod readiness;
 mod redis;
+mod repeat;
 mod reported_services;
 mod rest;
 mod rolling;

@@ -49,6 +49,50 @@ pub fn id_already_exists_with_more_rules(id: &str) -> Message {
     Message::new(code::ID_ALREADY_EXISTS, text).with("id", id)
 }
 
+/// A PUT has left `name=value` of `owner` as it was, because the spec does not name it.
+pub fn operator_state_kept(owner: &str, name: &str, value: &str) -> Message {
+    let text = format!("{name}={value} of {owner} stays, because the request does not name it");
+    Message::new(code::OPERATOR_STATE_KEPT, text).with("option_name", name).with("option_value", value)
+}
+
+pub fn put_would_end_drain(node: &str) -> Message {
+    let text = format!(
+        "this would end or alter the drain of node '{node}'; leave the node's standby and the attribute \
+         'rhapsody-drain' out of the request, or return the node first"
+    );
+    Message::new(code::PROCEDURE_CONFLICT, text).with("node", node)
+}
+
+// Repeated requests. `node` is the one that received the first request.
+
+pub fn idempotency_key_reused() -> Message {
+    let text = "this Idempotency-Key was used for another request; nothing was changed, use a new key";
+    Message::new(code::IDEMPOTENCY_KEY_REUSED, text)
+}
+
+pub fn idempotency_key_in_use(node: &str) -> Message {
+    let text = format!(
+        "the first request with this Idempotency-Key is still running on '{node}'; repeat it later for the answer"
+    );
+    Message::new(code::IDEMPOTENCY_KEY_IN_USE, text).with("node", node)
+}
+
+pub fn idempotency_outcome_unknown(node: &str) -> Message {
+    let text = format!(
+        "the first request with this Idempotency-Key has left no answer: it was interrupted, or '{node}' cannot be \
+         reached; it is not run again, so check the cluster's state, and use a new key if needed"
+    );
+    Message::new(code::IDEMPOTENCY_OUTCOME_UNKNOWN, text).with("node", node)
+}
+
+pub fn idempotency_result_withheld(node: &str) -> Message {
+    let text = format!(
+        "the first request with this Idempotency-Key has succeeded, but its result is a secret, which only '{node}' \
+         keeps, until its pcsd restarts"
+    );
+    Message::new(code::IDEMPOTENCY_RESULT_WITHHELD, text).with("node", node)
+}
+
 // Tokens.
 
 pub fn not_authenticated() -> Message {

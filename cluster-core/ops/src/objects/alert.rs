@@ -32,6 +32,9 @@ pub(super) struct AlertSpec {
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct RecipientSpec {
+    /// Only in a request. Without it, a recipient is recognised by its `value`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    id: Option<String>,
     /// An address or a file, as the program expects it.
     value: String,
     description: Option<String>,
@@ -56,6 +59,7 @@ pub(super) fn read(cib: &Cib, alert: Element) -> AlertSpec {
 
 fn read_recipient(cib: &Cib, recipient: Element) -> RecipientSpec {
     RecipientSpec {
+        id: None,
         value: cib.attr(recipient, "value").unwrap_or_default().to_owned(),
         description: description(cib, recipient),
         parameters: attributes(cib, recipient, "instance_attributes"),
@@ -84,20 +88,34 @@ pub(super) fn write(work: &mut Work<'_>, target: &Target<'_>, spec: AlertSpec) -
     write_recipients(work, target, spec.recipients)
 }
 
-/// Makes `specs` the recipients of the alert. Existing recipients are matched by value, so that they keep their ids.
+fn has_value(cib: &Cib, recipient: Element, spec: &RecipientSpec) -> bool {
+    let is_meant = |value: &str| value == spec.value || secrets::is_shown_as("", value, &spec.value);
+    cib.attr(recipient, "value").is_some_and(is_meant)
+}
+
+/// Makes `specs` the recipients of the alert. Existing recipients are matched by id, or else by value.
 fn write_recipients(work: &mut Work<'_>, target: &Target<'_>, specs: Vec<RecipientSpec>) -> Result<(), Stop> {
+    let cib = &work.cib;
     let mut unmatched: Vec<Element> =
-        target.existing.into_iter().flat_map(|alert| work.cib.children_named(alert, "recipient")).collect();
-    for spec in specs {
-        let is_meant = |value: &str| value == spec.value || secrets::is_shown_as("", value, &spec.value);
-        let position =
-            unmatched.iter().position(|recipient| work.cib.attr(*recipient, "value").is_some_and(is_meant));
-        let existing = position.map(|position| unmatched.remove(position));
+        target.existing.into_iter().flat_map(|alert| cib.children_named(alert, "recipient")).collect();
+    let take_match = |spec: &RecipientSpec| {
+        let position = unmatched.iter().position(|recipient| match &spec.id {
+            Some(id) => *id == tree::id(cib, *recipient),
+            None => has_value(cib, *recipient, spec),
+        });
+        position.map(|position| unmatched.remove(position))
+    };
+    let matches: Vec<Option<Element>> = specs.iter().map(take_match).collect();
+    // The others go first, because a new recipient may have the value of one of them.
+    let recipient_id_list = unmatched.into_iter().map(|recipient| tree::id(cib, recipient)).collect();
+    alert::remove_recipient(work, alert::RemoveRecipientRequest { recipient_id_list })?;
+    for (spec, existing) in specs.into_iter().zip(matches) {
         let current = existing.map(|recipient| read_recipient(&work.cib, recipient)).unwrap_or_default();
+        let keeps_value = existing.is_some_and(|recipient| has_value(&work.cib, recipient, &spec));
         let request = alert::RecipientRequest {
             alert_id: target.id.to_owned(),
-            recipient_id: existing.map(|recipient| tree::id(&work.cib, recipient)),
-            recipient_value: existing.is_none().then_some(spec.value),
+            recipient_id: existing.map(|recipient| tree::id(&work.cib, recipient)).or(spec.id),
+            recipient_value: (!keeps_value).then_some(spec.value),
             instance_attribute_dict: attribute_updates(&current.parameters, &spec.parameters),
             meta_attribute_dict: attribute_updates(&current.meta, &spec.meta),
             description: Some(spec.description.unwrap_or_default()),
@@ -109,6 +127,5 @@ fn write_recipients(work: &mut Work<'_>, target: &Target<'_>, specs: Vec<Recipie
             alert::add_recipient(work, request)?;
         }
     }
-    let recipient_id_list = unmatched.into_iter().map(|recipient| tree::id(&work.cib, recipient)).collect();
-    alert::remove_recipient(work, alert::RemoveRecipientRequest { recipient_id_list })
+    Ok(())
 }

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct FencingLevelSpec {
-    /// From 1 to 9. The lowest level is tried first.
+    /// From 1 to 9. The lowest level is tried first. A request may call it `level`, as a cluster file does.
     index: u8,
     /// All of these must succeed, in this order.
     devices: Vec<String>,
@@ -23,7 +23,7 @@ pub(super) struct FencingLevelSpec {
     /// A regular expression for the names of nodes.
     #[serde(skip_serializing_if = "Option::is_none")]
     node_pattern: Option<String>,
-    /// The name of a node attribute.
+    /// The name of a node attribute. A request may have `node_attribute` with `NAME=VALUE` instead.
     #[serde(skip_serializing_if = "Option::is_none")]
     attribute: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]

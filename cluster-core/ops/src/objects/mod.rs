@@ -8,6 +8,7 @@ mod collections;
 mod constraint;
 mod fencing_level;
 pub mod items;
+mod operator_state;
 mod resource;
 mod settings;
 #[cfg(test)]
@@ -24,7 +25,7 @@ use crate::resource::create::Attributes;
 use crate::resource::{group, tree, update};
 use crate::work::{ForceFlags, Stop, Work};
 use crate::{ids, nvset};
-use rhapsody_api::{Message, messages};
+use rhapsody_api::{Message, Report, messages};
 use rhapsody_cib::Cib;
 use rhapsody_xml::Element;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
@@ -181,14 +182,23 @@ impl Target<'_> {
     }
 }
 
-/// Creates the object, or changes what differs from the spec. The spec of a resource may also name a `group` to join.
-pub fn put(work: &mut Work<'_>, request: Request) -> Result<Written, Stop> {
+/// Creates the object, or changes what differs from the spec. The state that operators set changes only if the spec
+/// names it. The spec of a resource may also have `default_operations`, and name a `group` to join.
+pub fn put(work: &mut Work<'_>, mut request: Request) -> Result<Written, Stop> {
+    let kept = operator_state::complete(&work.cib, &mut request);
+    let written = write(work, request)?;
+    kept.into_iter().for_each(|message| work.report(Report::warning(message)));
+    Ok(written)
+}
+
+/// Makes the object match the spec, and removes all that the spec omits.
+fn write(work: &mut Work<'_>, request: Request) -> Result<Written, Stop> {
     let Request { kind, id, mut spec, force_flags } = request;
     let group_id = if kind == Kind::Resource { take_group_id(&mut spec) } else { None };
     let target = &Target { id: &id, existing: kind.find(&work.cib, &id), flags: &force_flags };
     match kind {
-        Kind::Resource => parse_and_write(work, target, spec, resource::write),
-        Kind::FenceDevice => parse_and_write(work, target, spec, resource::write_fence_device),
+        Kind::Resource => resource::parse_and_write(work, target, spec, resource::write),
+        Kind::FenceDevice => resource::parse_and_write(work, target, spec, resource::write_fence_device),
         Kind::Group => parse_and_write(work, target, spec, collections::write_group),
         Kind::Clone => parse_and_write(work, target, spec, collections::write_clone),
         Kind::Constraint => parse_and_write(work, target, spec, constraint::write),
@@ -220,10 +230,13 @@ fn parse_and_write<S: DeserializeOwned>(
     spec: Value,
     write: fn(&mut Work<'_>, &Target<'_>, S) -> Result<(), Stop>,
 ) -> Result<(), Stop> {
-    match serde_json::from_value(spec) {
-        Ok(spec) => write(work, target, spec),
-        Err(error) => work.stop(messages::api_invalid_parameters(&error.to_string())),
-    }
+    let spec = parse(work, spec)?;
+    write(work, target, spec)
+}
+
+fn parse<S: DeserializeOwned>(work: &mut Work<'_>, value: Value) -> Result<S, Stop> {
+    serde_json::from_value(value)
+        .or_else(|error| work.stop(messages::api_invalid_parameters(&error.to_string())))
 }
 
 /// Applies a JSON merge patch (RFC 7396) to the spec of an existing object.
@@ -231,7 +244,7 @@ pub fn patch(work: &mut Work<'_>, request: Request) -> Result<Written, Stop> {
     let Some(current) = request.kind.get(&work.cib, &request.id) else {
         return work.stop(request.kind.not_found(&request.id));
     };
-    put(work, Request { spec: merge(current, request.spec), ..request })
+    write(work, Request { spec: merge(current, request.spec), ..request })
 }
 
 /// The resources that a wait checks after an object was written.

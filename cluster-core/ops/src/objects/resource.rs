@@ -12,12 +12,14 @@ use rhapsody_agents_catalog::AgentName;
 use rhapsody_api::messages;
 use rhapsody_cib::Cib;
 use rhapsody_xml::Element;
-use schemars::JsonSchema;
+use schemars::{JsonSchema, Schema};
 use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
 
 /// A primitive resource or a fence device.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
+#[schemars(transform = add_default_operations)]
 pub struct ResourceSpec {
     /// Such as `ocf:heartbeat:IPaddr2`, or `fence_ipmilan` for a fence device. It cannot be changed later.
     #[schemars(example = &"ocf:heartbeat:Dummy")]
@@ -35,6 +37,28 @@ pub struct ResourceSpec {
     pub operations: Vec<OperationOptions>,
     #[serde(default)]
     pub utilization: Attributes,
+}
+
+/// A field that only requests have. [`ResourceSpec`] is released, and cannot gain it.
+const DEFAULT_OPERATIONS: &str = "default_operations";
+
+fn add_default_operations(schema: &mut Schema) {
+    let description = "In a request, false leaves out the agent's default operations, except its monitors.";
+    schema.ensure_object()["properties"][DEFAULT_OPERATIONS] =
+        json!({"description": description, "type": "boolean"});
+}
+
+/// Parses `spec`, and calls `write` with it and with whether the agent's default operations are wanted.
+pub(super) fn parse_and_write(
+    work: &mut Work<'_>,
+    target: &Target<'_>,
+    mut spec: Value,
+    write: fn(&mut Work<'_>, &Target<'_>, ResourceSpec, bool) -> Result<(), Stop>,
+) -> Result<(), Stop> {
+    let field = spec.as_object_mut().and_then(|fields| fields.shift_remove(DEFAULT_OPERATIONS));
+    let with_defaults: Option<bool> = super::parse(work, field.unwrap_or_default())?;
+    let spec = super::parse(work, spec)?;
+    write(work, target, spec, with_defaults.unwrap_or(true))
 }
 
 pub(super) fn read(cib: &Cib, primitive: Element) -> ResourceSpec {
@@ -62,10 +86,15 @@ fn comparable<'a>(options: impl Iterator<Item = (&'a str, &'a str)>) -> Operatio
     options.filter(|(name, _)| *name != "id").map(option).collect()
 }
 
-pub(super) fn write(work: &mut Work<'_>, target: &Target<'_>, spec: ResourceSpec) -> Result<(), Stop> {
+pub(super) fn write(
+    work: &mut Work<'_>,
+    target: &Target<'_>,
+    spec: ResourceSpec,
+    with_defaults: bool,
+) -> Result<(), Stop> {
     if target.existing.is_some() {
         let agent = agent::find(work, &spec.agent)?;
-        update(work, target, &agent, &spec)?;
+        update(work, target, &agent, &spec, with_defaults)?;
     } else {
         let force = target.flags.force();
         let request = create::Request {
@@ -74,6 +103,7 @@ pub(super) fn write(work: &mut Work<'_>, target: &Target<'_>, spec: ResourceSpec
             operation_list: spec.operations.clone(),
             meta_attributes: spec.meta.clone(),
             instance_attributes: spec.parameters.clone(),
+            use_default_operations: Some(with_defaults),
             allow_absent_agent: force,
             allow_invalid_operation: force,
             allow_invalid_instance_attributes: force,
@@ -89,6 +119,7 @@ pub(super) fn write_fence_device(
     work: &mut Work<'_>,
     target: &Target<'_>,
     mut spec: ResourceSpec,
+    with_defaults: bool,
 ) -> Result<(), Stop> {
     if let Some(device) = target.existing {
         let agent = agent::stonith(work, &spec.agent)?;
@@ -99,7 +130,7 @@ pub(super) fn write_fence_device(
         {
             spec.meta.insert("provides".to_owned(), provides.to_owned());
         }
-        update(work, target, &agent, &spec)?;
+        update(work, target, &agent, &spec, with_defaults)?;
     } else {
         let force = target.flags.force();
         let request = stonith::create::Request {
@@ -108,6 +139,7 @@ pub(super) fn write_fence_device(
             operations: spec.operations.clone(),
             meta_attributes: spec.meta.clone(),
             instance_attributes: spec.parameters.clone(),
+            use_default_operations: Some(with_defaults),
             allow_absent_agent: force,
             allow_invalid_operation: force,
             allow_invalid_instance_attributes: force,
@@ -124,6 +156,7 @@ fn update(
     target: &Target<'_>,
     agent: &AgentName,
     spec: &ResourceSpec,
+    with_defaults: bool,
 ) -> Result<(), Stop> {
     let primitive = target.element(&work.cib)?;
     let current = read(&work.cib, primitive);
@@ -141,7 +174,7 @@ fn update(
     }
     target.update_meta(work, attribute_updates(&current.meta, &spec.meta))?;
     if spec.operations != current.operations {
-        set_operations(work, target, agent, spec.operations.clone())?;
+        set_operations(work, target, agent, spec.operations.clone(), with_defaults)?;
     }
     Ok(())
 }
@@ -161,13 +194,14 @@ fn set_operations(
     target: &Target<'_>,
     agent: &AgentName,
     given: Vec<OperationOptions>,
+    with_defaults: bool,
 ) -> Result<(), Stop> {
     let primitive = target.element(&work.cib)?;
     let mut existing: Vec<ExistingOp> = tree::op_elements(&work.cib, primitive)
         .into_iter()
         .map(|element| ExistingOp { element, options: read_op(&work.cib, element) })
         .collect();
-    let mut wanted = complete_operations(work, target, agent, given, &existing)?;
+    let mut wanted = complete_operations(work, target, agent, given, &existing, with_defaults)?;
 
     let cib = &mut work.cib;
     rewrite_matching(cib, &mut existing, &mut wanted, same_action_and_interval);
@@ -189,6 +223,7 @@ fn complete_operations(
     agent: &AgentName,
     mut given: Vec<OperationOptions>,
     existing: &[ExistingOp],
+    with_defaults: bool,
 ) -> Result<Vec<OperationOptions>, Stop> {
     let force = target.flags.force();
     let metadata = agent::metadata(work, agent, force);
@@ -196,7 +231,6 @@ fn complete_operations(
     work.check()?;
     let present_actions: Vec<_> =
         given.iter().chain(existing.iter().map(|op| &op.options)).map(name_and_role).collect();
-    let with_defaults = true;
     let mut completed = operations::complete(work, given, metadata.as_deref(), with_defaults);
     // Drop the agent's defaults for actions that neither the spec nor the resource has. Adding them would override
     // the cluster's `op_defaults`, which have applied to those actions so far.

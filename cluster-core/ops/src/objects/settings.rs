@@ -16,9 +16,9 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct NodeSpec {
-    /// The node runs no resources.
+    /// The node runs no resources. A PUT without this field leaves it as it is.
     pub standby: bool,
-    /// The cluster leaves the node's resources alone.
+    /// The cluster leaves the node's resources alone. A PUT without this field leaves it as it is.
     pub maintenance: bool,
     /// The permanent node attributes other than `standby` and `maintenance`.
     pub attributes: Attributes,

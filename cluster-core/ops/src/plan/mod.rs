@@ -18,7 +18,7 @@ mod hidden;
 mod json;
 mod levels;
 pub mod omissions;
-mod operator;
+pub(crate) mod operator;
 mod planner;
 mod resources;
 mod sections;

@@ -10,11 +10,11 @@ use std::collections::HashMap;
 use std::fmt;
 
 /// The cluster properties that operators set.
-const PROPERTIES: &[&str] = &["maintenance-mode"];
+pub const PROPERTIES: &[&str] = &["maintenance-mode"];
 /// The node attributes that operators set.
-const NODE_ATTRIBUTES: &[&str] = &["standby", "maintenance"];
+pub const NODE_ATTRIBUTES: &[&str] = &["standby", "maintenance"];
 /// The meta attributes that operators set.
-const META_ATTRIBUTES: &[&str] = &["maintenance", "is-managed"];
+pub const META_ATTRIBUTES: &[&str] = &["maintenance", "is-managed"];
 
 /// A setting that an operator has made, and that the file does not name.
 pub enum LeftOut {
@@ -50,7 +50,7 @@ pub fn is_agents_property_set(id: &str) -> bool {
 }
 
 /// Matches promotion scores, the replication state of the PostgreSQL and SAP HANA agents, and pcsd's own attributes.
-fn is_agents_node_attribute(name: &str) -> bool {
+pub fn is_agents_node_attribute(name: &str) -> bool {
     ["master-", "hana_", "lpa_", "rhapsody-"].iter().any(|prefix| name.starts_with(prefix))
         || name.ends_with("-data-status")
 }

@@ -20,7 +20,12 @@ pub fn read(spec: &Value, path: &str) -> String {
 /// Parses a field's text into the value at `path`. An empty text removes the value. An error is a message for the user.
 pub fn write(spec: &mut Value, path: &str, text: &str) -> Result<(), String> {
     if let Some((map, key)) = path.split_once('.') {
-        write_entry(&mut spec[map], key, text);
+        // A PUT keeps some meta attributes that a spec omits, and removes those with an empty value.
+        if map == "meta" && spec[map].get(key).is_some() {
+            spec[map][key] = json!(text);
+        } else {
+            write_entry(&mut spec[map], key, text);
+        }
         return Ok(());
     }
     let lines = text.lines().map(str::trim).filter(|line| !line.is_empty());

@@ -125,6 +125,24 @@ pub async fn preview(ctx: &Ctx, old: &Cib, params: Cleanup) -> Done<Scenario> {
     Ok(Scenario::new(new))
 }
 
+/// Whether a cleanup is sure to find nothing. A failure of an unknown resource may be that of a bundle's container.
+pub async fn has_nothing_to_clean(ctx: &Ctx, params: Cleanup) -> Done<bool> {
+    let cib = cib::whole(ctx).await?;
+    let resource = params.resource.as_deref();
+    let mut ids = covered_primitives(&cib, resource, params.strict);
+    ids.extend(resource.filter(|_| !params.strict).map(|id| checks_within(&cib, id)).unwrap_or_default());
+    let is_covered = |element: Element| {
+        let marked = cib.attr(element, "name").and_then(|name| name.strip_prefix("#check-failing-"));
+        let failed =
+            FailedOperation::read(&cib, element).and_then(|failure| failure.instance.split(':').next());
+        marked
+            .or(failed)
+            .is_some_and(|id| ids.iter().any(|covered| covered == id) || tree::find(&cib, id).is_none())
+    };
+    let section = params.node.as_deref().map_or(cib.status(), |node| cib.node_state(node));
+    Ok(!section.into_iter().flat_map(|section| cib.descendants(section)).any(is_covered))
+}
+
 /// Whether the resource is configured or has a history. Orphans and the implicit resources of a bundle have only that.
 fn can_be_cleaned(cib: &Cib, id: &str) -> bool {
     let is_its_history = |element: Element| {

@@ -27,16 +27,12 @@ pub async fn autoclean(ctx: &Ctx, params: Move) -> Done {
     let wait = Wait::seconds(params.wait_timeout);
     let id = &params.resource_id;
     let wish = Wish::Moved { to: params.node.clone(), promoted: params.master };
-    let expectation = Expectation::of_resource(id, wish, &current(ctx).await?);
-
-    advice::warn(ctx, &move_step(&params)).await;
-    let undo = add_constraint(ctx, &params).await?;
-    ctx.info(messages::resource_move_constraint_created_for_now(id));
-    let arrived = wait::idle(ctx, wait).await;
-    // The constraint is temporary, so it is removed after a failure too.
-    undo.roll_back(ctx).await?;
-    ctx.info(messages::resource_move_constraint_removed(id));
-    arrived?;
+    let cib = current(ctx).await?;
+    let expectation = Expectation::of_resource(id, wish, &cib);
+    // A repetition is still judged by the result, because the first move may have left a member stopped.
+    if !(ctx.reports.may_be_repeated && is_on_target(&cib, &params)) {
+        move_with_constraint(ctx, &params, wait).await?;
+    }
 
     wait::idle(ctx, wait).await?;
     let failure = expectation.first_failure(ctx, wait).await?;
@@ -49,8 +45,27 @@ pub async fn autoclean(ctx: &Ctx, params: Move) -> Done {
     Ok(())
 }
 
+async fn move_with_constraint(ctx: &Ctx, params: &Move, wait: Wait) -> Done {
+    advice::warn(ctx, &move_step(params)).await;
+    let undo = add_constraint(ctx, params).await?;
+    ctx.info(messages::resource_move_constraint_created_for_now(&params.resource_id));
+    let arrived = wait::idle(ctx, wait).await;
+    // The constraint is temporary, so it is removed after a failure too.
+    undo.roll_back(ctx).await?;
+    ctx.info(messages::resource_move_constraint_removed(&params.resource_id));
+    arrived
+}
+
+/// Whether the request names a node, and the resource is there already.
+pub fn is_on_target(cib: &Cib, params: &Move) -> bool {
+    params.node.as_ref().is_some_and(|node| nodes_of_moved_role(cib, params).contains(node))
+}
+
 /// The CIB with the temporary constraint, if the move would succeed.
-pub async fn preview(ctx: &Ctx, _: &Cib, params: Move) -> Done<Scenario> {
+pub async fn preview(ctx: &Ctx, old: &Cib, params: Move) -> Done<Scenario> {
+    if ctx.reports.may_be_repeated && is_on_target(old, &params) {
+        return Ok(Scenario::new(old.clone()));
+    }
     let trial = Trial::run(ctx, &move_step(&params)).await?;
     check(ctx, &params, &trial).await?;
     Ok(Scenario::new(trial.new))
@@ -86,7 +101,7 @@ async fn check(ctx: &Ctx, params: &Move, trial: &Trial) -> Done<String> {
     if current_nodes.is_empty() {
         return Err(ctx.stop(messages::cannot_move_resource_not_running(id)));
     }
-    if params.node.as_ref().is_some_and(|node| current_nodes.contains(node)) {
+    if is_on_target(&trial.old, params) {
         return Err(ctx.stop(messages::resource_already_running_on_node(id, &current_nodes)));
     }
     let Some(constraint_id) = new_constraint(&trial.old, &trial.new) else {

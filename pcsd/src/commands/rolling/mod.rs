@@ -2,6 +2,7 @@
 
 pub mod advice;
 mod clients;
+pub mod drains;
 pub mod handlers;
 pub mod machine;
 pub mod monitors;

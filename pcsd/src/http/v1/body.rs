@@ -1,26 +1,30 @@
 //! The body of a request that runs a command: JSON, or for `PUT /v1/config` also a cluster file in TOML.
 
+use super::dispatch::Call;
 use super::problem::Problem;
 use super::route::{Body, Route, Run};
-use super::{schema, validation};
+use super::{cluster_file, schema, validation, vocabulary};
 use crate::admission::header_text;
 use crate::http::JSON;
 use axum::body::Bytes;
 use axum::http::{HeaderMap, Method, header};
-use rhapsody_ops::objects::Kind;
+use rhapsody_api::messages;
+use rhapsody_ops::plan::Wanted;
 use rhapsody_text::input;
+use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 const MERGE_PATCH: &str = "application/merge-patch+json";
-const TOML: &str = "application/toml";
-/// The fields of a spec whose values the CIB stores as text.
-const TEXT_FIELDS: [&str; 5] = ["meta", "parameters", "attributes", "utilization", "operations"];
 
-/// Parses and validates a body. Also returns the command to run, which differs from `run` for a cluster file.
-pub fn parse(route: &Route, run: Run, headers: &HeaderMap, bytes: Bytes) -> Result<(Run, Value), Problem> {
-    let media_type = media_type(headers);
-    if media_type == TOML && matches!(run.body, Body::Configuration) {
-        return cluster_file(run, &bytes);
+/// Parses and validates a body. Also returns the command to run, which differs from `run` for a cluster file, and may
+/// for a body without fields.
+pub fn parse(call: &Call, route: &Route, run: Run, bytes: Bytes) -> Result<(Run, Value), Problem> {
+    let media_type = media_type(&call.headers);
+    let is_configuration = matches!(run.body, Body::Configuration);
+    if media_type == cluster_file::CONTENT_TYPE && is_configuration {
+        let text = input::stream(&bytes[..], input::Kind::Commands)
+            .map_err(|error| Problem::refused(400, &format!("the body is not text: {error}")))?;
+        return Ok(put_file(run, &text));
     }
     // An empty PUT must not count as `{}`, which removes everything.
     let mut body = if bytes.is_empty() && matches!(route.method, Method::POST | Method::DELETE) {
@@ -28,9 +32,21 @@ pub fn parse(route: &Route, run: Run, headers: &HeaderMap, bytes: Bytes) -> Resu
     } else {
         parse_json(&media_type, &bytes)?
     };
-    convert_text_fields(run.body, &mut body);
+    vocabulary::translate(run.body, &call.id, &mut body)?;
+    if let Err(problem) = validate(route, &body) {
+        return if is_configuration { put_json_file(run, &body, problem) } else { Err(problem) };
+    }
+    match route.without_fields {
+        Some(plain) if schema::fields(&body).all(|(_, value)| value.is_null()) => Ok((plain, json!({}))),
+        _ => Ok((run, body)),
+    }
+}
+
+/// Parses and validates the body of a route that runs no command.
+pub fn parse_as<T: DeserializeOwned>(route: &Route, headers: &HeaderMap, bytes: &[u8]) -> Result<T, Problem> {
+    let body = parse_json(&media_type(headers), bytes)?;
     validate(route, &body)?;
-    Ok((run, body))
+    serde_json::from_value(body).map_err(|_| messages::internal_error().into())
 }
 
 /// The `Content-Type` in lower case, without its parameters.
@@ -40,11 +56,19 @@ fn media_type(headers: &HeaderMap) -> String {
 }
 
 /// Returns the command that takes a cluster file as text, so that errors can name lines, and that command's fields.
-fn cluster_file(run: Run, bytes: &[u8]) -> Result<(Run, Value), Problem> {
-    let text = input::stream(bytes, input::Kind::Commands)
-        .map_err(|error| Problem::refused(400, &format!("the body is not text: {error}")))?;
-    let run = Run { command: rhapsody_rest::CONFIG_PUT_FILE.name, body: Body::Fields, ..run };
-    Ok((run, json!({"text": text})))
+fn put_file(run: Run, text: &str) -> (Run, Value) {
+    (Run { command: rhapsody_rest::CONFIG_PUT_FILE.name, body: Body::Fields, ..run }, json!({"text": text}))
+}
+
+/// Takes JSON that is no snapshot of the configuration for a cluster file. `problem` says why it is no snapshot.
+fn put_json_file(run: Run, body: &Value, problem: Problem) -> Result<(Run, Value), Problem> {
+    let Some(text) = cluster_file::from_json(body) else { return Err(problem) };
+    match Wanted::parse(&text) {
+        Ok(_) => Ok(put_file(run, &text)),
+        Err(error) => {
+            Err(Problem { detail: format!("{}; as a cluster file: {error}", problem.detail), ..problem })
+        }
+    }
 }
 
 fn parse_json(media_type: &str, bytes: &[u8]) -> Result<Value, Problem> {
@@ -53,32 +77,6 @@ fn parse_json(media_type: &str, bytes: &[u8]) -> Result<Value, Problem> {
     }
     serde_json::from_slice(bytes)
         .map_err(|error| Problem::refused(400, &format!("the body is not JSON: {error}")))
-}
-
-/// Lets a client write `true` or `5` where the CIB stores text.
-fn convert_text_fields(format: Body, body: &mut Value) {
-    match format {
-        Body::Spec(Kind::Properties | Kind::Property) => convert_to_text(body),
-        Body::Spec(_) | Body::ItemSpec(_) => {
-            for name in TEXT_FIELDS {
-                if let Some(field) = body.get_mut(name) {
-                    convert_to_text(field);
-                }
-            }
-        }
-        Body::None | Body::Fields | Body::Configuration => {}
-    }
-}
-
-/// Converts booleans and integers at any depth. A fraction stays an error, because JSON does not distinguish `1.10`
-/// from `1.1`.
-fn convert_to_text(value: &mut Value) {
-    match value {
-        Value::Array(items) => items.iter_mut().for_each(convert_to_text),
-        Value::Object(fields) => fields.values_mut().for_each(convert_to_text),
-        _ if value.is_boolean() || value.is_i64() => *value = value.to_string().into(),
-        _ => {}
-    }
 }
 
 fn validate(route: &Route, body: &Value) -> Result<(), Problem> {

@@ -5,7 +5,7 @@ use super::problem::Problem;
 use super::query::Query;
 use super::route::{Action, Route};
 use super::view::{self, View};
-use super::{command, reads, table};
+use super::{cluster_file, command, login, reads, table};
 use crate::admission;
 use crate::app::App;
 use crate::auth::User;
@@ -13,7 +13,7 @@ use crate::http::JSON;
 use crate::permissions::Access;
 use crate::serve::Peer;
 use axum::Router;
-use axum::body::Bytes;
+use axum::body::{Body, Bytes};
 use axum::extract::{FromRequestParts, RawPathParams, Request, State};
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
@@ -27,6 +27,7 @@ use std::time::Instant;
 pub type HandlerResult = Result<Response, Problem>;
 
 /// An authenticated and authorized request.
+#[derive(Clone)]
 pub struct Call {
     pub app: Arc<App>,
     /// On a public route, a user without any permission.
@@ -97,17 +98,29 @@ async fn respond(app: Arc<App>, route: &'static Route, request: Request) -> Hand
     let query = Query::parse(head.uri.query().unwrap_or_default(), &route.query)?;
     let conditions = Conditions::from_headers(&head.headers);
     let call = Call { app, user, peer, id, query, headers: head.headers };
-    let response = match route.action {
-        Action::List(kind) => read(&call, route, &|view| Ok(reads::list(view, kind))).await?,
-        Action::Get(kind) => read(&call, route, &|view| reads::object(view, kind, &call.id)).await?,
-        Action::ListItems(kind) => read(&call, route, &|view| Ok(reads::items(view, kind))).await?,
-        Action::GetItem(kind) => read(&call, route, &|view| reads::item(view, kind, &call.id)).await?,
-        Action::View(render, _) => read(&call, route, &render).await?,
-        Action::Serve { handler, .. } => handler(call).await?,
-        Action::Run(run) => Box::pin(command::handle(call, route, run, body)).await?,
+    let as_toml = route.as_toml.filter(|_| cluster_file::is_preferred(&call.headers));
+    let mut response = match as_toml {
+        Some(handler) => handler(call).await?,
+        None => act(call, route, body).await?,
     };
+    if route.as_toml.is_some() {
+        response.headers_mut().insert(header::VARY, HeaderValue::from_static("Accept"));
+    }
     let is_read = matches!(head.method, Method::GET | Method::HEAD);
     if is_read { conditions.apply_to_read(response) } else { Ok(response) }
+}
+
+async fn act(call: Call, route: &'static Route, body: Body) -> HandlerResult {
+    match route.action {
+        Action::List(kind) => read(&call, route, &|view| Ok(reads::list(view, kind))).await,
+        Action::Get(kind) => read(&call, route, &|view| reads::object(view, kind, &call.id)).await,
+        Action::ListItems(kind) => read(&call, route, &|view| Ok(reads::items(view, kind))).await,
+        Action::GetItem(kind) => read(&call, route, &|view| reads::item(view, kind, &call.id)).await,
+        Action::View(render, _) => read(&call, route, &render).await,
+        Action::Serve { handler, .. } => handler(call).await,
+        Action::Run(run) => Box::pin(command::handle(call, route, run, body)).await,
+        Action::Login => Box::pin(login::handle(call, route, body)).await,
+    }
 }
 
 /// Returns the user of a request, if that user may use the route.

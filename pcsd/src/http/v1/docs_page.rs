@@ -93,6 +93,7 @@ fn render_operation(method: &str, path: &str, operation: &Value) -> Markup {
         details {
             summary { b { (method.to_uppercase()) } code { (path) } (prose(&operation["summary"])) }
             p { "Permission: " (operation["x-permission"].as_str().unwrap_or("none, not even a token")) }
+            @if operation["x-idempotent"] == false { p { "Repeat it only with an Idempotency-Key." } }
             ul {
                 @for parameter in items(&operation["parameters"]) {
                     li {

@@ -7,7 +7,7 @@ use crate::app::App;
 use crate::auth::User;
 pub use crate::commands::preview::Preview;
 use crate::commands::resource::awaited::Expectation;
-use crate::commands::{self, Ctx, Sink, preview};
+use crate::commands::{self, Ctx, Sink, preview, repetition};
 use crate::permissions::Access;
 use rhapsody_api::task::{Command, TaskFinish};
 use rhapsody_api::{Report, messages};
@@ -29,6 +29,8 @@ pub struct Options {
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+// Each route describes its own outcome, with the type of its result.
+#[schemars(rename = "TaskOutcome")]
 pub struct Outcome {
     /// Something was changed, or in a dry run would be.
     pub changed: bool,
@@ -36,6 +38,7 @@ pub struct Outcome {
     pub version: Option<String>,
     /// Set in a dry run.
     pub preview: Option<Preview>,
+    /// As in the response of the route that started the task.
     pub result: Value,
     pub reports: Vec<Report>,
 }
@@ -87,10 +90,11 @@ impl Execution<'_> {
     async fn dry_run(&self, params: Value) -> Result<Outcome, Problem> {
         let _permit = self.app.request_limits.acquire(&self.user, self.command).await;
         let ctx = self.context();
+        let is_fulfilled = self.is_fulfilled(&params).await;
         let (preview, result) =
             Box::pin(preview::run(&ctx, self.name, params)).await.map_err(|_| self.problem())?;
         // An empty diff rules out a change only for a command that changes nothing but the CIB.
-        let changed = !preview.diff.is_empty() || self.command.effect != Effect::Cib;
+        let changed = !preview.diff.is_empty() || (self.command.effect != Effect::Cib && !is_fulfilled);
         Ok(self.outcome(changed, Some(preview), result))
     }
 
@@ -106,6 +110,7 @@ impl Execution<'_> {
         // A change of corosync.conf is detected by comparing the file. An unreadable one counts as a state of its own.
         let read_conf = || crate::corosync::text(&self.app.paths).ok();
         let conf_before = (self.command.effect == Effect::Conf).then(read_conf);
+        let is_fulfilled = self.is_fulfilled(&params).await;
         // An expectation in the sink signals to the command that its caller will wait. The command then replaces this
         // empty one with the states that its resources should reach.
         *self.sink.expectation() = wait_s.map(|_| Expectation::nothing());
@@ -119,10 +124,13 @@ impl Execution<'_> {
             Effect::Read => false,
             Effect::Cib => self.sink.versions().changed,
             Effect::Conf => conf_before != Some(read_conf()),
-            // Other effects leave nothing to compare, so they are assumed to change something.
-            _ => true,
+            _ => !is_fulfilled || self.sink.versions().changed,
         };
         Ok(self.outcome(changed, None, result))
+    }
+
+    async fn is_fulfilled(&self, params: &Value) -> bool {
+        self.sink.may_be_repeated && repetition::is_fulfilled(&self.context(), self.command, params).await
     }
 
     /// Returns the command's result, or `None` if it failed.

@@ -4,6 +4,7 @@
 //! made from those rows, so they cannot disagree. Every change is a declared command, run by [`execute`].
 
 mod body;
+mod cluster_file;
 mod command;
 mod conditions;
 mod dispatch;
@@ -11,7 +12,9 @@ mod docs_page;
 pub mod events;
 pub mod execute;
 mod health;
+pub mod idempotency;
 mod lists;
+mod login;
 mod metrics;
 mod openapi;
 mod placement;
@@ -21,10 +24,12 @@ pub mod readiness;
 mod reads;
 mod route;
 mod schema;
+mod summaries;
 mod table;
 mod tasks;
 mod validation;
 pub mod view;
+mod vocabulary;
 mod why;
 
 pub use dispatch::router;
@@ -34,6 +39,7 @@ pub use dispatch::router;
 pub struct State {
     views: view::Cache,
     events: events::Hub,
+    idempotency: idempotency::Store,
     requests: metrics::Requests,
 }
 

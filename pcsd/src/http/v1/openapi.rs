@@ -2,9 +2,10 @@
 
 use super::dispatch::{Call, HandlerResult};
 use super::problem::{self, Problem};
-use super::route::{Action, Body, Route};
-use super::{events, schema, table, tasks::Task, view};
-use crate::http::JSON;
+use super::route::{Action, Body, Route, declaration};
+use super::{cluster_file, events, idempotency, schema, table, tasks::Task, view};
+use crate::commands::{self, repetition};
+use crate::http::{HTML, JSON};
 use crate::permissions::Access;
 use axum::http::Method;
 use schemars::transform::{RecursiveTransform, Transform};
@@ -12,8 +13,8 @@ use schemars::{Schema, SchemaGenerator};
 use serde_json::{Map, Value, json};
 use std::sync::LazyLock;
 
-const DESCRIPTION: &str = "Every node serves this API on port 2224. Create a token with `rhapsody token create`, and \
-    send it as `Authorization: Bearer TOKEN`. Errors are problem details (RFC 9457).";
+const DESCRIPTION: &str = "Every node serves this API on port 2224. Create a token with `rhapsody token create` or \
+    `/v1/login`, and send it as `Authorization: Bearer TOKEN`. Errors are problem details (RFC 9457).";
 
 pub async fn serve(call: Call) -> HandlerResult {
     static TEXT: LazyLock<String> = LazyLock::new(text);
@@ -41,9 +42,10 @@ fn format_json(value: &Value, depth: usize) -> String {
 pub fn document() -> Value {
     let generator = &mut schema::generator();
     let mut paths = json!({});
-    for route in table::ROUTES.iter() {
+    for route in table::ROUTES.iter().filter(|route| !route.is_internal) {
         paths[&route.path][route.method.as_str().to_lowercase()] = operation(route, generator);
     }
+    paths["/remote/auth"] = json!({"post": pcs_login()});
     let responses = json!({
         "Problem": response("An error", problem::CONTENT_TYPE, schema::for_type::<Problem>(generator)),
         "Task": response("The task, which `Location` names", JSON, schema::for_type::<Task>(generator)),
@@ -73,6 +75,27 @@ fn response(description: &str, content_type: &str, schema: Value) -> Value {
     json!({"description": description, "content": {media_type: {"schema": portable(schema)}}})
 }
 
+/// pcs's login, which older nodes have too. Its row is among pcs's routes.
+fn pcs_login() -> Value {
+    let text = json!({"type": "string"});
+    let form = json!({
+        "type": "object",
+        "properties": {"username": text, "password": text},
+        "required": ["username", "password"],
+    });
+    json!({
+        "operationId": "pcs_login",
+        "summary": "Log in as pcs does; a wrong password gets 200 with an empty body",
+        "tags": ["login"],
+        "security": [],
+        "requestBody": {"required": true, "content": {"application/x-www-form-urlencoded": {"schema": form}}},
+        "responses": {
+            "200": response("The token, or nothing if the login is refused", HTML, text.clone()),
+            "default": response("An error", HTML, text),
+        },
+    })
+}
+
 fn operation(route: &Route, generator: &mut SchemaGenerator) -> Value {
     let parameters = parameters(route, generator);
     let responses = responses(route, generator);
@@ -86,6 +109,11 @@ fn operation(route: &Route, generator: &mut SchemaGenerator) -> Value {
         Access::Public => operation["security"] = json!([]),
         Access::Token => {}
     }
+    if let Action::Run(run) = route.action
+        && !commands::is_read(run.command)
+    {
+        operation["x-idempotent"] = repetition::is_idempotent(declaration(run.command)).into();
+    }
     if let Some(body) = request_body(route, generator) {
         operation["requestBody"] = body;
     }
@@ -97,7 +125,7 @@ fn parameters(route: &Route, generator: &mut SchemaGenerator) -> Vec<Value> {
     let headers: &[&str] = match route.action {
         Action::Run(_) => &["If-Match", "If-None-Match"],
         Action::Serve { content_type: events::CONTENT_TYPE, .. } => &["Last-Event-ID"],
-        Action::Serve { .. } => &[],
+        Action::Serve { .. } | Action::Login => &[],
         Action::List(_) | Action::Get(_) | Action::ListItems(_) | Action::GetItem(_) | Action::View(..) => {
             &["If-None-Match"]
         }
@@ -108,6 +136,14 @@ fn parameters(route: &Route, generator: &mut SchemaGenerator) -> Vec<Value> {
     }
     parameters.extend(route.query.iter().map(|parameter| parameter.openapi(generator)));
     parameters.extend(headers.iter().map(|name| string_parameter(name, "header")));
+    if matches!(route.action, Action::Run(run) if !commands::is_read(run.command)) {
+        parameters.push(json!({
+            "name": idempotency::HEADER,
+            "in": "header",
+            "description": "Makes the request run at most once. A repetition gets the first answer.",
+            "schema": {"type": "string", "minLength": 1, "maxLength": idempotency::BYTES_MAX},
+        }));
+    }
     parameters
 }
 
@@ -118,10 +154,11 @@ fn string_parameter(name: &str, location: &str) -> Value {
 fn request_body(route: &Route, generator: &mut SchemaGenerator) -> Option<Value> {
     let schema = route.request_schema(generator)?;
     // An empty POST counts as `{}`.
-    let required = route.method != Method::POST || !schema::items(&schema["required"]).is_empty();
+    let fields = &schema::resolve(&schema, generator.definitions())["required"];
+    let required = route.method != Method::POST || !schema::items(fields).is_empty();
     let mut body = json!({"required": required, "content": {JSON: {"schema": portable(schema)}}});
     if matches!(route.action, Action::Run(run) if matches!(run.body, Body::Configuration)) {
-        body["description"] = json!("Also a cluster file, as `application/toml`.");
+        body["description"] = json!("Also a cluster file, as `application/toml` or written as JSON.");
     }
     Some(body)
 }
@@ -146,11 +183,14 @@ fn responses(route: &Route, generator: &mut SchemaGenerator) -> Value {
         Action::Serve { .. } if route.is_health_check() => {
             responses["503"] = response("Not healthy", JSON, body)
         }
-        Action::Serve { .. } => {}
+        Action::Serve { .. } | Action::Login => {}
         Action::List(_) | Action::Get(_) | Action::ListItems(_) | Action::GetItem(_) | Action::View(..) => {
             responses["200"]["headers"] = view_headers();
             responses["304"] = json!({"description": "`If-None-Match` names the current ETag"});
         }
+    }
+    if route.as_toml.is_some() {
+        responses["200"]["content"][cluster_file::CONTENT_TYPE] = json!({"schema": {"type": "string"}});
     }
     responses["default"] = json!({"$ref": "#/components/responses/Problem"});
     responses
@@ -215,4 +255,41 @@ fn the_checked_in_document_is_current() {
         std::fs::write(path, text()).unwrap();
     }
     assert!(std::fs::read_to_string(path).unwrap() == text(), "docs/openapi.json is old; run: make openapi");
+}
+
+/// Collects the places in `value` whose schema accepts any JSON.
+#[cfg(test)]
+fn find_untyped(value: &Value, place: &str, is_schema: bool, found: &mut Vec<String>) {
+    let is_typed =
+        ["type", "$ref", "anyOf", "oneOf", "enum", "const"].iter().any(|key| value.get(key).is_some());
+    if is_schema && value.is_object() && !is_typed {
+        found.push(place.to_owned());
+    }
+    let is_list_of_schemas = !is_schema
+        && ["/properties", "/schemas"].iter().any(|end| place.ends_with(end))
+        && place != "/paths//v1/properties";
+    for (name, field) in schema::fields(value) {
+        let is_schema =
+            is_list_of_schemas || ["schema", "items", "additionalProperties"].contains(&name.as_str());
+        find_untyped(field, &format!("{place}/{name}"), is_schema, found);
+    }
+    for item in value.as_array().into_iter().flatten() {
+        find_untyped(item, place, place.ends_with("Of"), found);
+    }
+}
+
+#[test]
+fn only_values_whose_type_depends_on_another_field_are_any_json() {
+    let mut found = Vec::new();
+    find_untyped(&document(), "", false, &mut found);
+    let expected = [
+        "/paths//openapi.json/get/responses/200/content/application/json/schema/additionalProperties",
+        "/paths//v1/commands/rhapsody.preview/post/requestBody/content/application/json/schema/properties/params\
+         /additionalProperties",
+        "/components/schemas/ClusterEvent/properties/fields",
+        "/components/schemas/Event/properties/fields",
+        "/components/schemas/Message/properties/payload/additionalProperties",
+        "/components/schemas/TaskOutcome/properties/result",
+    ];
+    assert_eq!(found, expected, "give the value a type, or declare its command `internal`");
 }

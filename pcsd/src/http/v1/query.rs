@@ -76,6 +76,7 @@ fn check_one_of(value: &str, words: &[&str]) -> Result<(), String> {
 }
 
 /// The names and values of a valid query.
+#[derive(Clone)]
 pub struct Query(Vec<(String, String)>);
 
 impl Query {
@@ -103,6 +104,13 @@ impl Query {
 
     pub fn text(&self, name: &str) -> Option<&str> {
         self.0.iter().find(|(key, _)| key == name).map(|(_, value)| value.as_str())
+    }
+
+    /// The names and values, sorted.
+    pub fn sorted(&self) -> Vec<&(String, String)> {
+        let mut pairs: Vec<_> = self.0.iter().collect();
+        pairs.sort();
+        pairs
     }
 
     pub fn is_set(&self, flag: Parameter) -> bool {

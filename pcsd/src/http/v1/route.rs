@@ -5,13 +5,13 @@ use super::execute::Outcome;
 use super::problem::Problem;
 use super::query::{ASYNC, DRY_RUN, FORCE, Parameter, WAIT};
 use super::schema::{self, SchemaFn};
-use super::{reads, view::View};
+use super::{login, reads, view::View};
 use crate::commands;
 use crate::permissions::{Access, Permission};
 use axum::http::Method;
 use rhapsody_ops::configuration::Configuration;
-use rhapsody_ops::objects::Kind;
 use rhapsody_ops::objects::items::ItemKind;
+use rhapsody_ops::objects::{Kind, Written};
 use rhapsody_ops::{Declaration, Effect, Schemas, conf, table};
 use schemars::{JsonSchema, SchemaGenerator};
 use serde_json::{Value, json};
@@ -30,6 +30,12 @@ pub struct Route {
     /// The query parameters that the route accepts.
     pub query: Vec<Parameter>,
     pub action: Action,
+    /// The command that runs instead of the action's if the body has no fields.
+    pub without_fields: Option<Run>,
+    /// Responds instead of the action if the client prefers TOML.
+    pub as_toml: Option<Handler>,
+    /// The OpenAPI document omits the route.
+    pub is_internal: bool,
 }
 
 /// The action of a route.
@@ -47,6 +53,8 @@ pub enum Action {
     View(fn(&View) -> Result<Value, Problem>, SchemaFn),
     /// Runs a command.
     Run(Run),
+    /// Exchanges a password for a token.
+    Login,
     /// Calls a handler of its own. The other fields describe its response.
     Serve { handler: Handler, content_type: &'static str, schema: SchemaFn },
 }
@@ -94,7 +102,7 @@ fn schemas(command: &str) -> &'static Schemas {
     all_commands().find(|schemas| schemas.name == command).expect("routes name commands by their rows")
 }
 
-fn declaration(command: &str) -> &'static Declaration {
+pub fn declaration(command: &str) -> &'static Declaration {
     rhapsody_rest::declaration(command).expect("routes name commands by their rows")
 }
 
@@ -116,7 +124,15 @@ impl Route {
             access,
             query,
             action,
+            without_fields: None,
+            as_toml: None,
+            is_internal: false,
         }
+    }
+
+    /// Adds the handler for clients that prefer TOML.
+    pub fn or_toml(self, handler: Handler) -> Route {
+        Route { as_toml: Some(handler), ..self }
     }
 
     /// Opens the route to requests without a token.
@@ -132,7 +148,11 @@ impl Route {
 
     /// Returns the schema of the request body, or `None` if the route takes none.
     pub fn request_schema(&self, generator: &mut SchemaGenerator) -> Option<Value> {
-        let Action::Run(run) = self.action else { return None };
+        let run = match self.action {
+            Action::Run(run) => run,
+            Action::Login => return Some(schema::for_type::<login::Login>(generator)),
+            _ => return None,
+        };
         let spec: Value = match run.body {
             Body::None => return None,
             Body::Fields => return Some(run.fields_schema(generator)),
@@ -154,6 +174,7 @@ impl Route {
             Action::GetItem(kind) => reads::item_schema(generator, kind),
             Action::View(_, schema) | Action::Serve { schema, .. } => schema(generator),
             Action::Run(run) => run.outcome_schema(generator),
+            Action::Login => schema::for_type::<login::LoginToken>(generator),
         }
     }
 
@@ -211,17 +232,23 @@ impl Run {
         schema
     }
 
-    /// The schema of [`Outcome`], with the type of the command's result where that is of use to a client.
+    /// The schema of [`Outcome`], with the type of the command's result.
     fn outcome_schema(self, generator: &mut SchemaGenerator) -> Value {
         let mut result = Value::from((schemas(self.command).result)(generator));
+        let mut outcome = Value::from(Outcome::json_schema(generator));
+        // Most routes share this schema, so that generated clients have one class for them.
         if result["type"] == "null" || matches!(self.body, Body::Spec(_) | Body::ItemSpec(_)) {
-            return schema::for_type::<Outcome>(generator);
+            outcome["properties"]["result"] = schema::for_type::<Option<Written>>(generator);
+            return schema::define(generator, "Outcome", outcome);
+        }
+        // The crate that declares the command does not know the type of the status.
+        if self.command == rhapsody_rest::STATUS.name {
+            result["properties"]["status"] = schema::for_type::<rhapsody_status::Status>(generator);
         }
         // A dry run may have no result.
         if declaration(self.command).preview {
             result = json!({"anyOf": [result, {"type": "null"}]});
         }
-        let mut outcome = Value::from(Outcome::json_schema(generator));
         outcome["properties"]["result"] = result;
         outcome
     }

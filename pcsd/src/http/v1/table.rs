@@ -1,8 +1,9 @@
 //! The routes. A route that runs a command has that command's permission.
 
-use super::route::{Action, Body, Route, Run, Subject, all_commands};
+use super::route::{Action, Body, Route, Run, Subject, all_commands, declaration};
 use super::{
-    docs_page, events, health, lists, metrics, openapi, query, readiness, reads, schema, tasks, why,
+    cluster_file, docs_page, events, health, lists, metrics, openapi, query, readiness, reads, schema,
+    summaries, tasks, why,
 };
 use crate::http::{HTML, JSON};
 use axum::http::Method;
@@ -15,16 +16,23 @@ use rhapsody_rest::readiness::ReadinessAnswer;
 use rhapsody_rest::tokens::Token;
 use rhapsody_status::why::Explanation;
 use rhapsody_story::failover::Failover;
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
 /// All routes, in the order of the OpenAPI document.
 pub static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
-    [object_routes(), item_routes(), dedicated_command_routes(), other_routes(), generic_command_routes()]
-        .into_iter()
-        .flatten()
-        .collect()
+    [
+        object_routes(),
+        item_routes(),
+        dedicated_command_routes(),
+        mode_routes(),
+        other_routes(),
+        generic_command_routes(),
+    ]
+    .into_iter()
+    .flatten()
+    .collect()
 });
 
 /// The action that runs `command`. [`Run`] describes the other arguments.
@@ -174,15 +182,9 @@ fn dedicated_command_routes() -> Vec<Route> {
 
         POST "/v1/nodes" add_nodes "Add authenticated hosts to the cluster":
             rest::CLUSTER_ADD_NODES, Unchecked, Fields, |_| json!({});
-        POST "/v1/nodes/{id}/standby" standby_node "Move all resources off the node":
-            ops::NODE_STANDBY_UNSTANDBY_LIST, Object(Kind::Node), None,
-            |id| json!({"node_names": [id], "standby": true});
         POST "/v1/nodes/{id}/unstandby" unstandby_node "Let the node run resources again":
             ops::NODE_STANDBY_UNSTANDBY_LIST, Object(Kind::Node), None,
             |id| json!({"node_names": [id], "standby": false});
-        POST "/v1/nodes/{id}/maintenance" maintenance_node "Stop managing the node's resources":
-            ops::NODE_MAINTENANCE_UNMAINTENANCE_LIST, Object(Kind::Node), None,
-            |id| json!({"node_names": [id], "maintenance": true});
         POST "/v1/nodes/{id}/unmaintenance" unmaintenance_node "Manage the node's resources again":
             ops::NODE_MAINTENANCE_UNMAINTENANCE_LIST, Object(Kind::Node), None,
             |id| json!({"node_names": [id], "maintenance": false});
@@ -200,6 +202,26 @@ fn dedicated_command_routes() -> Vec<Route> {
         DELETE "/v1/tokens/{id}" revoke_token "Revoke the token on every node":
             rest::TOKEN_REVOKE, Unchecked, None, |id| json!({"name": id});
     }
+}
+
+/// Standby and maintenance. Only a request with a reason or an end is recorded, since ACLs may forbid that record.
+fn mode_routes() -> Vec<Route> {
+    let node = Subject::Object(Kind::Node);
+    let recorded = command_routes! {
+        POST "/v1/nodes/{id}/standby" standby_node "Move all resources off the node":
+            rest::NODE_STANDBY, node, Fields, |id| json!({"nodes": [id], "all": false});
+        POST "/v1/nodes/{id}/maintenance" maintenance_node "Stop managing the node's resources":
+            rest::NODE_MAINTENANCE, node, Fields, |id| json!({"nodes": [id], "all": false});
+    };
+    let plain = |command, path_fields| Some(Run { command, subject: node, path_fields, body: Body::None });
+    let plain = [
+        plain(ops::NODE_STANDBY_UNSTANDBY_LIST.name, |id| json!({"node_names": [id], "standby": true})),
+        plain(
+            ops::NODE_MAINTENANCE_UNMAINTENANCE_LIST.name,
+            |id| json!({"node_names": [id], "maintenance": true}),
+        ),
+    ];
+    recorded.into_iter().zip(plain).map(|(route, without_fields)| Route { without_fields, ..route }).collect()
 }
 
 /// Builds routes from rows of the form `METHOD "path" name "summary": action, calls of Route's methods;`.
@@ -231,8 +253,9 @@ fn other_routes() -> Vec<Route> {
     routes! {
         GET "/v1/cluster" get_cluster "Show the state of the whole cluster":
             Action::View(reads::cluster, schema::for_type::<reads::Cluster>);
-        GET "/v1/config" get_config "Show the whole configuration":
-            Action::View(reads::config, schema::for_type::<Configuration>);
+        GET "/v1/config" get_config "Show the whole configuration, as JSON or as a cluster file":
+            Action::View(reads::config, schema::for_type::<Configuration>),
+            or_toml(|call| Box::pin(cluster_file::get(call)));
         GET "/v1/resources/{id}/why" explain_resource
             "Explain where a resource, group or clone runs, or why it does not":
             serve!(why::get, JSON, Vec<Explanation>);
@@ -244,6 +267,8 @@ fn other_routes() -> Vec<Route> {
             serve!(lists::failovers, JSON, Failover);
         GET "/v1/readiness" get_readiness "Predict what each single failure would do to the services":
             serve!(readiness::get, JSON, ReadinessAnswer);
+        POST "/v1/login" login "Log in with a password, for a token that is valid on this node":
+            Action::Login, public();
         GET "/v1/tokens" list_tokens "List the tokens":
             serve!(lists::tokens, JSON, Vec<Token>);
         GET "/v1/tokens/{id}" get_token "Show the token":
@@ -264,7 +289,7 @@ fn other_routes() -> Vec<Route> {
         GET "/metrics" get_metrics "Metrics for Prometheus":
             serve!(metrics::serve, metrics::CONTENT_TYPE, String);
         GET "/openapi.json" get_openapi "The OpenAPI document":
-            serve!(openapi::serve, JSON, Value), public();
+            serve!(openapi::serve, JSON, Map<String, Value>), public();
         GET "/docs" get_docs "The OpenAPI document as a page":
             serve!(docs_page::serve, HTML, String), public();
     }
@@ -276,7 +301,8 @@ fn generic_command_routes() -> Vec<Route> {
     let route = |command: &'static str| {
         let (path, name) = (format!("/v1/commands/{command}"), command.replace('.', "_"));
         let action = run(command, Subject::Unchecked, Body::Fields, |_| json!({}));
-        Route::new(Method::POST, &path, &name, &format!("Run {command}"), action)
+        let route = Route::new(Method::POST, &path, &name, summaries::of(command).unwrap_or(command), action);
+        Route { is_internal: declaration(command).internal, ..route }
     };
     names.into_iter().filter(|command| crate::commands::access(command).is_some()).map(route).collect()
 }

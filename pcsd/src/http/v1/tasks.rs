@@ -57,13 +57,13 @@ enum Owner {
     Peer(String),
 }
 
-/// Runs `work` as a task, and responds with 202.
+/// Runs `work` as a task, and returns its id.
 pub fn start(
     call: &Call,
     command: &str,
     sink: Sink,
     work: impl Future<Output = Result<Outcome, Problem>> + Send + 'static,
-) -> HandlerResult {
+) -> Result<String, Problem> {
     let work = Box::pin(async {
         match work.await {
             Ok(outcome) => (TaskFinish::Success, json!(outcome).to_string().into()),
@@ -73,9 +73,14 @@ pub fn start(
     let command =
         Command { command_name: command.to_owned(), params: Value::Null, options: Default::default() };
     let id = call.app.tasks.spawn(&call.user, command, sink, RETENTION, work);
-    let id = id.ok_or_else(|| Problem::refused(429, "too many tasks are running; try again later"))?;
-    let task = call.app.tasks.result(&call.user, &id).ok_or_else(messages::internal_error)?;
-    Ok(([(header::LOCATION, format!("/v1/tasks/{id}"))], call.json(202, &Task::from(task))).into_response())
+    id.ok_or_else(|| Problem::refused(429, "too many tasks are running; try again later"))
+}
+
+/// Responds with 202 and the task, which may be on any node.
+pub async fn accepted(call: &Call, id: String) -> HandlerResult {
+    let location = format!("/v1/tasks/{id}");
+    let (_, task) = find(&Call { id, ..call.clone() }).await?;
+    Ok(([(header::LOCATION, location)], call.json(202, &Task::from(task))).into_response())
 }
 
 impl From<TaskResult> for Task {
