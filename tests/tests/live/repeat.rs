@@ -34,7 +34,8 @@ fn a_repeated_request_changes_nothing() {
         assert!(first["status"].is_null() && first["changed"] == true, "{line}: {first}");
         let before = configuration();
         let second = send("n1", line, "");
-        assert!(second["status"].is_null() && second["changed"] == false, "{line}: {second}");
+        let problem = if line.starts_with("DELETE") { Value::from(404) } else { Value::Null };
+        assert!(second["status"] == problem && second["changed"] == false, "{line}: {second}");
         assert_eq!(configuration(), before, "{line}");
     }
 
