@@ -2,7 +2,7 @@
 
 use crate::app::App;
 use crate::{cluster_files, corosync};
-use rhapsody_api::messages;
+use rhapsody_api::{Message, messages};
 use rhapsody_cib::Cib;
 use rhapsody_engine::link_addresses::{self, ServiceAddresses};
 use rhapsody_status::{Status, Warning};
@@ -27,6 +27,9 @@ pub fn all(app: &App, cib: &Cib, status: &Status) -> Vec<Warning> {
     let mut warnings: Vec<Warning> = conflicts
         .map(|conflict| Warning { code: "RESOURCE_HAS_NODE_ADDRESS", text: conflict.message })
         .collect();
+    let lacking = own_missing(app);
+    warnings
+        .extend(lacking.map(|message| Warning { code: "NODE_ADDRESSES_ELSEWHERE", text: message.message }));
     if status.nodes.iter().filter(|node| node.online).count() <= 1 {
         warnings.extend(own_names_on_loopback(app).iter().map(|(name, address)| Warning {
             code: "NODE_ADDRESS_ON_LOOPBACK",
@@ -34,6 +37,20 @@ pub fn all(app: &App, cib: &Cib, status: &Status) -> Vec<Warning> {
         }));
     }
     warnings
+}
+
+/// The literal addresses that corosync.conf has for this node, and the host does not.
+pub fn own_missing_addresses(app: &App) -> Vec<String> {
+    let here = cluster_files::own_name(app);
+    let own =
+        corosync::membership(app).unwrap_or_default().nodes.into_iter().filter(|node| node.name == here);
+    own.flat_map(|node| node.addresses).filter(|address| crate::host_info::is_elsewhere(address)).collect()
+}
+
+/// The same as a message, if there are any.
+pub fn own_missing(app: &App) -> Option<Message> {
+    let missing = own_missing_addresses(app);
+    (!missing.is_empty()).then(|| messages::node_lacks_its_addresses(&cluster_files::own_name(app), &missing))
 }
 
 /// The host names of this node's links that resolve to a loopback address, at which no peer can reach it.

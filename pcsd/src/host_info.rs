@@ -128,7 +128,7 @@ fn addresses_elsewhere(addresses: &str) -> Vec<&str> {
 }
 
 /// Whether this is a literal address that this host does not have. Names are not looked up.
-fn is_elsewhere(address: &str) -> bool {
+pub fn is_elsewhere(address: &str) -> bool {
     let bound = address.parse::<IpAddr>().map(|address| UdpSocket::bind((address, 0)));
     matches!(bound, Ok(Err(error)) if error.kind() == ErrorKind::AddrNotAvailable)
 }

@@ -5,12 +5,20 @@ use std::net::{IpAddr, Ipv6Addr};
 
 /// Collects the names and addresses without DNS, which could delay the start.
 pub fn all(host: &str) -> Vec<String> {
-    let read = |path| std::fs::read_to_string(path).unwrap_or_default();
-    let mut addresses = ipv4_addresses(&read("/proc/net/fib_trie"));
-    addresses.extend(ipv6_addresses(&read("/proc/net/if_inet6")));
+    let addresses = addresses().into_iter().collect();
     let mut subjects = names(host, &addresses, &read("/etc/hosts"), &read("/etc/resolv.conf"));
     subjects.extend(addresses.iter().map(IpAddr::to_string));
     subjects.into_iter().collect()
+}
+
+/// The addresses of this host's interfaces.
+pub fn addresses() -> Vec<IpAddr> {
+    let ipv6 = ipv6_addresses(&read("/proc/net/if_inet6"));
+    ipv4_addresses(&read("/proc/net/fib_trie")).into_iter().chain(ipv6).collect()
+}
+
+fn read(path: &str) -> String {
+    std::fs::read_to_string(path).unwrap_or_default()
 }
 
 /// In `/proc/net/fib_trie`, the line with a local address is followed by a `/32 host LOCAL` route.

@@ -197,6 +197,17 @@ def tokens(page: Page, _: Lab) -> None:
     assert page.request.get("/v1/cluster", headers=bearer).status == 401
 
 
+def join_token(page: Page, _: Lab) -> None:
+    page.goto("/ui/tokens")
+    press(page, "Add node")
+    page.get_by_label("Host name").fill("n9")
+    press(page, "Review")
+    press(page, "Create token")
+    assert page.locator(".secret").inner_text().startswith("rhjoin1_")
+    audit(page)
+    press(page, "Close")
+
+
 def access(page: Page, lab: Lab) -> None:
     def disable(who: Page, csrf: str, origin: str = lab.console_url) -> int:
         return who.request.post("/ui/dialog/disable", form={"id": "vip", "csrf": csrf}, headers={"Origin": origin}).status
@@ -289,6 +300,7 @@ STEPS = [
     settings,
     stop_and_start_a_node,
     tokens,
+    join_token,
     access,
     crash_and_timeline,
     explain_delete_and_restore,

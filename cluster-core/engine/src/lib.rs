@@ -95,6 +95,10 @@ pub trait Engine: Service + Storage + Send + Sync {
     fn set_expected_votes(&self, votes: u32) -> Pending<'_, ()>;
     /// Lets the partition become quorate although `wait_for_all` has not seen every node.
     fn cancel_wait_for_all(&self) -> Pending<'_, ()>;
+    /// Records that a node which has just been added runs nothing, so that it is not fenced before its first start.
+    fn expect_node(&self, _id: u32, _name: String) -> Pending<'_, ()> {
+        Box::pin(async { Ok(()) })
+    }
     /// Drops what the daemons cache about a node that was removed from the configuration.
     fn purge_node(&self, node: String) -> Pending<'_, ()>;
 

@@ -12,6 +12,7 @@ mod drain;
 pub mod files;
 mod follow;
 mod gate;
+pub mod joining;
 mod preferences;
 mod reason;
 mod reboot;

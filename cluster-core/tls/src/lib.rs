@@ -74,6 +74,11 @@ impl Trust {
         Trust { pin: pin.map(str::to_owned), authority: Some(authority), names }
     }
 
+    /// Accepts only the certificate with this fingerprint, whatever authorities the host has.
+    pub fn pinned(pin: &str) -> Trust {
+        Trust { pin: Some(pin.to_owned()), ..Trust::default() }
+    }
+
     /// The configuration for a client, and the record of the certificates that servers present to it.
     pub fn client_config(&self) -> Result<(rustls::ClientConfig, Seen), rustls::Error> {
         client_config(self.clone())

@@ -15,6 +15,7 @@ pub mod dr;
 pub mod fencing;
 pub mod files;
 pub mod hosts;
+pub mod join;
 pub mod journal;
 pub mod permissions;
 pub mod preview;

@@ -5,8 +5,8 @@
 
 use crate::cluster::engine;
 use crate::{
-    Nothing, cluster, daemons, dr, fencing, files, hosts, journal, permissions, preview, readiness, resource,
-    rolling, secrets, services, state, tokens, wait,
+    Nothing, cluster, daemons, dr, fencing, files, hosts, join, journal, permissions, preview, readiness,
+    resource, rolling, secrets, services, state, tokens, wait,
 };
 use indexmap::IndexMap;
 use rhapsody_api::core::{Event, FenceEvent, Response};
@@ -78,6 +78,15 @@ commands! {
         readiness::Document => readiness::Document { effect: Internal };
     IDEMPOTENCY_PART "rhapsody.idempotency_part" Superuser:
         readiness::Document => readiness::Document { effect: Internal, secret: &["json"] };
+
+    // Forming a cluster without a password. The member takes the cluster lock for a join, and the newcomer does not.
+    CLUSTER_INIT "rhapsody.cluster.init" Superuser: join::InitCluster => () { effect: Action, alone };
+    CLUSTER_JOIN "rhapsody.cluster.join" Superuser:
+        join::JoinCluster => () { effect: Action, secret: &["token"] };
+    JOIN_TOKEN_CREATE "rhapsody.cluster.join_token_create" Full:
+        join::CreateJoinToken => join::CreatedJoinToken { effect: Action, creates, secret_result };
+    JOIN_TOKEN_LIST "rhapsody.cluster.join_token_list" Read: Nothing => Vec<join::JoinToken> { effect: Read };
+    JOIN_TOKEN_REVOKE "rhapsody.cluster.join_token_revoke" Full: join::RevokeJoinToken => () { effect: Action };
 
     // The engine.
     ENGINE "rhapsody.cluster.engine" Read: Nothing => engine::EngineInfo { effect: Read };

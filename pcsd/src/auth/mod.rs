@@ -138,12 +138,17 @@ impl Logins {
 
     /// Checks a password from the client at `address`. The response is delayed after earlier failures, and on refusal.
     pub async fn login(&self, address: &str, user: &str, password: &str) -> Login {
+        self.attempt(address, user, self.check(user, password)).await
+    }
+
+    /// The same for any other credential, which `check` verifies.
+    pub async fn attempt(&self, address: &str, user: &str, check: impl Future<Output = bool>) -> Login {
         let started = Instant::now();
         let Some(attempt) = self.throttle.enter(address, user) else {
             return Login::TooMany;
         };
         tokio::time::sleep(attempt.delay()).await;
-        let accepted = self.check(user, password).await;
+        let accepted = check.await;
         attempt.finish(accepted);
         if accepted {
             return Login::Accepted;

@@ -210,7 +210,7 @@ fn evict_least_recently_used(by_hash: &mut ByHash) {
 }
 
 /// Returns 32 random bytes in hexadecimal, for a secret or a nonce.
-pub(super) fn random_hex() -> anyhow::Result<String> {
+pub fn random_hex() -> anyhow::Result<String> {
     let mut bytes = [0; 32];
     getrandom::fill(&mut bytes).context("cannot get random numbers from the kernel")?;
     Ok(hex(&bytes))

@@ -4,9 +4,10 @@
 use super::preview::Scenario;
 use super::{
     Ctx, Done, alerts, api_tokens, booth, certificate, checks, cib, cluster, cluster_lock, conf, config,
-    core, dr, engine, fence_history, fence_test, hosts, lifecycle, live, log, permissions, preview, qdevice,
-    quorum_device, readiness, remote_node, repetition, report, resource, rolling, runner, sbd, scsi, secrets,
-    services, setup, start_progress, stored_cib, sync_options, tickets, tokens, transitions, units, wait,
+    core, dr, engine, fence_history, fence_test, hosts, join, lifecycle, live, log, permissions, preview,
+    qdevice, quorum_device, readiness, remote_node, repetition, report, resource, rolling, runner, sbd, scsi,
+    secrets, services, setup, start_progress, stored_cib, sync_options, tickets, tokens, transitions, units,
+    wait,
 };
 use crate::status::Rendered;
 use rhapsody_api::messages;
@@ -159,6 +160,12 @@ handlers! {
 
     CLUSTER_STATE_PART => repetition::report_state;
     IDEMPOTENCY_PART => crate::http::v1::idempotency::serve_node;
+
+    CLUSTER_INIT => join::init;
+    CLUSTER_JOIN => join::join;
+    JOIN_TOKEN_CREATE => join::tokens::create;
+    JOIN_TOKEN_LIST => join::tokens::list;
+    JOIN_TOKEN_REVOKE => join::tokens::revoke;
 
     ENGINE => engine::show;
     ENGINE_SWITCH => engine::switch;

@@ -22,6 +22,7 @@ mod fence_history;
 mod fence_test;
 mod handlers;
 pub mod hosts;
+pub mod join;
 mod lifecycle;
 mod live;
 mod log;

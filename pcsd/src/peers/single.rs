@@ -151,6 +151,24 @@ pub async fn log_in(
     }
 }
 
+/// Posts to a host that is not among the known ones. Nothing is sent unless its certificate has the fingerprint `pin`.
+pub async fn post_pinned(
+    destination: &Destination,
+    pin: &str,
+    path: &str,
+    body: String,
+    timeout: Duration,
+) -> Result<String, PeerError> {
+    let (client, _) = new_client(&Trust::pinned(pin))?;
+    let response = client.post(url(destination, path)).timeout(timeout).body(body).send().await;
+    let response = response.map_err(|error| classify(&error, timeout))?;
+    match response.status().as_u16() {
+        200 => read_body(response, timeout).await,
+        400 | 429 => Err(PeerError::Refused(read_body(response, timeout).await?)),
+        status => Err(PeerError::UnexpectedStatus(status)),
+    }
+}
+
 /// Posts without verifying the certificate. It is for messages that are not secret and authenticate themselves.
 pub async fn post_unverified(
     destination: &Destination,

@@ -13,6 +13,7 @@ mod fencing;
 mod guards;
 mod guides;
 mod interrupted_switch;
+mod join;
 mod keepalived;
 mod killed_daemons;
 mod manual;

@@ -2,12 +2,17 @@
 //!
 //! Each `sh` block of those pages follows a comment that says where it runs: `<!-- on n1 n2 -->`, or
 //! `<!-- on n1, against a file -->` for devices that a lab does not have. `<!-- status shows: A | B -->`
-//! waits until `rhapsody status` has these parts in this order.
+//! waits until `rhapsody status` has these parts in this order. `cluster join` gets the last token for its node.
 
 use rhapsody_tests::{Cluster, can_run_live, has, tree};
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::sync::Mutex;
 
 const PASSWORD: &str = "Ein2Drei";
+
+/// The join tokens that a page has printed, by node.
+type Tokens = Mutex<BTreeMap<String, String>>;
 
 #[test]
 #[ignore = "needs root with namespaces: make test-system"]
@@ -18,6 +23,8 @@ fn first_cluster_and_operations_work_as_printed() {
     let c = Cluster::boot_with("manual", 4, &["--systemd", "--bare"]);
     c.give_packages(1);
     c.on_each(|node| {
+        // The pages need no name resolution.
+        c.write(node, "/etc/hosts", "127.0.0.1 localhost\n");
         // A lab reaches no mirror, and a busy test machine must not get a node fenced.
         c.write(node, "/etc/apt/apt.conf.d/99test", "APT::Install-Recommends \"false\"; quiet \"2\";\n");
         c.ok(
@@ -25,7 +32,7 @@ fn first_cluster_and_operations_work_as_printed() {
             "mkdir -p /etc/rhapsody && printf '[setup]\\ntoken_ms = 3000\\n' > /etc/rhapsody/pcsd.toml",
         );
     });
-    for (page, blocks) in [("first-cluster.md", 6), ("operations.md", 14)] {
+    for (page, blocks) in [("first-cluster.md", 8), ("operations.md", 19)] {
         assert!(run_page(&c, &read(&tree().join("docs").join(page))) >= blocks, "{page} has lost blocks");
     }
 }
@@ -55,6 +62,7 @@ fn two_sites_fail_over_without_pcsd() {
 /// Returns the number of blocks.
 fn run_page(c: &Cluster, page: &str) -> usize {
     let (mut lines, mut place, mut blocks) = (page.lines(), None, 0);
+    let tokens = Tokens::default();
     while let Some(line) = lines.next() {
         let comment =
             line.strip_prefix("<!-- ").and_then(|rest| rest.strip_suffix(" -->")).unwrap_or_default();
@@ -64,14 +72,15 @@ fn run_page(c: &Cluster, page: &str) -> usize {
             place = Some(nodes);
         } else if line == "```sh" {
             let block: Vec<&str> = lines.by_ref().take_while(|line| *line != "```").collect();
-            run_block(c, place.take().unwrap_or_else(|| panic!("no node is named for {block:?}")), &block);
+            let place = place.take().unwrap_or_else(|| panic!("no node is named for {block:?}"));
+            run_block(c, place, &block, &tokens);
             blocks += 1;
         }
     }
     blocks
 }
 
-fn run_block(c: &Cluster, place: &str, block: &[&str]) {
+fn run_block(c: &Cluster, place: &str, block: &[&str], tokens: &Tokens) {
     let (nodes, prelude) = match place.strip_suffix(", against a file") {
         Some(nodes) => (nodes, "rhapsody() { command rhapsody -f trial.xml \"$@\"; };"),
         None => (place, ""),
@@ -87,7 +96,15 @@ fn run_block(c: &Cluster, place: &str, block: &[&str]) {
     c.on_each(|node| {
         for command in commands.iter().filter(|_| nodes.split(' ').any(|named| named == node)) {
             let line = format!("cd /root/1; export DEBIAN_FRONTEND=noninteractive; {prelude} {command}");
-            c.types(node, &line, &format!("{PASSWORD}\n{PASSWORD}\n"));
+            if let Some(newcomer) = command.strip_prefix("rhapsody cluster join-token create ") {
+                let token = c.ok(node, &line);
+                tokens.lock().unwrap().insert(newcomer.to_owned(), token);
+            } else if command == "rhapsody cluster join" {
+                let token = tokens.lock().unwrap()[node].clone();
+                c.types(node, &line, &token);
+            } else {
+                c.types(node, &line, &format!("{PASSWORD}\n{PASSWORD}\n"));
+            }
         }
     });
 }

@@ -11,6 +11,7 @@ mod destroy;
 mod edit;
 mod editor;
 mod engine;
+mod join;
 mod lifecycle;
 mod link;
 mod node;
@@ -38,6 +39,15 @@ pub const NOUN: Noun = Noun {
     name: "cluster",
     verbs: &[
         Verb { words: "setup", options: setup::OPTIONS, run: setup::run },
+        Verb { words: "init", options: &["--engine"], run: join::init },
+        Verb { words: "join", options: &["--force"], run: join::join },
+        Verb {
+            words: "join-token create",
+            options: &["--output-format", "--skip-offline"],
+            run: join::create_token,
+        },
+        Verb { words: "join-token list", options: &["--output-format"], run: join::list_tokens },
+        Verb { words: "join-token revoke", options: &[], run: join::revoke_token },
         Verb { words: "start", options: &["--all", "--wait"], run: lifecycle::start },
         Verb {
             words: "stop",

@@ -32,7 +32,7 @@ pub fn add(context: &mut Context, words: &[String]) -> Done {
 }
 
 /// Parses `NAME [addr=ADDRESS]... [device=PATH]... [watchdog=PATH]`.
-fn parse_node(words: &[String]) -> Result<NewNode, Failure> {
+pub(super) fn parse_node(words: &[String]) -> Result<NewNode, Failure> {
     let [name, options @ ..] = words else { return Err(usage()) };
     let mut node = NewNode { name: name.clone(), ..NewNode::default() };
     for option in options {

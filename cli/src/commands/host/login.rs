@@ -40,11 +40,16 @@ fn prompt_username() -> Result<String, Failure> {
 }
 
 fn prompt_password() -> Result<String, Failure> {
+    read_secret("Password", "a password", "-p PASSWORD, or the password on stdin")
+}
+
+/// Prompts with `label` on a terminal, without an echo. Elsewhere it is like [`read_line`].
+pub fn read_secret(label: &str, subject: &str, hint: &str) -> Result<String, Failure> {
     if std::io::stdin().is_terminal() {
-        return rpassword::prompt_password("Password: ")
-            .map_err(|error| Failure::Message(format!("cannot read the password: {error}")));
+        return rpassword::prompt_password(format!("{label}: "))
+            .map_err(|error| Failure::Message(format!("cannot read the {}: {error}", label.to_lowercase())));
     }
-    read_line("a password", "-p PASSWORD, or the password on stdin")
+    read_line(subject, hint)
 }
 
 /// Reads a non-empty line from standard input. `subject` and `hint` are for the error message.

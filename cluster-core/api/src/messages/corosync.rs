@@ -1,5 +1,6 @@
 //! Messages about reading, checking and replacing corosync.conf.
 
+use super::join::HOW_TO_GET_A_CLUSTER;
 use super::{prefixed_reason, quoted, reason_only};
 use crate::Message;
 use crate::code::{self, Code};
@@ -24,7 +25,7 @@ pub fn unable_to_read_corosync_config(path: &str, reason: &str) -> Message {
 }
 
 pub fn unable_to_read_corosync_config_no_cluster() -> Message {
-    let text = "there is no cluster on this node; create one with 'rhapsody cluster setup'";
+    let text = format!("there is no cluster on this node; {HOW_TO_GET_A_CLUSTER}");
     Message::new(code::UNABLE_TO_READ_COROSYNC_CONFIG, text)
 }
 

@@ -1,5 +1,6 @@
 //! Messages about other hosts: known hosts, authentication, and failed requests.
 
+use super::join::HOW_TO_TAKE_BACK;
 use super::{plural, prefixed_reason, quoted_in_order, reason_only};
 use crate::Message;
 use crate::code;
@@ -81,7 +82,7 @@ pub fn host_certificate_changed(known: &str, shown: &str) -> Message {
         "its certificate has changed, so the password was not sent\n  before: {known}\n  now:    \
          {shown}\nCompare the second with what 'openssl x509 -noout -fingerprint -sha256 -in \
          /var/lib/rhapsody/pcsd/pcsd.crt' prints on that host; if it is the same, repeat the command with \
-         --force"
+         --force; {HOW_TO_TAKE_BACK}"
     );
     Message::new(code::HOST_CERTIFICATE_CHANGED, text).with("known", known).with("shown", shown)
 }
@@ -149,8 +150,10 @@ pub fn node_communication_command_unsuccessful(command: &str, reason: &str) -> M
 
 /// The certificate of the host is not the pinned one.
 pub fn node_communication_error_certificate(command: &str) -> Message {
-    let reason = "its certificate is not the one seen at 'host auth'; if the host was reinstalled, run \
-                  'rhapsody host auth' for it again, otherwise another machine answers at its address";
+    let reason = format!(
+        "its certificate is not the one seen at 'host auth', so it was reinstalled or another machine answers at \
+         its address; {HOW_TO_TAKE_BACK}, and run 'rhapsody host auth' again for any other host"
+    );
     reason_only(code::NODE_COMMUNICATION_ERROR, reason).with("command", command)
 }
 

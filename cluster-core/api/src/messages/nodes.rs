@@ -1,5 +1,6 @@
 //! Messages about nodes: their names and addresses, adding and removing them, and their attributes in the CIB.
 
+use super::join::HOW_TO_TAKE_BACK;
 use super::{as_strs, plural, quoted, reason_only};
 use crate::Message;
 use crate::code::{self, Code};
@@ -18,8 +19,10 @@ pub fn node_names_duplication(names: &[impl AsRef<str>]) -> Message {
 pub fn node_names_already_exist(names: &[impl AsRef<str>]) -> Message {
     let noun = plural(names.len(), "name", "names");
     let verb = plural(names.len(), "is", "are");
-    let text =
-        format!("Node {noun} {} {verb} already used by existing nodes; use other names", quoted(names));
+    let text = format!(
+        "Node {noun} {} {verb} already used by existing nodes; use other names, or {HOW_TO_TAKE_BACK}",
+        quoted(names)
+    );
     Message::new(code::NODE_NAMES_ALREADY_EXIST, text).with("name_list", as_strs(names))
 }
 

@@ -49,7 +49,8 @@ fn read_file(paths: &Paths, name: &str, is_required: bool) -> anyhow::Result<Vec
         Err(error) => Err(error).with_context(|| {
             format!(
                 "cannot read the authkey {}, which `crypto_cipher` and `crypto_hash` need \
-                 (copy it from another node, or make one with corosync-keygen)",
+                 (copy it from another node; take a reinstalled node back with 'rhapsody cluster destroy' and \
+                 'rhapsody cluster join'; only for a new cluster, make one with corosync-keygen)",
                 path.display()
             )
         }),

@@ -11,8 +11,9 @@ pub fn check_set_up(paths: &Paths) -> anyhow::Result<()> {
     let conf = paths.corosync_conf();
     if !conf.exists() {
         bail!(
-            "there is no cluster on this node ({} does not exist); run 'rhapsody cluster setup' first",
-            conf.display()
+            "there is no cluster on this node ({} does not exist); {}",
+            conf.display(),
+            rhapsody_api::messages::HOW_TO_GET_A_CLUSTER
         );
     }
     Ok(())

@@ -44,6 +44,24 @@ impl Pacemaker {
         Err(EngineError::Core(CoreError::UnknownNode { node: node.to_owned() }))
     }
 
+    /// When any node joins, the DC lists all nodes of corosync.conf in the CIB, and fences those without a state.
+    pub(super) async fn record_as_down(&self, id: u32, name: String) -> Result<()> {
+        let current = self.current_cib().await?;
+        let mut listed = current.nodes().into_iter().flat_map(|nodes| current.children(nodes));
+        // The cluster may have met this node before, and then it has to be fenced.
+        if current.node_state(&name).is_some()
+            || listed.any(|node| current.attr(node, "uname") == Some(&name))
+        {
+            return Ok(());
+        }
+        let id = id.to_string();
+        let identity = [("id", id.as_str()), ("uname", name.as_str())];
+        let down = [("in_ccm", "false"), ("crmd", "offline"), ("join", "down"), ("expected", "down")];
+        create("status", "node_state", &[&identity[..], &down[..]].concat()).await?;
+        // Otherwise a node that starts would list it in its own CIB, which then replaces the cluster's and its status.
+        create("nodes", "node", &identity).await
+    }
+
     /// Confirms the missing nodes as fenced, because the caller has declared them down, and cancels `wait_for_all`.
     pub(super) async fn unblock_quorum(&self) -> Result<()> {
         let quorum = corosync::quorum().await?;
@@ -58,6 +76,20 @@ impl Pacemaker {
         }
         Tool::new("corosync-cmapctl", &["-s", "quorum.cancel_wait_for_all", "u8", "1"]).run().await
     }
+}
+
+async fn create(section: &str, name: &str, attributes: &[(&str, &str)]) -> Result<()> {
+    let mut cib = rhapsody_cib::Cib::empty();
+    let root = cib.root();
+    let element = cib.append(root, name);
+    for (attribute, value) in attributes {
+        cib.set_attr(element, attribute, value);
+    }
+    Tool::new("cibadmin", &["--create", "--xml-pipe"])
+        .option("--scope", section)
+        .input(cib.compact(element))
+        .run()
+        .await
 }
 
 fn to_member(node: Node, quorum: &Quorum, counters: &Counters) -> Member {

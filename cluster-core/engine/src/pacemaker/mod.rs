@@ -245,6 +245,10 @@ impl Engine for Pacemaker {
         Box::pin(fencing::fence(node, action))
     }
 
+    fn expect_node(&self, id: u32, name: String) -> Pending<'_, ()> {
+        Box::pin(self.record_as_down(id, name))
+    }
+
     fn confirm_fenced(&self, node: String) -> Pending<'_, ()> {
         Box::pin(async move {
             self.check_node(Some(&node)).await?;

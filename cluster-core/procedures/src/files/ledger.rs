@@ -118,6 +118,12 @@ impl Ledger {
         let mut nodes = ctx.query_nodes(&record.holders, command.skip_offline).await?;
         let confs = ctx.read_confs(&nodes.reached).await;
         let up_to_date = compare(record, command, &mut nodes, &confs).map_err(|report| ctx.fail(*report))?;
+        if record.kind == Claim::Addition && record.plan.before == record.plan.after {
+            // The machine that is replaced may have come back since.
+            for node in record.nodes.iter().filter(|node| !up_to_date.contains(node)) {
+                crate::joining::require_vacant(ctx, node).await?;
+            }
+        }
         let is_reached = |node: &&String| nodes.reached.contains(node);
         let claimed: Vec<String> = record.nodes.iter().filter(is_reached).cloned().collect();
         let claims = Command { nodes: claimed, ..command.clone() }.claims();

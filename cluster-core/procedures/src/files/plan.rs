@@ -182,17 +182,26 @@ impl Plan {
     pub fn addition(before: &Conf, after: &Conf, sbd_files: BTreeMap<String, String>) -> Plan {
         let members = names(before);
         let new: Vec<String> = names(after).into_iter().filter(|name| !members.contains(name)).collect();
-        let with_device = if after.settings().quorum.device.is_some() { new.as_slice() } else { &[] };
+        Plan::equipping(before, after, &new, sbd_files)
+            .then(Action::WriteConf, &members)
+            .then(Action::Reload, &members)
+    }
+
+    /// Gives the files to `new` hosts that take the names of nodes. It counts as an addition.
+    pub fn replacement(conf: &Conf, new: &[String], sbd_files: BTreeMap<String, String>) -> Plan {
+        Plan::equipping(conf, conf, new, sbd_files)
+    }
+
+    fn equipping(before: &Conf, after: &Conf, new: &[String], sbd_files: BTreeMap<String, String>) -> Plan {
+        let with_device = if after.settings().quorum.device.is_some() { new } else { &[] };
         let with_sbd: Vec<String> = sbd_files.keys().cloned().collect();
         Plan { sbd_files, ..Plan::between(before, after) }
-            .then(Action::Reset, &new)
+            .then(Action::Reset, new)
             .then(Action::Equip, &names(after))
-            .then(Action::CopyConf, &new)
+            .then(Action::CopyConf, new)
             .then(Action::CertifyForDevice, with_device)
             .then(Action::WriteSbd, &with_sbd)
             .then(Action::EnableSbd, &with_sbd)
-            .then(Action::WriteConf, &members)
-            .then(Action::Reload, &members)
     }
 
     /// The nodes are erased last. But an `older` pcsd checks that no resource stays running only when it erases its node.

@@ -30,7 +30,10 @@ pub async fn work(procedure: Claim) {
     if procedure != Claim::Restore {
         with(checks::no_service_is_down_in_silence);
     }
+    follow_advice().await;
+}
 
+pub async fn follow_advice() {
     for _ in 0..ADVICE_ROUNDS {
         if with(start_all) {
             settle().await;
@@ -42,7 +45,7 @@ pub async fn work(procedure: Claim) {
 }
 
 /// Gives a command on any member, and waits for the cluster.
-async fn give(line: Line) {
+pub async fn give(line: Line) {
     if matches!(line, Line::Begin(Claim::Restore, _)) {
         join_all((0..with(|site| site.hosts.len())).map(steps::stop)).await;
     }
@@ -54,7 +57,7 @@ async fn give(line: Line) {
     settle().await;
 }
 
-async fn settle() {
+pub async fn settle() {
     sleep(LOOK_MS).await;
     let mut last = Err(String::new());
     let twice = |site: &mut Site| {

@@ -10,7 +10,7 @@ pub fn members(site: &Site) -> Vec<usize> {
     listed(site).into_iter().filter(|m| !site.hosts[*m].is_erased).collect()
 }
 
-fn listed(site: &Site) -> Vec<usize> {
+pub fn listed(site: &Site) -> Vec<usize> {
     let machines = (0..site.hosts.len()).filter(|m| !site.hosts[*m].is_erased);
     // A host whose addition has failed does not decide who is a member.
     let is_established = |m: &usize| site.world.machines[*m].disk.stored.is_some();

@@ -23,6 +23,7 @@ const WATCH_S: Option<u64> = Some(1);
 #[derive(Debug, Clone, Copy)]
 pub enum Line {
     Begin(Claim, usize),
+    Join(usize),
     Return(usize),
     ResumeReboot,
     CancelReboot,
@@ -79,6 +80,7 @@ async fn run(pcsd: &Pcsd, line: Line) -> Done {
             let deadline = pcsd.instant() + Duration::from_secs(TIMEOUT_S);
             return procedures::return_node(pcsd, &node_name(m), false, deadline).await;
         }
+        Line::Join(m) => return super::join::command(pcsd, m).await,
         Line::ResumeReboot => return procedures::resume_reboot(pcsd).await,
         Line::CancelReboot => return procedures::cancel_reboot(pcsd).await,
     };
@@ -133,6 +135,10 @@ async fn require_quorum_without(pcsd: &Pcsd, leaving: &[String]) -> Done {
 
 async fn change_files(pcsd: &Pcsd, kind: Claim, target: String) -> Done {
     let _lock = pcsd.lock().await.ok_or_else(|| pcsd.refuse("another command has the lock"))?;
+    change_locked_files(pcsd, kind, target).await
+}
+
+pub async fn change_locked_files(pcsd: &Pcsd, kind: Claim, target: String) -> Done {
     let before = with(|site| site.conf(pcsd.m)).ok_or_else(|| pcsd.refuse("this host is no node"))?;
     let members = names(&before);
     let named = if matches!(kind, Claim::Addition | Claim::Removal) { vec![target] } else { Vec::new() };

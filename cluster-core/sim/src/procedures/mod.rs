@@ -7,11 +7,13 @@ mod administrator;
 mod checks;
 mod commands;
 mod faults;
+mod join;
 mod runner;
 mod site;
 mod steps;
 
 pub use faults::Fault;
+pub use join::run as run_join;
 
 use crate::plan::Plan;
 use crate::rng::Rng;
@@ -59,13 +61,18 @@ pub fn run(seed: u64, bug: Option<&'static str>, log: bool) -> Report {
     let nodes = world.plan.nodes;
     world.log.line(0, "world", || format!("seed {seed}: {procedure:?} on {nodes} nodes, {fault:?}"));
     world.at(0, Event::Check);
-    let mut site = site::run(Site::new(world, rng, fault, bug), administrator::work(procedure));
-    Report {
-        procedure,
-        hit: site.faults.hit,
-        codes: site.reports.into_iter().map(|report| report.message.code).collect(),
-        violations: site.world.checks.violations,
-        log: site.world.log.take(),
+    Report::of(procedure, site::run(Site::new(world, rng, fault, bug), administrator::work(procedure)))
+}
+
+impl Report {
+    fn of(procedure: Claim, mut site: Site) -> Report {
+        Report {
+            procedure,
+            hit: site.faults.hit,
+            codes: site.reports.into_iter().map(|report| report.message.code).collect(),
+            violations: site.world.checks.violations,
+            log: site.world.log.take(),
+        }
     }
 }
 

@@ -21,6 +21,7 @@ pub async fn perform(order: &Order<'_>) -> Outcome {
         Action::Forget => return forget(order.nodes, &order.record.nodes).await,
         _ => {}
     }
+    with(|site| super::join::check_name_is_vacant(site, order));
     let (mut done, mut silent) = (Vec::new(), Vec::new());
     // The nodes take their turns, so that a fault can come between two of them.
     for node in order.nodes {

@@ -5,6 +5,7 @@
 
 #[cfg(debug_assertions)]
 mod bugs;
+mod joins;
 mod procedures;
 
 use rhapsody_node::QuorumConfig;

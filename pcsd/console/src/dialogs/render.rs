@@ -192,7 +192,7 @@ pub fn done(form: &Form, outcome: &Outcome) -> Markup {
     let body = html! {
         // If there was a dry run, the review has already shown the warnings.
         @if !form.has_dry_run { (warnings(&outcome.reports)) }
-        // Only the result of a new API token has a `secret`.
+        // Only the result of a new token has a `secret`.
         @if let Some(secret) = outcome.result["secret"].as_str() {
             p { "Copy the token now. It cannot be shown again." }
             pre.secret { (secret) }

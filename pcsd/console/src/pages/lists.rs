@@ -101,5 +101,9 @@ pub fn tokens(context: &Context) -> Result<Page, Error> {
         }
     };
     let table = table("Tokens", &["Name", "Scope", "Created", "Valid", ""], rows);
-    Ok(list_page("API tokens", button(context, "Add token", "token", &[]), table))
+    let buttons = html! {
+        (button(context, "Add node", "join-token", &[]))
+        (button(context, "Add token", "token", &[]))
+    };
+    Ok(list_page("API tokens", buttons, table))
 }

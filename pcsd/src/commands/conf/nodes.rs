@@ -2,8 +2,9 @@
 
 mod addition;
 mod removal;
+mod replacement;
 
-pub use addition::add;
+pub use addition::{add, join};
 pub use removal::{clear, remove};
 
 use super::{validate, version};

@@ -32,6 +32,7 @@ pub async fn probe(app: &App, candidates: &[Candidate], evidence: &mut NodeEvide
         unresolvable_names(&here, conf.as_ref())
     );
     evidence.findings.extend(name_warnings);
+    evidence.findings.extend(missing_addresses(app, &here));
     evidence.findings.extend(full_disks(app, &here));
     evidence.findings.extend(old_promotion_scores(app, candidates));
     evidence.certificates = certificates(app);
@@ -79,6 +80,14 @@ async fn look_up(here: &str, name: String) -> Option<Finding> {
     lookup.is_ok_and(|lookup| lookup.is_err()).then(|| {
         let text = format!("{here} cannot resolve {name}, an address in corosync.conf");
         warning(format!("unresolvable@{name}@{here}"), text, format!("add it to /etc/hosts on {here}"))
+    })
+}
+
+fn missing_addresses(app: &App, here: &str) -> impl Iterator<Item = Finding> {
+    crate::address_warnings::own_missing_addresses(app).into_iter().map(move |address| {
+        let text = format!("{here} does not have {address}, its address in corosync.conf");
+        let fix = "give it that address, or see 'Change a node's address' in the manual's Operations";
+        warning(format!("address-missing@{address}@{here}"), text, fix)
     })
 }
 

@@ -100,6 +100,8 @@ pub static ROUTES: &[Route] = &[
     route!(Post "/remote/auth", Public, v0::auth),
     // Its body is authenticated by the cluster's key.
     route!(Post "/remote/node_proof", Public, crate::auth::cluster_key::respond),
+    // Its body has a join token.
+    route!(Post "/remote/join", Public, crate::commands::join::member::respond),
     route!(Any "/remote/check_auth", Token, v0::check_auth),
     route!(Any "/remote/renew_token", Token, v0::renew_token),
     route!(Any "/remote/capabilities", Token, v0::capabilities),
@@ -190,7 +192,7 @@ mod tests {
     fn only_authentication_is_public() {
         let public: Vec<&str> =
             ROUTES.iter().filter(|route| route.access == Public).map(|route| route.path).collect();
-        assert_eq!(public, ["/remote/auth", "/remote/node_proof"]);
+        assert_eq!(public, ["/remote/auth", "/remote/node_proof", "/remote/join"]);
     }
 
     #[test]

@@ -83,8 +83,8 @@ impl Setup {
         let path = paths.corosync_conf();
         let text = read_settings(&path).map_err(|error| match error.kind() {
             std::io::ErrorKind::NotFound => anyhow!(
-                "there is no cluster on this node ({} does not exist); to make one: \
-                 rhapsody cluster setup NAME NODE...",
+                "there is no cluster on this node ({} does not exist); to join one, also after a \
+                 reinstallation: rhapsody cluster join; to make one: rhapsody cluster setup NAME NODE...",
                 path.display()
             ),
             _ => anyhow!("cannot read {}: {error}", path.display()),

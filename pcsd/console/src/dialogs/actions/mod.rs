@@ -1,6 +1,7 @@
 //! The dialogs that run one command on a resource, a node, the cluster or an API token.
 
 mod cluster;
+mod join;
 mod node;
 mod resource;
 mod token;
@@ -19,6 +20,7 @@ pub fn form(context: &Context, name: &str, input: &Input) -> Result<Form, Error>
     match name {
         "move" => resource::move_form(context, id, input),
         "restore" => cluster::restore_form(context, id),
+        "join-token" => Ok(join::token_form(input)),
         "token" => Ok(token::create_form(input)),
         "revoke-token" => Ok(token::revoke_form(id)),
         _ => resource::form(name, id, input)

@@ -20,6 +20,28 @@ use std::collections::BTreeMap;
 
 /// Adds nodes to the cluster. If a step fails, the cluster's files are removed from the new hosts again.
 pub async fn add(ctx: &Ctx, params: AddNodes) -> Done {
+    let (ledger, new) = read_ledger(ctx, &params).await?;
+    if !ledger.resume(ctx).await? {
+        check_and_run(ctx, ledger, &params, &new, false).await?;
+    }
+    ctx.unlock_cluster();
+    lifecycle::enable_and_start(ctx, &new, params.enable, params.start, params.wait).await
+}
+
+/// The same for a host with a join token, which is not started yet. It may take the name of a node that is down.
+pub async fn join(ctx: &Ctx, params: &AddNodes) -> Done {
+    let (ledger, new) = read_ledger(ctx, params).await?;
+    if ledger.resume(ctx).await? {
+        Ok(())
+    } else if ctx.nodes()?.iter().any(|node| new.contains(node)) {
+        super::replacement::check_and_run(ctx, ledger, params, &new).await
+    } else {
+        check_and_run(ctx, ledger, params, &new, true).await
+    }
+}
+
+/// Also returns the names of the hosts.
+async fn read_ledger(ctx: &Ctx, params: &AddNodes) -> Done<(Ledger, Vec<String>)> {
     let flags = &params.force_flags;
     let new: Vec<String> = params.nodes.iter().map(|node| node.name.clone()).collect();
     let mut command =
@@ -32,15 +54,17 @@ pub async fn add(ctx: &Ctx, params: AddNodes) -> Done {
     {
         command.details = json!(params.nodes).to_string();
     }
-    let ledger = conf::read_ledger(ctx, command).await;
-    if !ledger.resume(ctx).await? {
-        check_and_run(ctx, ledger, &params, &new).await?;
-    }
-    ctx.unlock_cluster();
-    lifecycle::enable_and_start(ctx, &new, params.enable, params.start, params.wait).await
+    Ok((conf::read_ledger(ctx, command).await, new))
 }
 
-async fn check_and_run(ctx: &Ctx, ledger: Ledger, params: &AddNodes, new: &[String]) -> Done {
+/// With `needs_quorum`, the cluster must keep it even if it has no services. Only then can a join be backed out.
+async fn check_and_run(
+    ctx: &Ctx,
+    ledger: Ledger,
+    params: &AddNodes,
+    new: &[String],
+    needs_quorum: bool,
+) -> Done {
     let flags = &params.force_flags;
     let forced = flags.force();
     let before = conf::read(ctx)?;
@@ -55,7 +79,9 @@ async fn check_and_run(ctx: &Ctx, ledger: Ledger, params: &AddNodes, new: &[Stri
     quorum_device::check_installed(ctx, &after, new).await?;
     let sbd_files = sbd::setup::plan_new_nodes(ctx, &params.nodes, !params.no_watchdog_validation).await?;
     let after = sbd::safety::guard_conf_change(ctx, &before, after, &members.running).await?;
-    if !forced && lacks_quorum(&after, &members.running) && has_services_to_lose(ctx, &members.running).await
+    if !forced
+        && lacks_quorum(&after, &members.running)
+        && (needs_quorum || has_services_to_lose(ctx, &members.running).await)
     {
         let report = Report::error(messages::corosync_quorum_will_be_lost_by_adding(new));
         return Err(ctx.fail(report.forceable("FORCE")));

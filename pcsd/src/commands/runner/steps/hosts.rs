@@ -76,6 +76,20 @@ pub async fn equip(ctx: &Ctx, nodes: &[String], new: &[String], after: &Conf) ->
     send_keys_and_permissions(ctx, new).await
 }
 
+/// Keeps the running cluster from fencing those of the `named` hosts that `after` adds to it.
+pub async fn expect(ctx: &Ctx, named: &[String], after: &Conf) {
+    let engine = ctx.app.engine();
+    for node in
+        after.settings().nodes.into_iter().filter(|node| named.contains(&node.name) && engine.is_running())
+    {
+        if let Err(error) = engine.expect_node(node.id, node.name.clone()).await {
+            let reason =
+                format!("it may be fenced until it has started, because its state was not recorded: {error}");
+            ctx.report(Report::warning(messages::cluster_request_failed(reason)).on_node(node.name));
+        }
+    }
+}
+
 /// Gives nodes the tokens and certificates of hosts, and reports each failure.
 pub async fn add_known_hosts(ctx: &Ctx, nodes: &[String], hosts: Map<String, Value>) -> Done {
     let data = json!({"known_hosts_add": hosts, "known_hosts_remove": {}}).to_string();

@@ -97,7 +97,13 @@ pub async fn perform(ctx: &Ctx, order: Order<'_>) -> Outcome {
                 .await
         }
         Action::RestoreConf => conf::restore(ctx, nodes, &plan.before).await,
-        Action::Reload => conf::reload(ctx, nodes).await,
+        Action::Reload => {
+            let outcome = conf::reload(ctx, nodes).await;
+            if outcome == Outcome::Done {
+                hosts::expect(ctx, &record.nodes, &parse(&plan.after)).await;
+            }
+            outcome
+        }
         Action::WriteKey => {
             ctx.info(messages::files_distribution_started(&[KEY_LABEL], nodes));
             write_key(ctx, nodes, &plan.content, true).await

@@ -1,0 +1,36 @@
+//! Runs joins with a fault at each step. The variables of the other random runs apply here too, but only
+//! a fifth of `RHAPSODY_SEEDS` are run.
+
+use super::from_env;
+use rhapsody_sim::procedures::run_join;
+
+#[test]
+fn joins_survive_a_fault_at_any_step() {
+    if let Some(seed) = from_env("RHAPSODY_SEED") {
+        let report = run_join(seed, None, true);
+        println!("{}", report.log.join("\n"));
+        return assert_eq!(report.violations, [""; 0]);
+    }
+    let (first, count) = (
+        from_env("RHAPSODY_FIRST_SEED").unwrap_or(1),
+        from_env("RHAPSODY_SEEDS").map_or(300, |seeds: u64| seeds / 5),
+    );
+    let (mut failed, mut hits) = (Vec::new(), 0);
+    for seed in first..first + count {
+        let report = run_join(seed, None, false);
+        hits += u64::from(report.hit.is_some());
+        failed.extend(report.violations.first().map(|text| format!("{seed} {:?}: {text}", report.hit)));
+    }
+    assert!(failed.is_empty(), "replay a seed with RHAPSODY_SEED:\n{}", failed.join("\n"));
+    println!("{count} joins; {hits} had their fault");
+    assert!(hits >= count / 3);
+}
+
+#[cfg(debug_assertions)]
+#[test]
+fn replacing_a_running_node_is_noticed() {
+    let notices = |seed| {
+        run_join(seed, Some("ReplacesRunningNode"), false).violations.iter().any(|text| text.contains("P8"))
+    };
+    assert!((1..=200).any(notices));
+}

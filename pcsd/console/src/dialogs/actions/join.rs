@@ -1,0 +1,20 @@
+//! The dialog that creates a join token.
+
+use crate::Input;
+use crate::dialogs::field::Field;
+use crate::dialogs::form::Form;
+use rhapsody_rest::JOIN_TOKEN_CREATE;
+use rhapsody_rest::join::CreateJoinToken;
+
+pub fn token_form(input: &Input) -> Form {
+    let name_field =
+        Field::new("node", "Host name", "A new node, or one that was reinstalled under its old name.")
+            .required();
+    let mut request = CreateJoinToken::default();
+    request.node = name_field.value(input).trim().to_owned();
+    let form = Form::new("Add node".to_owned(), "Create token", JOIN_TOKEN_CREATE, &request).note(
+        "Run 'rhapsody cluster join' on that host within an hour, and paste the token. It works once. \
+         Whoever uses it gets the cluster's keys.",
+    );
+    Form { fields: vec![name_field], ..form }
+}
