@@ -11,11 +11,20 @@ use std::time::Duration;
 
 /// The time for a started host to become a member.
 pub const ARRIVAL_TIMEOUT: Duration = Duration::from_secs(60);
+/// The time for the members to notice that a node has shut down. `cluster stop` may return before that.
+const DEPARTURE_TIMEOUT: Duration = Duration::from_secs(15);
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Fails unless this node has quorum, and knows that no machine acts as `node`.
 pub async fn require_vacant(ctx: &Ctx, node: &str) -> Done {
-    let reason = match ctx.background().view().await {
+    let (quiet, began) = (ctx.background(), ctx.instant());
+    let is_leaving = |view: &View| view.node(node).is_some_and(|state| state.online && !state.expected_up);
+    let mut seen = quiet.view().await;
+    while seen.as_deref().is_ok_and(is_leaving) && ctx.since(began) < DEPARTURE_TIMEOUT {
+        ctx.pause(POLL_INTERVAL).await;
+        seen = quiet.view().await;
+    }
+    let reason = match seen {
         Ok(_) if ctx.is_planted("ReplacesRunningNode") => None,
         Ok(view) => obstacle(&view, node),
         Err(_) => Some(format!("the cluster does not run on {}; start it there", ctx.own_name().await)),
