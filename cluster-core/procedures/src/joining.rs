@@ -126,14 +126,15 @@ mod tests {
     fn a_name_is_vacant_only_after_a_clean_stop_or_a_fencing() {
         let online = "in_ccm='true' crmd='online' join='member' expected='member'";
         let lost = "in_ccm='false' crmd='offline' join='down' expected='member'";
-        for fencing in [true, false] {
+        // With fencing, the scheduler itself counts a node as unclean if it has left a resource running.
+        for (fencing, left_running) in [(true, "nor been fenced"), (false, "has left db running")] {
             assert_eq!(obstacle_of_n2(true, fencing, Some(STOPPED), "stop"), None);
             for (has_quorum, state, last, reason) in [
                 (false, Some(STOPPED), "stop", "no quorum"),
                 (true, Some(online), "stop", "still runs"),
                 (true, Some(lost), "stop", "neither stopped nor been fenced"),
                 (true, None, "stop", "neither stopped nor been fenced"),
-                (true, Some(STOPPED), "start", "has left db running"),
+                (true, Some(STOPPED), "start", left_running),
             ] {
                 let found = obstacle_of_n2(has_quorum, fencing, state, last).unwrap_or_default();
                 assert!(found.contains(reason), "fencing {fencing}, {state:?}: {found}");
