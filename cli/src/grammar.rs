@@ -123,6 +123,11 @@ pub fn operation(name: &str, options: Pairs) -> Pairs {
     operation
 }
 
+/// Prepares an end, such as `18:00`, for pcsd, which may be in another time zone than the caller.
+pub fn end_time(text: &str) -> Result<String, Failure> {
+    rhapsody_cib::time::input::for_any_zone(text, crate::target_file::now()).map_err(Failure::Message)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

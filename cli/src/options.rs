@@ -4,6 +4,7 @@
 //! to the command as arguments, because pcs scripts write `-- -INFINITY` in the middle of a line.
 
 use crate::suggest;
+use rhapsody_cib::time::input::duration_s;
 use std::collections::BTreeMap;
 
 /// How an option takes its value.
@@ -212,8 +213,8 @@ impl Options {
     /// Returns the timeout, in seconds, for each request to another node.
     pub fn request_timeout(&self) -> Result<Option<u64>, String> {
         let Some(text) = self.value("--request-timeout") else { return Ok(None) };
-        match text.parse() {
-            Ok(seconds @ 1..=REQUEST_TIMEOUT_MAX_S) => Ok(Some(seconds)),
+        match duration_s(text) {
+            Some(seconds @ 1..=REQUEST_TIMEOUT_MAX_S) => Ok(Some(seconds)),
             _ => Err(format!(
                 "'{text}' is not a valid --request-timeout value, use a number of seconds from 1 to \
                  {REQUEST_TIMEOUT_MAX_S}"
@@ -226,7 +227,7 @@ impl Options {
         match self.given.get("--wait") {
             None => Ok(None),
             Some(None) => Ok(Some(0)),
-            Some(Some(text)) => parse_seconds(text).map(Some).ok_or_else(|| {
+            Some(Some(text)) => duration_s(text).map(Some).ok_or_else(|| {
                 format!("'{text}' is not a valid number of seconds to wait, use for example --wait=60")
             }),
         }
@@ -236,18 +237,6 @@ impl Options {
 /// Takes the next word of the line as the value of the option `name`.
 fn next_value(name: &str, line: &mut impl Iterator<Item = String>) -> Result<String, String> {
     line.next().ok_or_else(|| format!("option {name} requires argument"))
-}
-
-/// Parses a whole number with an optional unit, such as `90` or `2min`.
-fn parse_seconds(text: &str) -> Option<u64> {
-    let (number, unit) = text.split_at(text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len()));
-    let seconds_per_unit = match unit {
-        "" | "s" | "sec" => 1,
-        "m" | "min" => 60,
-        "h" | "hr" => 3600,
-        _ => return None,
-    };
-    number.parse::<u64>().ok()?.checked_mul(seconds_per_unit)
 }
 
 /// Finds a long option by its name, or by an unambiguous prefix of at least two letters.

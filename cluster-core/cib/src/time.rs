@@ -2,6 +2,7 @@
 //!
 //! Formatting never fails: a time outside the years -9999 to 9999 is shown as its number of seconds.
 
+pub mod input;
 mod read;
 
 pub use read::{parse, parse_with_offset};

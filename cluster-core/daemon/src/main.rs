@@ -144,7 +144,9 @@ fn parse(words: &[&str]) -> Result<Arguments, String> {
             "--node-name" => parsed.node_name = Some(value()?.to_owned()),
             "--timeout" => {
                 let text = value()?;
-                let seconds = text.parse().map_err(|_| format!("'{text}' is not a number of seconds"))?;
+                let seconds = rhapsody_cib::time::input::duration_s(text).ok_or_else(|| {
+                    format!("'{text}' is not a number of seconds, or a duration such as 2min")
+                })?;
                 parsed.timeout = Some(Duration::from_secs(seconds));
             }
             "--successor" => parsed.successor = true,

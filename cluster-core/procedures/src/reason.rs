@@ -3,7 +3,7 @@
 use crate::records::Reason;
 use crate::{Ctx, Done};
 use rhapsody_api::messages;
-use rhapsody_cib::{duration, time};
+use rhapsody_cib::time::input;
 
 const REASON_CHARS_MAX: usize = 200;
 /// An end time may be at most this far in the future.
@@ -27,16 +27,12 @@ fn is_short_line(text: &str) -> bool {
     text.chars().count() <= REASON_CHARS_MAX && !text.contains(is_forbidden)
 }
 
-/// Parses an end time, given as a duration from `now` or as a local time.
+/// Parses an end time, given as a duration from `now` or as a time.
 pub fn parse_end(text: &str, now: i64) -> Result<i64, String> {
-    let relative = duration::parse_exact_ms(text).map(|ms| now.saturating_add((ms / 1000) as i64));
     let shown = text.escape_debug();
-    match relative.or_else(|| time::parse_local(text)) {
-        Some(end) if end <= now => Err(format!("the end '{shown}' is not in the future")),
-        Some(end) if end - now > YEAR_S => Err(format!("the end '{shown}' is more than a year away")),
-        Some(end) => Ok(end),
-        None => {
-            Err(format!("'{shown}' is neither a duration such as '2h' nor a time such as '2030-01-31 18:00'"))
-        }
+    match input::end(text, now)? {
+        end if end <= now => Err(format!("the end '{shown}' is not in the future")),
+        end if end - now > YEAR_S => Err(format!("the end '{shown}' is more than a year away")),
+        end => Ok(end),
     }
 }

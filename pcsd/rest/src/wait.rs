@@ -42,7 +42,7 @@ impl Wait {
             Value::Null | Value::Bool(false) => return Some(Wait::No),
             Value::Bool(true) => return Some(Wait::AsLongAsUsual),
             Value::String(text) if text.is_empty() => return Some(Wait::AsLongAsUsual),
-            Value::String(text) => rhapsody_cib::duration::parse_exact_ms(text)?.div_ceil(1000),
+            Value::String(text) => rhapsody_cib::time::input::duration_s(text)?,
             Value::Number(number) => number.as_u64()?,
             _ => return None,
         };

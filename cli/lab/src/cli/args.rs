@@ -152,8 +152,8 @@ pub struct ProbeArgs {
     /// Stop after this many pings
     #[arg(long)]
     pub count: Option<u64>,
-    /// Stop after this many seconds
-    #[arg(long, value_name = "SECONDS")]
+    /// Stop after this many seconds, or after a duration such as 2min
+    #[arg(long, value_name = "SECONDS", value_parser = seconds)]
     pub duration: Option<f64>,
     /// The time between two pings
     #[arg(long, value_name = "MS", default_value_t = 5)]
@@ -164,6 +164,11 @@ pub struct ProbeArgs {
     /// Compute the figures of a raw log again
     #[arg(long, value_name = "FILE", conflicts_with_all = ["address", "count", "duration", "log", "crash"])]
     pub from: Option<PathBuf>,
+}
+
+fn seconds(text: &str) -> Result<f64, &'static str> {
+    let with_unit = || rhapsody_cib::time::input::duration_ms(text).map(|ms| ms as f64 / 1000.0);
+    text.parse().ok().or_else(with_unit).ok_or("use a number of seconds, or a duration such as 2min")
 }
 
 #[cfg(test)]

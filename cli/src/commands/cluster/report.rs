@@ -2,12 +2,11 @@
 
 use crate::Done;
 use crate::commands::config::tarball::{self, EXTENSION};
-use crate::commands::log::time::{DAY_S, to_timestamp};
+use crate::commands::log::time::{self, DAY_S, to_timestamp};
 use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::target_file::now;
-use rhapsody_cib::time::parse_local;
 use rhapsody_rest as rest;
 use rhapsody_rest::journal::ReportOf;
 use std::path::Path;
@@ -33,8 +32,8 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
 
 /// Returns the start and the end of the period. By default it is the last day.
 fn period(context: &Context) -> Result<(i64, i64), Failure> {
-    let from = time_option(context, "--from")?;
-    let to = time_option(context, "--to")?;
+    let from = time::from_option(&context.options, "--from")?;
+    let to = time::from_option(&context.options, "--to")?;
     if from.is_none() && to.is_some() {
         return Err(Failure::message("--to requires --from"));
     }
@@ -44,13 +43,4 @@ fn period(context: &Context) -> Result<(i64, i64), Failure> {
         return Err(Failure::message("--from is later than --to"));
     }
     Ok((from, to))
-}
-
-/// Parses the value of `option` as a local time, in seconds since 1970.
-fn time_option(context: &Context, option: &str) -> Result<Option<i64>, Failure> {
-    let Some(text) = context.options.value(option) else { return Ok(None) };
-    let seconds = parse_local(text).ok_or_else(|| {
-        Failure::Message(format!("'{text}' is not a time for {option}, write it as \"YYYY-M-D H:M:S\""))
-    })?;
-    Ok(Some(seconds))
 }

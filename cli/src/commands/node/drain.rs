@@ -31,7 +31,7 @@ pub fn configure_timeouts(context: &mut Context) -> Result<u64, Failure> {
 /// Returns the value of `--watch`.
 pub fn watch_seconds(context: &Context) -> Result<Option<u64>, Failure> {
     let Some(text) = context.options.value("--watch") else { return Ok(None) };
-    match rhapsody_cib::duration::parse_exact_ms(text).map(|ms| ms.div_ceil(1000)) {
+    match rhapsody_cib::time::input::duration_s(text) {
         Some(seconds) if seconds <= WATCH_MAX_S => Ok(Some(seconds)),
         _ => Err(Failure::Message(format!(
             "--watch needs a duration of at most a day, such as '90s' or '5min', and not '{}'",

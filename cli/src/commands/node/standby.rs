@@ -1,9 +1,9 @@
 //! `node standby`, `unstandby`, `maintenance` and `unmaintenance`: set or clear those modes on nodes.
 
-use crate::Done;
 use crate::commands::wait;
 use crate::context::Context;
 use crate::failure::Failure;
+use crate::{Done, grammar};
 use rhapsody_ops::node::standby::{MaintenanceAll, MaintenanceList, StandbyAll, StandbyList};
 use rhapsody_ops::table;
 use rhapsody_rest as rest;
@@ -82,7 +82,7 @@ fn enter_with_reason(context: &mut Context, words: &[String], mode: Mode) -> Don
     request.nodes = words.to_vec();
     request.all = context.options.has("--all");
     request.reason = context.options.value("--reason").map(str::to_owned);
-    request.until = context.options.value("--until").map(str::to_owned);
+    request.until = context.options.value("--until").map(grammar::end_time).transpose()?;
     let call = match mode {
         Mode::Standby => rest::NODE_STANDBY,
         Mode::Maintenance => rest::NODE_MAINTENANCE,

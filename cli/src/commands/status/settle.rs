@@ -4,7 +4,7 @@ use crate::Done;
 use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
-use rhapsody_cib::duration;
+use rhapsody_cib::time::input;
 use rhapsody_rest as rest;
 use rhapsody_rest::wait::{Idle, Wait};
 
@@ -19,7 +19,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
 
 /// Parses a duration, and rounds it up to whole seconds.
 fn parse_seconds(text: &str) -> Result<u64, Failure> {
-    duration::parse_exact_ms(text).map(|ms| ms.div_ceil(1000)).ok_or_else(|| {
+    input::duration_s(text).ok_or_else(|| {
         Failure::Message(format!(
             "'{text}' is not a valid interval value, use a number of seconds, or for example 2min"
         ))

@@ -21,9 +21,9 @@ use crate::constraint::{order, rule};
 use crate::ids;
 use crate::work::{ForceFlags, Stop, Work};
 pub(crate) use lookup::owned_elements;
-pub use lookup::{not_awaited, of_service, service_of, within};
+pub use lookup::{not_awaited, of_service, service_of, steering_only, within};
 use rhapsody_api::{Report, messages};
-use rhapsody_cib::duration;
+use rhapsody_cib::{duration, time};
 use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -138,6 +138,21 @@ impl CheckRequest {
     }
 }
 
+/// Rewrites the durations that the CIB or the agent would not understand as seconds. An invalid one stays, and is
+/// refused where it is used.
+fn durations_to_seconds(options: &mut Attributes) {
+    for name in ["interval", "start_timeout", "timeout"] {
+        let Some(text) = options.get_mut(name) else { continue };
+        let is_understood = match name {
+            "timeout" => text.trim_end_matches('s').parse::<f64>().is_ok(),
+            _ => duration::parse_exact_ms(text).is_some(),
+        };
+        if let Some(ms) = time::input::duration_ms(text).filter(|_| !is_understood) {
+            *text = format!("{}s", ms as f64 / 1000.0);
+        }
+    }
+}
+
 fn attributes<const N: usize>(pairs: [(&str, &str); N]) -> Attributes {
     pairs.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
 }
@@ -175,6 +190,7 @@ fn find_resource(work: &mut Work<'_>, id: &str) -> Result<Element, Stop> {
 
 /// `resource check add`: creates a ServiceCheck for a primitive, and orders the primitive's dependents after it.
 pub fn add(work: &mut Work<'_>, mut request: CheckRequest) -> Result<(), Stop> {
+    durations_to_seconds(&mut request.options);
     let service_id = request.resource_id.clone();
     let service = find_resource(work, &service_id)?;
     if let Some(reason) = why_not_checkable(&work.cib, service) {
@@ -219,6 +235,7 @@ fn why_not_checkable(doc: &Document, resource: Element) -> Option<&'static str> 
 /// `resource check steer`: creates a cloned NodeCheck, and location rules that prefer the nodes that pass it. Without a
 /// `weight`, the nodes that fail are banned.
 pub fn steer(work: &mut Work<'_>, mut request: CheckRequest) -> Result<(), Stop> {
+    durations_to_seconds(&mut request.options);
     let resource = find_resource(work, &request.resource_id)?;
     let steered_id = tree::id(&work.cib, tree::top(&work.cib, resource));
     let weight = request.take_option("weight");

@@ -7,6 +7,7 @@ use crate::rules::in_effect;
 use crate::values;
 use crate::work::{Stop, Work};
 use rhapsody_api::messages;
+use rhapsody_cib::time;
 use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -19,7 +20,7 @@ pub struct Request {
     pub node: Option<String>,
     /// Only the promoted role.
     pub master: bool,
-    /// An ISO 8601 duration, after which the constraint expires.
+    /// When the constraint expires: a duration such as `2h` or `PT2H`, or a time such as `2030-01-31T18:00Z`.
     pub lifetime: Option<String>,
 }
 
@@ -84,8 +85,11 @@ fn check_promotable(
 /// Returns and reports the time at which the request's lifetime ends, if it has one.
 fn resolve_lifetime(work: &mut Work<'_>, request: &Request) -> Result<Option<String>, Stop> {
     let Some(lifetime) = &request.lifetime else { return Ok(None) };
-    let Some(end) = move_constraints::end_of(lifetime, work.env.now) else {
-        let hint = "an ISO 8601 duration (e.g. P1D, PT30M)";
+    let now = work.env.now;
+    let own_form = || time::input::end_of_lifetime(lifetime, now).ok().filter(|end| *end > now);
+    let Some(end) = move_constraints::end_of(lifetime, now).or_else(|| own_form().map(time::format_utc))
+    else {
+        let hint = "a duration with a unit (30min, 1h30m, P1D) or a future time (18:00, '2030-01-31 18:00')";
         return work.stop(messages::invalid_option_value("lifetime", lifetime, hint));
     };
     work.reports.info(messages::resource_constraint_lifetime(&end));
@@ -202,6 +206,8 @@ mod tests {
         for (lifetime, end) in [
             ("PT5M", "2026-11-21 12:05:00Z"),
             ("P1DT1H", "2026-11-22 13:00:00Z"),
+            ("1h30m", "2026-11-21 13:30:00Z"),
+            ("2026-12-24T18:00+01:00", "2026-12-24 17:00:00Z"),
             ("P1M", "2026-12-21 12:00:00Z"),
         ] {
             let (cib, codes) = run("resource.ban", lifetime);
@@ -225,7 +231,7 @@ mod tests {
 
     #[test]
     fn an_invalid_lifetime_creates_no_ban() {
-        for lifetime in ["", "P", "PT", "later", "5m", "2026-12-24", "PT99999999999999H", "P1X"] {
+        for lifetime in ["", "P", "PT", "later", "5M", "300", "2026-01-24", "PT99999999999999H", "P1X"] {
             let (cib, codes) = run("resource.ban", lifetime);
             assert!(!cib.contains("rsc_location"), "{lifetime}: {cib}");
             assert_eq!(codes, ["INVALID_OPTION_VALUE"], "{lifetime}");

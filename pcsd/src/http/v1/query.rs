@@ -2,6 +2,7 @@
 
 use super::events::EventKind;
 use super::problem::Problem;
+use rhapsody_cib::time::input::duration_s;
 use schemars::SchemaGenerator;
 use serde_json::{Value, json};
 
@@ -51,7 +52,9 @@ impl Parameter {
         match self.values {
             Values::Flag => check_one_of(value, &["true", "false"]),
             Values::OneOf(words) => check_one_of(value, words),
-            Values::Seconds if value.parse().is_ok_and(|seconds| (1..=SECONDS_MAX).contains(&seconds)) => {
+            Values::Seconds
+                if duration_s(value).is_some_and(|seconds| (1..=SECONDS_MAX).contains(&seconds)) =>
+            {
                 Ok(())
             }
             Values::Seconds => Err(format!("expected 1 to {SECONDS_MAX} seconds")),
@@ -119,7 +122,7 @@ impl Query {
 
     /// The seconds of [`WAIT`] or [`TASK_WAIT`], which have the same name.
     pub fn wait_s(&self) -> Option<u64> {
-        self.text(WAIT.name)?.parse().ok()
+        duration_s(self.text(WAIT.name)?)
     }
 
     /// The kinds of event in all [`KIND`] parameters.

@@ -50,6 +50,22 @@ pub(super) fn steering_with_scores(doc: &Document, resource_id: &str, scores: &[
     checks.filter(has_scores).collect()
 }
 
+/// The NodeChecks whose result only the location rules of these resources test.
+pub fn steering_only(doc: &Document, resources: &[Element]) -> Vec<Element> {
+    let steers_only_them = |check: &Element| {
+        let node_attribute = attribute(&tree::id(doc, *check));
+        let testing = constraints::locations(doc)
+            .filter(|it| it.tested_attributes().any(|name| name == node_attribute));
+        let mut steered = testing.map(|location| tree::find(doc, location.resource()?)).peekable();
+        steered.peek().is_some()
+            && steered.all(|resource| {
+                resource.is_some_and(|resource| resources.contains(&tree::top(doc, resource)))
+            })
+    };
+    let checks = tree::primitives(doc).into_iter().filter(|check| tree::agent_of(doc, *check) == NODE_CHECK);
+    checks.filter(steers_only_them).collect()
+}
+
 /// Finds the resources that start after a service, but do not wait for its check. Returns the id of the check and the
 /// id of the resource for each.
 pub fn not_awaited(doc: &Document) -> Vec<(String, String)> {

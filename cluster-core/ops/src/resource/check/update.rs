@@ -26,6 +26,7 @@ pub(in crate::resource) fn update_service(
         }
     };
     let mut options = request.instance_attributes;
+    super::durations_to_seconds(&mut options);
     let mut operations = Vec::new();
     if let Some(text) = options.shift_remove("start_timeout") {
         let timeout = start_operation_timeout(work, Some(&text))?;
