@@ -38,10 +38,15 @@ pub fn count_elements(cib: &Cib) -> usize {
     cib.descendants(cib.root()).count()
 }
 
+/// The limit of a token takes the place of the ACLs.
+fn acls_apply(cib: &Cib, user: &User) -> bool {
+    acl::concern(cib, &user.name) && user.limit().is_none()
+}
+
 /// The elements of `cib` that the ACLs let the user read, as a well-formed CIB.
 fn readable_part(app: &App, user: &User, acls: Option<&Cib>, cib: Cib) -> Option<Cib> {
     let acls = acls.unwrap_or(&cib);
-    if !acl::concern(acls, &user.name) {
+    if !acls_apply(acls, user) {
         return Some(cib);
     }
     let groups = user.groups(&app.paths);
@@ -59,7 +64,7 @@ fn readable_part(app: &App, user: &User, acls: Option<&Cib>, cib: Cib) -> Option
 
 /// Checks that the ACLs allow actions that write to the status, such as cleanup and fencing.
 pub fn check_action(app: &App, user: &User, cib: &Cib) -> Result<(), String> {
-    if !acl::concern(cib, &user.name) {
+    if !acls_apply(cib, user) {
         return Ok(());
     }
     let groups = user.groups(&app.paths);
@@ -70,7 +75,7 @@ pub fn check_action(app: &App, user: &User, cib: &Cib) -> Result<(), String> {
 /// Checks that the ACLs allow the change from `old` to `new`, which are filtered views of `cib`. The engine checks
 /// that too, but a command may have to act before it applies the change.
 pub fn check_change(app: &App, user: &User, cib: &Cib, old: &Cib, new: &Cib) -> Result<(), String> {
-    let Some(difference) = patch::diff(old, new).filter(|_| acl::concern(cib, &user.name)) else {
+    let Some(difference) = patch::diff(old, new).filter(|_| acls_apply(cib, user)) else {
         return Ok(());
     };
     let mut changed = cib.clone();

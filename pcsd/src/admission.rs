@@ -52,11 +52,17 @@ pub async fn authenticate(app: &App, peer: &Peer, headers: &HeaderMap) -> Option
     if peer.user.is_some() {
         return peer.user.clone();
     }
-    let owner = owner(app, token(headers)?).await?;
+    let mut owner = owner(app, token(headers)?).await?;
+    let cookies = cookies::parse(header_text(headers, header::COOKIE).unwrap_or_default());
+    owner.origin.address = Some(peer.name.clone());
     if owner.is_superuser() {
         peer.slot.protect();
+        owner.origin.is_relayed = cookies.relayed_for.is_some();
+        if let Some(client) = cookies.relayed_for.filter(|client| client.parse::<std::net::IpAddr>().is_ok())
+        {
+            owner.origin.address = Some(client.into());
+        }
     }
-    let cookies = cookies::parse(header_text(headers, header::COOKIE).unwrap_or_default());
     Some(owner.acting_as(cookies.user, cookies.groups()))
 }
 

@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 
 /// The fields of an event that hold free text. The others are names and keywords, which programs compare, so they must
 /// not be altered.
-const FREE_TEXT_FIELDS: [&str; 4] = ["reason", "exit_reason", "stderr", "value"];
+const FREE_TEXT_FIELDS: [&str; 6] = ["changes", "command", "reason", "exit_reason", "stderr", "value"];
 
 /// Removes what one user must not see from events.
 #[derive(Default)]

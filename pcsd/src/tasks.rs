@@ -32,6 +32,8 @@ struct Ended {
 struct Task {
     /// The name of the only user who can see the task.
     owner: String,
+    /// The owner's limit. A token may have the name of a revoked one that could do more.
+    limit: Option<crate::auth::limit::Limit>,
     /// The command to show in results, without its secrets.
     command: Command,
     reports: Sink,
@@ -48,7 +50,7 @@ struct Task {
 
 impl Task {
     fn belongs_to(&self, user: &User) -> bool {
-        self.owner == user.name
+        self.owner == user.name && self.limit == user.limit()
     }
 
     fn cancel(&mut self, reason: &'static str) {
@@ -133,6 +135,7 @@ impl Tasks {
         let now = Instant::now();
         let task = Task {
             owner: user.name.clone(),
+            limit: user.limit(),
             command,
             reports,
             created: now,

@@ -7,7 +7,7 @@ use crate::output::json;
 use crate::{Done, grammar};
 use rhapsody_rest as rest;
 use rhapsody_rest::Nothing;
-use rhapsody_rest::tokens::{Create, Revoke, Scope, Token};
+use rhapsody_rest::tokens::{NewToken, Revoke, Scope, Token};
 
 pub const NOUN: Noun = Noun {
     name: "token",
@@ -23,24 +23,27 @@ fn create(context: &mut Context, words: &[String]) -> Done {
     let [name, options @ ..] = words else { return Err(usage()) };
     let format = context.format(&["text", "json"])?;
     let request = create_request(name, options)?;
-    let token = context.run(rest::TOKEN_CREATE, &request)?;
+    let token = context.run(rest::API_TOKEN_CREATE, &request)?;
     context.line(if format == "json" { json::pretty(&serde_json::json!(token)) } else { token.secret });
     Ok(())
 }
 
-/// Parses the options `scope=` and `expires=`.
-fn create_request(name: &str, options: &[String]) -> Result<Create, Failure> {
-    let mut request = Create { name: name.to_owned(), ..Create::default() };
+/// Parses the options `scope=`, `resources=` and `expires=`.
+fn create_request(name: &str, options: &[String]) -> Result<NewToken, Failure> {
+    let mut request = NewToken::default();
+    request.name = name.to_owned();
     for (option, value) in grammar::pairs(options)? {
         match option.as_str() {
             "scope" => {
-                request.scope = Scope::parse(&value).ok_or_else(|| {
+                request.scope = Some(Scope::parse(&value).ok_or_else(|| {
                     Failure::Message(format!("'{value}' is not a valid scope, use 'read', 'write' or 'full'"))
-                })?;
+                })?);
             }
-            "expires" => request.expires = Some(value),
+            "resources" => request.resources = Some(value.split_terminator(',').map(str::to_owned).collect()),
+            "expires" => request.expires = Some(grammar::end_time(&value)?),
             _ => {
-                return Err(Failure::Message(format!("invalid option '{option}', use 'scope' or 'expires'")));
+                let text = format!("invalid option '{option}', use 'scope', 'resources' or 'expires'");
+                return Err(Failure::Message(text));
             }
         }
     }
@@ -50,15 +53,16 @@ fn create_request(name: &str, options: &[String]) -> Result<Create, Failure> {
 fn list(context: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
     let format = context.format(&["text", "json"])?;
-    let tokens = context.run(rest::TOKEN_LIST, &Nothing {})?;
+    let tokens = context.run(rest::API_TOKEN_LIST, &Nothing {})?;
     if format == "json" {
         context.line(json::pretty(&serde_json::json!(tokens)));
         return Ok(());
     }
-    for Token { name, scope, created_by, expires_at, .. } in tokens {
+    for listed in tokens {
+        let (rights, Token { name, created_by, expires_at, .. }) = (listed.rights(), listed.token);
         let verb = if expires_at > rhapsody_host::unix_seconds() { "expires" } else { "expired" };
         let time = rhapsody_cib::time::format_utc(expires_at as i64);
-        context.line(format!("{name}: {}, created by {created_by}, {verb} {time}", scope.as_str()));
+        context.line(format!("{name}: {rights}, created by {created_by}, {verb} {time}"));
     }
     Ok(())
 }

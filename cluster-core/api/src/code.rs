@@ -51,6 +51,7 @@ macro_rules! codes {
 
 // Released codes are stable, and those shared with pcs keep its spelling. `rhapsody explain CODE` describes each.
 codes! {
+    ACLS_LOCK_OUT: Notice,
     ADD_REMOVE_ADJACENT_ITEM_NOT_IN_THE_CONTAINER: Invalid,
     ADD_REMOVE_CANNOT_ADD_ITEMS_ALREADY_IN_THE_CONTAINER: Conflict,
     ADD_REMOVE_CANNOT_PUT_ITEM_NEXT_TO_ITSELF: Invalid,
@@ -447,6 +448,7 @@ codes! {
     TAG_CANNOT_REMOVE_REFERENCES_WITHOUT_REMOVING_TAG: Invalid,
     TAG_CANNOT_REMOVE_TAG_REFERENCED_IN_CONSTRAINTS: Invalid,
     TAG_IDS_NOT_IN_THE_TAG: Invalid,
+    TOKEN_NAMES_RESOURCE: Notice,
     TOKEN_NOT_FOUND: NotFound,
     TOKEN_REVOCATION_FAILED: PeerFailed,
     TRANSITION_INPUT_NOT_READ: Invalid,

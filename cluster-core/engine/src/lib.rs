@@ -6,6 +6,7 @@
 //! Start reading at the traits [`Engine`], [`Service`] and [`Storage`] in this file. The modules `embedded` and
 //! `pacemaker` implement them, and [`migration`] has the checks for a switch between engines.
 
+pub mod audit;
 mod capabilities;
 mod coalesce;
 pub mod corosync_conf;

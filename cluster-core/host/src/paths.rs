@@ -230,6 +230,11 @@ impl Paths {
     pub fn journal(&self) -> PathBuf {
         self.at("/var/log/rhapsody/journal.jsonl")
     }
+
+    /// The commands of users, with one line of JSON for each.
+    pub fn audit_log(&self) -> PathBuf {
+        self.at("/var/log/rhapsody/audit.jsonl")
+    }
 }
 
 /// Runtime state and sockets.

@@ -82,12 +82,21 @@ macro_rules! declaration {
             pub claim: Option<Claim>,
             /// The fields of the request, at any depth, that are hidden when the request is shown again.
             pub secret: &'static [&'static str],
+            /// The command as the log shows it, if its name is not what a user types. `{field}` stands for the value of
+            /// a field, and for a boolean it is the field's name, with `un` in front if it is false.
+            pub words: Option<&'static str>,
+            /// The field that names the resources which the command starts, stops, moves or cleans up. A token that is
+            /// limited to those resources may run the command.
+            pub operates: Option<&'static str>,
             $($(#[$doc])* pub $flag: bool,)*
         }
 
         impl Declaration {
             const fn without_flags(signature: Signature, effect: Effect) -> Declaration {
-                Declaration { signature, effect, waits: Waits::OnRequest, claim: None, secret: &[], $($flag: false),* }
+                Declaration {
+                    signature, effect, waits: Waits::OnRequest, claim: None, secret: &[], words: None, operates: None,
+                    $($flag: false),*
+                }
             }
 
             $(pub const fn $flag(self) -> Declaration {
@@ -122,6 +131,8 @@ declaration! {
     internal,
     /// The response has a secret, so it is never stored.
     secret_result,
+    /// A read of the status, which even a token that is limited to some resources may run.
+    for_any_token,
 }
 
 impl Declaration {
@@ -150,6 +161,21 @@ impl Declaration {
     /// Sets the fields of the request that are hidden.
     pub const fn secret(self, secret: &'static [&'static str]) -> Declaration {
         Declaration { secret, ..self }
+    }
+
+    /// Sets the command's words in the log.
+    pub const fn words(self, words: &'static str) -> Declaration {
+        Declaration { words: Some(words), ..self }
+    }
+
+    /// Sets the field that names the operated resources.
+    pub const fn operates(self, field: &'static str) -> Declaration {
+        Declaration { operates: Some(field), ..self }
+    }
+
+    /// Whether a token that is limited to some resources may run the command at all.
+    pub const fn is_for_limited_tokens(&self) -> bool {
+        self.for_any_token || self.operates.is_some()
     }
 
     /// The command's name in the API.

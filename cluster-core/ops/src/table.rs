@@ -172,7 +172,7 @@ reads! {
 changes! {
     ACL_ADD_PERMISSION "acl.add_permission" Grant
         acl::add_permission: acl::PermissionRequest => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "acl permission add {role_id}" }, nothing;
     ACL_ASSIGN_ROLE "rhapsody.acl.assign_role" Grant
         acl::assign_any: acl::AssignAny => ()
         { effect: Cib }, nothing;
@@ -184,25 +184,25 @@ changes! {
         { effect: Cib }, nothing;
     ACL_CREATE_GROUP "acl.create_group" Grant
         acl::create_group: acl::GroupRequest => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "acl group create {group_id} {role_list}" }, nothing;
     ACL_CREATE_ROLE "acl.create_role" Grant
         acl::create_role: acl::RoleRequest => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "acl role create {role_id}" }, nothing;
     ACL_CREATE_TARGET "acl.create_target" Grant
         acl::create_target: acl::TargetRequest => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "acl user create {target_id} {role_list}" }, nothing;
     ACL_REMOVE_GROUP "acl.remove_group" Grant
         acl::remove_group: acl::RemoveGroup => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "acl group delete {group_id}" }, nothing;
     ACL_REMOVE_PERMISSION "acl.remove_permission" Grant
         acl::remove_permission: acl::RemovePermissionRequest => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "acl permission delete {permission_id}" }, nothing;
     ACL_REMOVE_ROLE "acl.remove_role" Grant
         acl::remove_role: acl::RemoveRoleRequest => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "acl role delete {role_id}" }, nothing;
     ACL_REMOVE_TARGET "acl.remove_target" Grant
         acl::remove_target: acl::RemoveTarget => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "acl user delete {target_id}" }, nothing;
     ACL_UNASSIGN_ROLE "rhapsody.acl.unassign_role" Grant
         acl::unassign_any: acl::AssignAny => ()
         { effect: Cib }, nothing;
@@ -215,19 +215,19 @@ changes! {
 
     ALERT_ADD_RECIPIENT "alert.add_recipient" Write
         alert::add_recipient: alert::RecipientRequest => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "alert recipient add {alert_id}" }, nothing;
     ALERT_CREATE_ALERT "alert.create_alert" Write
         alert::create: alert::Request => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "alert create {alert_id}" }, nothing;
     ALERT_REMOVE_ALERT "alert.remove_alert" Write
         alert::remove: alert::RemoveRequest => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "alert delete {alert_id_list}" }, nothing;
     ALERT_REMOVE_RECIPIENT "alert.remove_recipient" Write
         alert::remove_recipient: alert::RemoveRecipientRequest => ()
         { effect: Cib }, nothing;
     ALERT_UPDATE_ALERT "alert.update_alert" Write
         alert::update: alert::Request => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "alert update {alert_id}" }, nothing;
     ALERT_UPDATE_RECIPIENT "alert.update_recipient" Write
         alert::update_recipient: alert::RecipientRequest => ()
         { effect: Cib }, nothing;
@@ -244,7 +244,7 @@ changes! {
         { effect: Cib }, nothing;
     CIB_REMOVE_ELEMENTS "cib.remove_elements" Write
         cib_elements::remove: cib_elements::Request => ()
-        { effect: Cib, waits: Idle }, nothing;
+        { effect: Cib, waits: Idle, words: "delete {ids}" }, nothing;
 
     CLUSTER_CIB_PUSH "rhapsody.cluster.cib_push" Full
         cluster::cib_push::run: cluster::cib_push::Request => bool
@@ -269,14 +269,14 @@ changes! {
         { effect: Cib }, nothing;
     CLUSTER_PROPERTY_SET_PROPERTIES "cluster_property.set_properties" Write
         property::set::run: property::set::Request => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "property set {cluster_properties}" }, nothing;
     CLUSTER_RENAME_NODE_CIB "cluster.rename_node_cib" Write
         cluster::rename_cib::run: cluster::rename_cib::Request => ()
         { effect: Cib }, nothing;
 
     CONSTRAINT_COLOCATION_ADD "rhapsody.constraint.colocation_add" Write
         constraint::colocation::run: constraint::colocation::Request => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "constraint colocation add {resource} with {with} {options}" }, nothing;
     CONSTRAINT_COLOCATION_CREATE_WITH_SET "constraint.colocation.create_with_set" Write
         constraint::set::colocation: constraint::set::Request => ()
         { effect: Cib }, nothing;
@@ -288,10 +288,10 @@ changes! {
         { effect: Cib }, nothing;
     CONSTRAINT_LOCATION_CREATE_WITH_RULE "constraint.location.create_with_rule" Write
         constraint::rule::create: constraint::rule::Request => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "constraint location {resource_id} rule {rule}" }, nothing;
     CONSTRAINT_ORDER_ADD "rhapsody.constraint.order_add" Write
         constraint::order::run: constraint::order::Request => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "constraint order {first} then {then} {options}" }, nothing;
     CONSTRAINT_ORDER_CREATE_WITH_SET "constraint.order.create_with_set" Write
         constraint::set::order: constraint::set::Request => ()
         { effect: Cib }, nothing;
@@ -319,7 +319,7 @@ changes! {
         { effect: Cib }, nothing;
     DEFAULTS_OPERATION_UPDATE "rhapsody.defaults.operation_update" Write
         defaults::operation_update: defaults::UpdateRequest => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "resource op defaults update {nvpairs}" }, nothing;
     DEFAULTS_RESOURCE_CREATE "rhapsody.defaults.resource_create" Write
         defaults::resource_create: defaults::CreateRequest => ()
         { effect: Cib }, nothing;
@@ -328,7 +328,7 @@ changes! {
         { effect: Cib }, nothing;
     DEFAULTS_RESOURCE_UPDATE "rhapsody.defaults.resource_update" Write
         defaults::resource_update: defaults::UpdateRequest => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "resource defaults update {nvpairs}" }, nothing;
 
     FENCING_TOPOLOGY_ADD_LEVEL "fencing_topology.add_level" Write
         stonith::topology::add: stonith::topology::AddLevel => ()
@@ -342,43 +342,43 @@ changes! {
 
     ITEM_DELETE "rhapsody.item.delete" Write
         objects::items::delete: objects::items::ItemId => ()
-        { effect: Cib, internal }, nothing;
+        { effect: Cib, internal, words: "delete {kind} {id}" }, nothing;
     ITEM_PATCH "rhapsody.item.patch" Write
         objects::items::patch: objects::items::ItemRequest => objects::Written
-        { effect: Cib, internal }, nothing;
+        { effect: Cib, internal, words: "patch {kind} {id} {spec}" }, nothing;
     ITEM_PUT "rhapsody.item.put" Write
         objects::items::put: objects::items::ItemRequest => objects::Written
-        { effect: Cib, creates, internal }, nothing;
+        { effect: Cib, creates, internal, words: "put {kind} {id} {spec}" }, nothing;
 
     NODE_ATTRIBUTE "rhapsody.node.attribute" Write
         node::attribute::set: node::attribute::Request => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "node attribute {name} {attributes}" }, nothing;
     NODE_MAINTENANCE_UNMAINTENANCE_ALL "node.maintenance_unmaintenance_all" Write
         node::standby::maintenance_all: node::standby::MaintenanceAll => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "node {maintenance} --all" }, nothing;
     NODE_MAINTENANCE_UNMAINTENANCE_LIST "node.maintenance_unmaintenance_list" Write
         node::standby::maintenance_list: node::standby::MaintenanceList => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "node {maintenance} {node_names}" }, nothing;
     NODE_STANDBY_UNSTANDBY_ALL "node.standby_unstandby_all" Write
         node::standby::standby_all: node::standby::StandbyAll => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "node {standby} --all" }, nothing;
     NODE_STANDBY_UNSTANDBY_LIST "node.standby_unstandby_list" Write
         node::standby::standby_list: node::standby::StandbyList => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "node {standby} {node_names}" }, nothing;
     NODE_UTILIZATION "rhapsody.node.utilization" Write
         node::attribute::utilization: node::attribute::Request => ()
         { effect: Cib }, nothing;
 
     OBJECT_PATCH "rhapsody.object.patch" Write
         objects::patch: objects::Request => objects::Written
-        { effect: Cib, internal }, objects::awaits;
+        { effect: Cib, internal, words: "patch {kind} {id} {spec}" }, objects::awaits;
     OBJECT_PUT "rhapsody.object.put" Write
         objects::put: objects::Request => objects::Written
-        { effect: Cib, creates, internal }, objects::awaits;
+        { effect: Cib, creates, internal, words: "put {kind} {id} {spec}" }, objects::awaits;
 
     RESOURCE_BAN "resource.ban" Write
         resource::moving::ban: resource::moving::Request => ()
-        { effect: Cib }, |request, _| banned(request);
+        { effect: Cib, words: "resource ban {resource_id} {node}" }, |request, _| banned(request);
     RESOURCE_BUNDLE_CREATE "rhapsody.resource.bundle_create" Write
         resource::bundle_config::create: resource::bundle_config::Request => ()
         { effect: Cib }, |request, _| any(&request.bundle_id);
@@ -393,43 +393,52 @@ changes! {
         { effect: Cib }, |request, cib| clone_of(&request.resource_id, cib);
     RESOURCE_CHECK_ADD "rhapsody.resource.check_add" Write
         resource::check::add: resource::check::CheckRequest => ()
-        { effect: Cib }, |request, _| any(&request.resource_id);
+        { effect: Cib, words: "resource check add {resource_id} {options}" }, |request, _| any(&request.resource_id);
     RESOURCE_CHECK_STEER "rhapsody.resource.check_steer" Write
         resource::check::steer: resource::check::CheckRequest => ()
-        { effect: Cib }, |request, _| any(&request.resource_id);
+        { effect: Cib, words: "resource check steer {resource_id} {options}" }, |request, _| any(&request.resource_id);
     RESOURCE_CREATE_SERVICE "rhapsody.resource.create_service" Write
         resource::check::create_service: resource::check::CheckRequest => ()
-        { effect: Cib }, |request, cib| started(&request.resource_id, cib);
+        { effect: Cib, words: "resource create-service {resource_id} {options}" },
+        |request, cib| started(&request.resource_id, cib);
     RESOURCE_CREATE "resource.create" Write
         resource::create::run: resource::create::Request => ()
-        { effect: Cib }, |request, cib| started(&request.resource_id, cib);
+        { effect: Cib, words: "resource create {resource_id} {resource_agent_name} {instance_attributes}" },
+        |request, cib| started(&request.resource_id, cib);
     RESOURCE_CREATE_AS_CLONE "resource.create_as_clone" Write
         resource::create_as_clone::run: resource::create_as_clone::Request => ()
-        { effect: Cib }, |request, cib| started(&request.primitive.resource_id, cib);
+        { effect: Cib, words: "resource create {resource_id} {resource_agent_name} {instance_attributes} clone" },
+        |request, cib| started(&request.primitive.resource_id, cib);
     RESOURCE_CREATE_IN_BUNDLE "rhapsody.resource.create_in_bundle" Write
         resource::bundle::create_in: resource::bundle::CreateInRequest => ()
-        { effect: Cib }, |request, cib| started(&request.primitive.resource_id, cib);
+        { effect: Cib, words: "resource create {resource_id} {resource_agent_name} {instance_attributes}" },
+        |request, cib| started(&request.primitive.resource_id, cib);
     RESOURCE_CREATE_IN_GROUP "resource.create_in_group" Write
         resource::group::create: resource::group::CreateRequest => ()
-        { effect: Cib }, |request, cib| started(&request.primitive.resource_id, cib);
+        { effect: Cib, words: "resource create {resource_id} {resource_agent_name} {instance_attributes}" },
+        |request, cib| started(&request.primitive.resource_id, cib);
     RESOURCE_DISABLE "resource.disable" Write
         resource::switch::disable: resource::switch::Request => ()
-        { effect: Cib }, |request, cib| each(&request.resource_or_tag_ids, Wish::Stopped, cib);
+        { effect: Cib, operates: "resource_or_tag_ids" },
+        |request, cib| each(&request.resource_or_tag_ids, Wish::Stopped, cib);
     RESOURCE_STOP "resource.stop" Write
         resource::switch::disable: resource::switch::Request => ()
-        { effect: Cib }, |request, cib| each(&request.resource_or_tag_ids, Wish::Stopped, cib);
+        { effect: Cib, operates: "resource_or_tag_ids" },
+        |request, cib| each(&request.resource_or_tag_ids, Wish::Stopped, cib);
     RESOURCE_ENABLE "resource.enable" Write
         resource::switch::enable: resource::switch::Request => ()
-        { effect: Cib }, |request, cib| each(&request.resource_or_tag_ids, Wish::Running, cib);
+        { effect: Cib, operates: "resource_or_tag_ids" },
+        |request, cib| each(&request.resource_or_tag_ids, Wish::Running, cib);
     RESOURCE_GROUP_ADD "resource.group_add" Write
         resource::group::add: resource::group::AddRequest => ()
-        { effect: Cib }, |request, _| any(&request.group_id);
+        { effect: Cib, words: "resource group add {group_id} {resource_id_list}" }, |request, _| any(&request.group_id);
     RESOURCE_MANAGE "resource.manage" Write
         resource::switch::manage: resource::switch::ManageRequest => ()
         { effect: Cib }, nothing;
     RESOURCE_MOVE "resource.move" Write
         resource::moving::move_with_constraint: resource::moving::Request => ()
-        { effect: Cib }, |request, _| moved(request);
+        { effect: Cib, operates: "resource_id", words: "resource move-with-constraint {resource_id} {node}" },
+        |request, _| moved(request);
     RESOURCE_OP_ADD "rhapsody.resource.op_add" Write
         resource::op::add: resource::op::AddRequest => ()
         { effect: Cib }, nothing;
@@ -447,23 +456,27 @@ changes! {
         { effect: Cib }, nothing;
     RESOURCE_UNMOVE_UNBAN "resource.unmove_unban" Write
         resource::moving::clear: resource::moving::ClearRequest => ()
-        { effect: Cib }, |request, _| any(&request.resource_id);
+        { effect: Cib, operates: "resource_id", words: "resource clear {resource_id} {node}" },
+        |request, _| any(&request.resource_id);
     RESOURCE_UPDATE "rhapsody.resource.update" Write
         resource::update::run: resource::update::Request => ()
-        { effect: Cib }, |request, _| any(&request.resource_id);
+        { effect: Cib, words: "resource update {resource_id} {instance_attributes}" },
+        |request, _| any(&request.resource_id);
     RESOURCE_UPDATE_META "resource.update_meta" Write
         resource::update::meta: resource::update::MetaRequest => ()
-        { effect: Cib }, |request, _| any(&request.resource_id);
+        { effect: Cib, words: "resource meta {resource_id} {meta_attrs}" }, |request, _| any(&request.resource_id);
     RESOURCE_UTILIZATION "rhapsody.resource.utilization" Write
         node::attribute::resource: node::attribute::Request => ()
         { effect: Cib }, nothing;
 
     STONITH_CREATE "stonith.create" Write
         stonith::create::run: stonith::create::Request => ()
-        { effect: Cib }, |request, cib| started(&request.stonith_id, cib);
+        { effect: Cib, words: "stonith create {stonith_id} {stonith_agent_name} {instance_attributes}" },
+        |request, cib| started(&request.stonith_id, cib);
     STONITH_CREATE_IN_GROUP "stonith.create_in_group" Write
         stonith::create::in_group: stonith::create::InGroup => ()
-        { effect: Cib }, |request, cib| started(&request.device.stonith_id, cib);
+        { effect: Cib, words: "stonith create {stonith_id} {stonith_agent_name} {instance_attributes}" },
+        |request, cib| started(&request.device.stonith_id, cib);
     STONITH_LEVEL_ADD "rhapsody.stonith.level_add" Write
         stonith::level::add: stonith::level::AddRequest => ()
         { effect: Cib }, nothing;

@@ -34,8 +34,6 @@ pub struct Story {
     quorate: Option<bool>,
     /// The DC that was logged last.
     dc: Option<String>,
-    /// A configuration change has been logged, so the `Command` event that follows it needs no line.
-    change_logged: bool,
     failovers: Tracker,
     /// The last failover whose end was logged.
     last_failover: Option<Failover>,
@@ -82,6 +80,11 @@ impl Story {
             }
             EventData::OperationStarted { .. } | EventData::OperationDone { .. } => {
                 operation::summary(&data).into_iter().chain(operation::stderr(&data)).collect()
+            }
+            // A change from the audit log also has its command.
+            EventData::Change { user, .. } if event.fields["command"].is_string() => {
+                let command = event.fields["command"].as_str().unwrap_or_default();
+                vec![line(Priority::Info, format!("User {user} changed the configuration with {command}."))]
             }
             data => Vec::from_iter(self.single_line(data, &event.text)),
         };
@@ -142,13 +145,9 @@ impl Story {
             EventData::Quorum { quorate, .. } => self.quorum_line(quorate),
             EventData::Dc { node } => self.dc_line(node),
             EventData::Change { user, changes, .. } => {
-                self.change_logged = true;
                 Some(line(Info, format!("User {user} changed the configuration: {changes}.")))
             }
-            EventData::Command { user, command } => {
-                let is_logged = std::mem::take(&mut self.change_logged);
-                (!is_logged).then(|| line(Info, format!("User {user} ran {command}.")))
-            }
+            EventData::Command { user, command } => Some(line(Info, format!("User {user} ran {command}."))),
             EventData::Attribute { .. } => attribute::summary(&data),
             _ if data.topic() == Topic::Fence => self.fence_line(data, text),
             _ => verbatim_priority(&data).map(|priority| line(priority, sentence(text))),

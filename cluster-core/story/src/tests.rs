@@ -108,17 +108,18 @@ fn a_lost_node_is_logged_from_detection_to_recovery() {
 }
 
 #[test]
-fn a_command_is_logged_only_if_its_change_is_not() {
+fn a_change_hides_no_command() {
     let lines = logged(&[
         event("change", json!({"user": "ann", "changes": "primitive web made"})),
         event("config", json!({"epoch": 2})),
-        event("command", json!({"user": "ann", "command": "resource.create"})),
+        event("change", json!({"user": "joe", "changes": "x", "command": "'resource disable a' locally"})),
         event("command", json!({"user": "ann", "command": "rhapsody.resource.cleanup"})),
     ]);
     assert_eq!(
         lines,
         [
             "info User ann changed the configuration: primitive web made.",
+            "info User joe changed the configuration with 'resource disable a' locally.",
             "info User ann ran rhapsody.resource.cleanup.",
         ]
     );

@@ -35,6 +35,8 @@ pub struct Test {
     /// After the checks, reboot `node` by fencing and wait until it has rejoined.
     pub really: bool,
     /// With `really`, how long to wait for the node to rejoin. The default is 600.
+    #[serde(deserialize_with = "crate::time_fields::optional_seconds")]
+    #[schemars(schema_with = "crate::time_fields::optional_schema")]
     pub wait_seconds: Option<u64>,
 }
 

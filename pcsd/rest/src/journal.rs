@@ -40,9 +40,13 @@ pub struct Period {
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ReportOf {
-    /// The start, in seconds since 1970.
+    /// The start: seconds since 1970, a time such as `2030-01-31T18:00Z`, or an age such as `2h`.
+    #[serde(deserialize_with = "crate::time_fields::past")]
+    #[schemars(schema_with = "crate::time_fields::schema")]
     pub from: u64,
-    /// The end, in seconds since 1970.
+    /// The end: seconds since 1970, a time such as `2030-01-31T18:00Z`, or an age such as `2h`.
+    #[serde(deserialize_with = "crate::time_fields::past")]
+    #[schemars(schema_with = "crate::time_fields::schema")]
     pub to: u64,
     /// The name of the directory that the tarball unpacks to.
     pub folder: String,
@@ -55,9 +59,13 @@ pub type Files = BTreeMap<String, String>;
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Log {
-    /// The start, in seconds since 1970.
+    /// The start: seconds since 1970, a time such as `2030-01-31T18:00Z`, or an age such as `2h`.
+    #[serde(deserialize_with = "crate::time_fields::past")]
+    #[schemars(schema_with = "crate::time_fields::schema")]
     pub from: u64,
-    /// The end, in seconds since 1970.
+    /// The end: seconds since 1970, a time such as `2030-01-31T18:00Z`, or an age such as `2h`.
+    #[serde(deserialize_with = "crate::time_fields::past")]
+    #[schemars(schema_with = "crate::time_fields::schema")]
     pub to: u64,
     /// Read the journals of all reachable nodes.
     #[serde(default)]

@@ -20,15 +20,18 @@ pub mod journal;
 pub mod permissions;
 pub mod preview;
 pub mod readiness;
+mod released;
 pub mod resource;
 pub mod rolling;
 pub mod secrets;
 pub mod services;
 pub mod state;
 mod table;
+mod time_fields;
 pub mod tokens;
 pub mod wait;
 
+pub use released::{TOKEN_CREATE, TOKEN_LIST};
 pub use rhapsody_ops::{Call, Declaration, Effect, Waits};
 pub use table::*;
 

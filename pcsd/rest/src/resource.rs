@@ -55,8 +55,10 @@ pub struct Move {
     /// Move the promoted role of a clone. `promoted` is accepted as another name.
     #[serde(default, alias = "promoted")]
     pub master: bool,
-    /// The timeout in seconds. 0 waits as long as the move takes.
+    /// The timeout, in seconds or as a duration such as `2h`. 0 waits as long as the move takes.
     #[serde(default)]
+    #[serde(deserialize_with = "crate::time_fields::seconds")]
+    #[schemars(schema_with = "crate::time_fields::schema")]
     pub wait_timeout: u64,
     /// Fail if any other resource would be affected.
     #[serde(default)]

@@ -21,8 +21,8 @@ pub struct NodesOut {
     pub all: bool,
     /// A note for other operators, which the status shows.
     pub reason: Option<String>,
-    /// When the standby or maintenance ends: a duration such as `2h`, or a time such as `2030-01-31 18:00` in the
-    /// node's time zone.
+    /// When the standby or maintenance ends: a duration such as `2h`, or a time such as `2030-01-31T18:00Z`. A
+    /// time without a zone is in that of the node.
     pub until: Option<String>,
 }
 
@@ -35,11 +35,15 @@ pub struct NodeDrain {
     pub node: Option<String>,
     /// A note for other operators, which the status shows until the node returns.
     pub reason: Option<String>,
-    /// The timeout in seconds. 0 selects 30 minutes.
+    /// The timeout, in seconds or as a duration such as `2h`. 0 selects 30 minutes.
+    #[serde(deserialize_with = "crate::time_fields::seconds")]
+    #[schemars(schema_with = "crate::time_fields::schema")]
     pub wait_timeout: u64,
     /// For how many seconds moved services must stay up. The default is 30, or two monitor intervals if that is longer.
     /// 0 turns the watch off.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(deserialize_with = "crate::time_fields::optional_seconds")]
+    #[schemars(schema_with = "crate::time_fields::optional_schema")]
     pub watch_s: Option<u64>,
     pub force_flags: ForceFlags,
 }
@@ -51,7 +55,9 @@ pub struct NodeDrain {
 pub struct NodeReturn {
     /// The default is the local node.
     pub node: Option<String>,
-    /// The timeout in seconds. 0 selects 30 minutes.
+    /// The timeout, in seconds or as a duration such as `2h`. 0 selects 30 minutes.
+    #[serde(deserialize_with = "crate::time_fields::seconds")]
+    #[schemars(schema_with = "crate::time_fields::schema")]
     pub wait_timeout: u64,
     pub force_flags: ForceFlags,
 }
@@ -67,11 +73,15 @@ pub struct RebootRequest {
     pub runs_command: bool,
     /// The node to reboot last, because the caller runs on it.
     pub last: Option<String>,
-    /// The timeout of each step in seconds. 0 selects 30 minutes.
+    /// The timeout of each step, in seconds or as a duration such as `2h`. 0 selects 30 minutes.
+    #[serde(deserialize_with = "crate::time_fields::seconds")]
+    #[schemars(schema_with = "crate::time_fields::schema")]
     pub wait_timeout: u64,
     /// For how many seconds moved services must stay up. The default is 30, or two monitor intervals if that is longer.
     /// 0 turns the watch off.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(deserialize_with = "crate::time_fields::optional_seconds")]
+    #[schemars(schema_with = "crate::time_fields::optional_schema")]
     pub watch_s: Option<u64>,
     /// Only return the order of the nodes and the predicted moves.
     pub dry_run: bool,
@@ -201,10 +211,14 @@ pub struct Rehearse {
     pub node: String,
     /// The timeout of each of the two moves in seconds. 0 selects 30 minutes.
     #[serde(default)]
+    #[serde(deserialize_with = "crate::time_fields::seconds")]
+    #[schemars(schema_with = "crate::time_fields::schema")]
     pub wait_timeout: u64,
     /// For how many seconds moved services must stay up. The default is 30, or two monitor intervals if that is longer.
     /// 0 turns the watch off.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(deserialize_with = "crate::time_fields::optional_seconds")]
+    #[schemars(schema_with = "crate::time_fields::optional_schema")]
     pub watch_s: Option<u64>,
     /// `FORCE` tries a start that is expected to fail. It also promotes a replica although it lacks data, or its query
     /// has failed.

@@ -17,11 +17,11 @@ use serde_json::Value;
 use std::collections::BTreeMap;
 
 commands! {
-    SCHEMAS, pub mod declared;
+    SCHEMAS, mod rows;
 
     // Known hosts.
     AUTH_AUTH_HOSTS "auth.auth_hosts" Full:
-        hosts::Auth => () { effect: Action, alone, secret: &["password"] };
+        hosts::Auth => () { effect: Action, alone, secret: &["password"], words: "host auth" };
     AUTH_KNOWN_HOSTS_CHANGE "auth.known_hosts_change" Full:
         hosts::Change => () { effect: Action, secret: &["token"] };
     HOST_AUTH_TOKEN "rhapsody.host.auth_token" Full:
@@ -33,15 +33,17 @@ commands! {
     PCSD_STATUS "rhapsody.pcsd.status" Read: hosts::PcsdStatus => IndexMap<String, String> { effect: Read };
 
     // API tokens.
-    TOKEN_CREATE "rhapsody.token.create" Full: tokens::Create => tokens::Created { effect: Action, creates, secret_result };
-    TOKEN_LIST "rhapsody.token.list" Read: Nothing => Vec<tokens::Token> { effect: Read };
+    API_TOKEN_CREATE "rhapsody.token.create" Full:
+        tokens::NewToken => tokens::IssuedToken { effect: Action, creates, secret_result };
+    API_TOKEN_LIST "rhapsody.token.list" Read: Nothing => Vec<tokens::ApiToken> { effect: Read };
     TOKEN_REVOKE "rhapsody.token.revoke" Full: tokens::Revoke => () { effect: Action };
     TOKEN_SYNC "rhapsody.token.sync" Superuser:
         tokens::Records => tokens::Records { effect: Internal, secret: &["sha256"] };
 
     // Secret parameters.
     SECRET_SET "rhapsody.secret.set" Full:
-        secrets::SetSecret => () { effect: Action, alone, secret: &["value"] };
+        secrets::SetSecret => ()
+        { effect: Action, alone, secret: &["value"], words: "secret set {resource} {parameter}" };
     SECRET_GET "rhapsody.secret.get" Full: secrets::SecretName => String { effect: Read, audited };
     SECRET_CHECK "rhapsody.secret.check" Read: secrets::SecretName => () { effect: Read };
     SECRET_STASH "rhapsody.secret.stash" Full: secrets::SecretName => () { effect: Action, alone };
@@ -104,9 +106,9 @@ commands! {
 
     // Membership and corosync.conf.
     CLUSTER_ADD_NODES "cluster.add_nodes" Full:
-        cluster::AddNodes => () { effect: Action, alone, claims: Claim::Addition };
+        cluster::AddNodes => () { effect: Action, alone, claims: Claim::Addition, words: "cluster node add {nodes}" };
     CLUSTER_REMOVE_NODES "cluster.remove_nodes" Full:
-        nodes::Remove => () { effect: Action, alone, claims: Claim::Removal };
+        nodes::Remove => () { effect: Action, alone, claims: Claim::Removal, words: "cluster node remove {node_list}" };
     CLUSTER_NODE_CLEAR "cluster.node_clear" Write: cluster::ClearNode => () { effect: Action };
     CLUSTER_RENAME_NODE_COROSYNC "cluster.rename_node_corosync" Write: rename::Node => () { effect: Conf };
     CLUSTER_RELOAD_COROSYNC_CONF "cluster.reload_corosync_conf" Write: Nothing => () { effect: Action };
@@ -227,16 +229,18 @@ commands! {
 
     // Resources.
     RESOURCE_CLEANUP "rhapsody.resource.cleanup" Write:
-        resource::Cleanup => resource::Cleaned { effect: Action, preview };
+        resource::Cleanup => resource::Cleaned { effect: Action, preview, operates: "resource" };
     RESOURCE_REFRESH "rhapsody.resource.refresh" Write:
         resource::Refresh => resource::Cleaned { effect: Action };
-    RESOURCE_DISABLE_SAFE "resource.disable_safe" Write: resource::Disable => () { effect: Action };
+    RESOURCE_DISABLE_SAFE "resource.disable_safe" Write: resource::Disable => ()
+        { effect: Action, operates: "resource_or_tag_ids", words: "resource disable {resource_or_tag_ids} --safe" };
     RESOURCE_DISABLE_SIMULATE "resource.disable_simulate" Read:
         resource::Disable => resource::Simulated { effect: Read };
     RESOURCE_MOVE_AUTOCLEAN "resource.move_autoclean" Write:
-        resource::Move => () { effect: Action, waits: Idle, preview };
+        resource::Move => ()
+        { effect: Action, waits: Idle, preview, operates: "resource_id", words: "resource move {resource_id} {node}" };
     RESOURCE_RESTART "resource.restart" Write:
-        resource::Restart => () { effect: Action, waits: Idle, preview };
+        resource::Restart => () { effect: Action, waits: Idle, preview, operates: "resource_id" };
     RESOURCE_STOP_BEFORE_REMOVAL "rhapsody.resource.stop_before_removal" Write:
         resource::Removed => () { effect: Action, internal };
     RESOURCE_RELOCATE_RUN "rhapsody.resource.relocate_run" Write:
@@ -262,16 +266,16 @@ commands! {
         fencing::ProbeDevices => fencing::Probed { effect: Action, internal };
 
     // Status and quorum.
-    STATUS "rhapsody.status" Read: state::StatusOf => state::Shown { effect: Read };
-    STATUS_XML "rhapsody.status.xml" Read: Nothing => String { effect: Read };
+    STATUS "rhapsody.status" Read: state::StatusOf => state::Shown { effect: Read, for_any_token };
+    STATUS_XML "rhapsody.status.xml" Read: Nothing => String { effect: Read, for_any_token };
     STATUS_FULL_CLUSTER_STATUS_PLAINTEXT "status.full_cluster_status_plaintext" Read:
-        state::Plaintext => String { effect: Read };
+        state::Plaintext => String { effect: Read, for_any_token };
     QUORUM_STATUS "rhapsody.quorum.status" Read: Nothing => state::QuorumStatus { effect: Read };
     QUORUM_EXPECTED_VOTES "rhapsody.quorum.expected_votes" Full: state::Votes => () { effect: Action };
     QUORUM_UNBLOCK "rhapsody.quorum.unblock" Full: Nothing => () { effect: Action };
     QUORUM_STATUS_TEXT "quorum.status_text" Read: Nothing => String { effect: Read };
     CLUSTER_WAIT_FOR_PCMK_IDLE "cluster.wait_for_pcmk_idle" Read:
-        wait::Idle => () { effect: Read, waits: Idle };
+        wait::Idle => () { effect: Read, waits: Idle, for_any_token };
 
     // Standby, drains, rolling reboots and rehearsals.
     NODE_STANDBY "rhapsody.node.standby" Write: rolling::NodesOut => () { effect: Cib };
@@ -331,10 +335,18 @@ commands! {
     CORE_REQUEST "rhapsody.core.request" Read: state::Asked => Response { effect: Internal };
     // The handler checks the permission of the command that is previewed.
     PREVIEW "rhapsody.preview" Read:
-        preview::Request => preview::Preview { effect: Read, secret: &["params"] };
+        preview::Request => preview::Preview { effect: Read, secret: &["params"], for_any_token };
     PERMISSIONS_LIST "rhapsody.permissions.list" Read: Nothing => permissions::Listed { effect: Read };
-    PERMISSIONS_SET "rhapsody.permissions.set" Grant: permissions::Entry => () { effect: Action, alone };
+    PERMISSIONS_SET "rhapsody.permissions.set" Grant: permissions::Entry => ()
+        { effect: Action, alone, words: "permission set {type} {name} {allow}" };
     CORE_MEMBERS "rhapsody.core.members" Read: Nothing => state::Members { effect: Read };
+}
+
+/// The declaration of each command.
+pub mod declared {
+    pub use super::rows::*;
+    // The released names.
+    pub use super::rows::{API_TOKEN_CREATE as TOKEN_CREATE, API_TOKEN_LIST as TOKEN_LIST};
 }
 
 /// Looks up any command by name. pcsd's own commands take precedence over operations of the same name.

@@ -1,5 +1,6 @@
 //! Named API tokens, which are valid on every node of the cluster.
 
+pub use crate::released::{Create, Created};
 use rhapsody_ops::Permission;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -44,26 +45,70 @@ impl Scope {
 /// Creates an API token.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct Create {
+#[schemars(rename = "Create")]
+#[non_exhaustive]
+pub struct NewToken {
     /// Up to 64 letters, digits, `.`, `_` and `-`. The log shows it as the user `token:NAME`.
     pub name: String,
-    #[serde(default)]
-    pub scope: Scope,
-    /// The lifetime, such as `15min`, `12h` or `30d`: 90 days by default, and ten years at most.
+    /// The default is `read`, or with `resources` it is `write`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Scope")]
+    pub scope: Option<Scope>,
+    /// A duration such as `30d`, or a time such as `2030-01-31T18:00Z`: 90 days by default, and ten years at most.
     #[serde(default)]
     pub expires: Option<String>,
+    /// Limits the token to reading the status, and to restarting, moving, clearing, cleaning up, enabling and disabling
+    /// these resources with their members and checks.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub resources: Option<Vec<String>>,
 }
 
 /// The response of `rhapsody.token.create`: the new token with its secret.
 #[derive(Serialize, Deserialize, JsonSchema)]
-pub struct Created {
+#[schemars(rename = "Created")]
+#[non_exhaustive]
+pub struct IssuedToken {
     /// The value for the header `Authorization: Bearer`. It cannot be shown again.
     pub secret: String,
-    pub token: Token,
+    pub token: ApiToken,
+}
+
+impl IssuedToken {
+    pub fn new(secret: String, token: ApiToken) -> IssuedToken {
+        IssuedToken { secret, token }
+    }
 }
 
 /// The description of a token, without its secret.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Token")]
+#[non_exhaustive]
+pub struct ApiToken {
+    #[serde(flatten)]
+    pub token: Token,
+    /// The only resources that the token may operate. Without them it has its whole scope.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub resources: Vec<String>,
+}
+
+impl ApiToken {
+    pub fn new(token: Token, resources: Vec<String>) -> ApiToken {
+        ApiToken { token, resources }
+    }
+
+    /// What the token may do, such as `read` or `limited to shop, db`.
+    pub fn rights(&self) -> String {
+        if self.resources.is_empty() {
+            self.token.scope.as_str().to_owned()
+        } else {
+            format!("limited to {}", self.resources.join(", "))
+        }
+    }
+}
+
+/// The fields of a token that every release knows.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "StoredToken")]
 pub struct Token {
     pub name: String,
     pub scope: Scope,
@@ -84,7 +129,7 @@ pub struct Revoke {
 /// A token as nodes store and exchange it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct TokenRecord {
-    /// The hash of the secret.
+    /// The hash of the secret. That of a limited token is followed by its resources.
     pub sha256: String,
     pub revoked: bool,
     pub token: Token,

@@ -66,6 +66,25 @@ pub fn groups_of(name: &str) -> Vec<String> {
     ids.into_iter().filter_map(group_name).collect()
 }
 
+/// Returns the users that a group lists. Those who have it as their primary group are not among them.
+pub fn members_of(group: &str) -> Vec<String> {
+    let Ok(group) = CString::new(group) else { return Vec::new() };
+    let mut buffer = vec![0 as c_char; BUFFER_BYTES];
+    let mut result = std::ptr::null_mut();
+    // SAFETY: `entry` is plain data, filled by the call. Its list of members ends with a null pointer, and lives in
+    // `buffer`, which outlives the reads.
+    unsafe {
+        let mut entry: libc::group = std::mem::zeroed();
+        libc::getgrnam_r(group.as_ptr(), &mut entry, buffer.as_mut_ptr(), buffer.len(), &mut result);
+        if result.is_null() || entry.gr_mem.is_null() {
+            return Vec::new();
+        }
+        let members =
+            (0..).map(|index| entry.gr_mem.add(index).read_unaligned()).take_while(|name| !name.is_null());
+        members.map(|name| CStr::from_ptr(name).to_string_lossy().into_owned()).collect()
+    }
+}
+
 fn group_name(gid: libc::gid_t) -> Option<String> {
     let mut buffer = vec![0 as c_char; BUFFER_BYTES];
     let mut result = std::ptr::null_mut();

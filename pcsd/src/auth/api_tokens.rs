@@ -2,13 +2,16 @@
 //!
 //! Each token is a replicated record, which has version 0 until it is revoked, and version 1 from then on. A revoked token
 //! stays in the list until it has expired: otherwise a node that was off would bring it back.
+//!
+//! The resources of a limited token are part of its record's [`key`]. A node of 0.3.0 drops a field that it does not know,
+//! but it keeps a key as it is, and finds no secret under such a one.
 
 use super::{SECONDS_PER_DAY, User};
 use crate::replication::{Record, Records, Replica, merge};
 use anyhow::Context;
 use rhapsody_host::state::{self, Damage, StateFile};
 use rhapsody_host::{Paths, files, format, unix_seconds};
-use rhapsody_rest::tokens::{Token, TokenRecord};
+use rhapsody_rest::tokens::{ApiToken, Scope, Token, TokenRecord};
 use rhapsody_tls::fingerprint;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -62,6 +65,34 @@ struct Contents {
     damage: Option<Damage>,
 }
 
+impl Contents {
+    fn find(&self, secret: &str) -> Option<&TokenRecord> {
+        let is_limited_match = |record: &&TokenRecord| {
+            record
+                .sha256
+                .split_once(' ')
+                .is_some_and(|(_, resources)| record.sha256 == key(secret, resources))
+        };
+        self.tokens.get(&key(secret, "")).or_else(|| self.tokens.values().find(is_limited_match))
+    }
+}
+
+/// The key of a token's record. `resources` are separated by spaces. The hash covers them, so that a token whose list
+/// is changed or cut off stops working, even if the change was made on a node without checksums.
+fn key(secret: &str, resources: &str) -> String {
+    if resources.is_empty() {
+        return fingerprint(secret.as_bytes());
+    }
+    format!("{} {resources}", fingerprint(format!("{resources}\n{secret}").as_bytes()))
+}
+
+/// A record as users see it.
+pub fn describe(record: &TokenRecord) -> ApiToken {
+    let resources: Vec<String> = record.sha256.split(' ').skip(1).map(str::to_owned).collect();
+    let scope = if resources.is_empty() { record.token.scope } else { Scope::Write };
+    ApiToken::new(Token { scope, ..record.token.clone() }, resources)
+}
+
 #[derive(Serialize, Deserialize)]
 struct OnDisk {
     format_version: u32,
@@ -95,14 +126,18 @@ impl ApiTokens {
             self.synchronized.subscribe().wait_for(|done| *done).await.ok()?;
         }
         let contents = self.load().ok()?;
-        let record =
-            contents.tokens.get(&fingerprint(secret.as_bytes())).filter(|record| is_valid(record))?;
-        Some(User::of_token(&record.token.name, record.token.scope))
+        let ApiToken { token, resources, .. } =
+            describe(contents.find(secret).filter(|record| is_valid(record))?);
+        Some(if resources.is_empty() {
+            User::of_token(&token.name, token.scope)
+        } else {
+            User::of_limited_token(&token.name, &resources)
+        })
     }
 
     /// The description of the token with this secret.
     pub fn token(&self, secret: &str) -> Option<Token> {
-        Some(self.load().ok()?.tokens.get(&fingerprint(secret.as_bytes()))?.token.clone())
+        Some(self.load().ok()?.find(secret)?.token.clone())
     }
 
     /// The intact records.
@@ -119,12 +154,14 @@ impl ApiTokens {
     }
 
     /// Stores a new token and returns its secret.
-    pub fn create(&self, token: Token) -> anyhow::Result<String> {
+    pub fn create(&self, token: Token, resources: &[String]) -> anyhow::Result<String> {
         let secret = format!("{PREFIX}{}", super::tokens::random_hex()?);
+        // A release that does not know limits lists the token with this scope.
+        let scope = if resources.is_empty() { token.scope } else { Scope::Read };
         self.merge(&to_records(&[TokenRecord {
-            sha256: fingerprint(secret.as_bytes()),
+            sha256: key(&secret, &resources.join(" ")),
             revoked: false,
-            token,
+            token: Token { scope, ..token },
         }]))?;
         Ok(secret)
     }
@@ -240,7 +277,6 @@ pub fn is_revoked(record: &TokenRecord) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rhapsody_rest::tokens::Scope;
 
     #[tokio::test]
     async fn a_stale_list_restores_a_damaged_file_but_not_a_revoked_token() {
@@ -254,7 +290,7 @@ mod tests {
             created_at: 0,
             expires_at: u64::MAX,
         };
-        let secret = tokens.create(token).unwrap();
+        let secret = tokens.create(token, &[]).unwrap();
         assert!(!std::fs::read_to_string(&tokens.path).unwrap().contains(&secret[PREFIX.len()..]));
         let stale = tokens.records().unwrap();
 
@@ -266,6 +302,31 @@ mod tests {
         tokens.merge(&to_records(&[TokenRecord { revoked: true, ..stale[0].clone() }])).unwrap();
         tokens.merge(&to_records(&stale)).unwrap();
         assert_eq!(tokens.user(&secret).await, None);
+    }
+
+    #[tokio::test]
+    async fn a_limit_survives_an_older_node_and_cannot_be_edited() {
+        let store = |records: &[TokenRecord]| {
+            let temp = tempfile::tempdir().unwrap();
+            let tokens = ApiTokens::new(&Paths::below(temp.path()));
+            tokens.synchronized.send_replace(true);
+            tokens.merge(&to_records(records)).unwrap();
+            (temp, tokens)
+        };
+        let (_temp, tokens) = store(&[]);
+        let (name, created_by) = ("ci".to_owned(), "root".to_owned());
+        let token = Token { name, scope: Scope::Write, created_by, created_at: 0, expires_at: u64::MAX };
+        let secret = tokens.create(token, &["shop".to_owned(), "db".to_owned()]).unwrap();
+        // An older node has only these fields, and looks a token up by the hash of its secret.
+        let record = tokens.records().unwrap().remove(0);
+        assert!(!record.sha256.contains(&fingerprint(secret.as_bytes())));
+        let (_copy, restored) = store(std::slice::from_ref(&record));
+        let user = restored.user(&secret).await.unwrap();
+        assert_eq!((user.limit().unwrap().0, user.scope()), (vec!["shop".to_owned(), "db".to_owned()], None));
+        for edited in [record.sha256.replace(" shop db", ""), record.sha256.replace(" db", " other")] {
+            let (_temp, tokens) = store(&[TokenRecord { sha256: edited, ..record.clone() }]);
+            assert_eq!(tokens.user(&secret).await, None);
+        }
     }
 
     /// A store whose only token has a field of a later version.

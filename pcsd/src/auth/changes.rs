@@ -1,4 +1,4 @@
-//! Decides whether a change of the CIB needs `grant`. That depends on what changes, not on the command or tool.
+//! Decides whether a user may make a change of the CIB. That depends on what changes, not on the command or tool.
 
 use super::User;
 use crate::permissions::{Access, Permission};
@@ -8,8 +8,13 @@ use rhapsody_host::Paths;
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, HashSet};
 
-/// Refuses a change of the ACLs, or of whether they apply, unless the user has `grant`.
+/// Refuses a change of the ACLs, or of whether they apply, unless the user has `grant`. Also refuses a change that
+/// exceeds the limit of a token.
 pub fn authorize(paths: &Paths, user: &User, old: &Cib, new: &Cib) -> Result<(), Message> {
+    if let Some(limit) = user.limit() {
+        let refusal = |reason: String| messages::not_authorized_by_limit(&user.name, &limit.0, &reason);
+        return limit.check_change(old, new).map_err(refusal);
+    }
     if Access::Needs(Permission::Grant).allows(user, paths) || !changes_acls(old, new) {
         return Ok(());
     }

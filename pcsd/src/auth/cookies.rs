@@ -5,6 +5,9 @@
 
 use base64::Engine as _;
 
+/// Stands for the address of a client on the local socket.
+pub const NO_ADDRESS: &str = "local";
+
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Cookies<'a> {
     pub token: Option<&'a str>,
@@ -12,6 +15,8 @@ pub struct Cookies<'a> {
     pub user: Option<&'a str>,
     /// `CIB_user_groups`: that user's groups, separated by spaces and encoded in base64.
     groups: Option<&'a str>,
+    /// `relayed_for`: set by our own nodes, to the address of the client that they serve, or to [`NO_ADDRESS`].
+    pub relayed_for: Option<&'a str>,
 }
 
 /// Extracts pcs's cookies. If one is repeated, the first value that is not empty counts.
@@ -24,6 +29,7 @@ pub fn parse(header: &str) -> Cookies<'_> {
             "token" => &mut cookies.token,
             "CIB_user" => &mut cookies.user,
             "CIB_user_groups" => &mut cookies.groups,
+            "relayed_for" => &mut cookies.relayed_for,
             _ => continue,
         };
         if field.is_none() && !value.is_empty() {

@@ -41,6 +41,10 @@ fn load(paths: &Paths) -> anyhow::Result<Users> {
     Ok(StateFile::read_json(&paths.pcsd(FILE_NAME), format::CURRENT).into_result()?.unwrap_or_default())
 }
 
+pub fn names(paths: &Paths) -> Vec<String> {
+    load(paths).map(|users| users.users.into_keys().collect()).unwrap_or_default()
+}
+
 pub fn exists(paths: &Paths, user: &str) -> bool {
     load(paths).is_ok_and(|users| users.users.contains_key(user))
 }

@@ -4,10 +4,10 @@
 
 pub mod accounts;
 pub mod api_tokens;
-pub mod audit_target;
 pub mod changes;
 pub mod cluster_key;
 pub mod cookies;
+pub mod limit;
 pub mod local;
 mod pam;
 pub mod pcs_users;
@@ -17,8 +17,10 @@ pub mod throttle;
 pub mod token_sync;
 pub mod tokens;
 
+use limit::Limit;
 use rhapsody_host::Paths;
 use rhapsody_rest::tokens::Scope;
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -44,7 +46,28 @@ pub struct User {
     pub groups: Option<Vec<String>>,
     /// True only for this machine's root on the local socket. A remote account named root is an ordinary user.
     is_root: bool,
+    pub origin: Origin,
 }
+
+/// Where a request comes from. That is no part of a user's identity, so all origins are equal.
+#[derive(Debug, Clone, Default)]
+pub struct Origin {
+    /// The client's address; `None` on the local socket.
+    pub address: Option<Arc<str>>,
+    /// Another node has sent the request as a part of a command, which has its audit record there.
+    pub is_relayed: bool,
+}
+
+impl PartialEq for Origin {
+    fn eq(&self, _: &Origin) -> bool {
+        true
+    }
+}
+
+impl Eq for Origin {}
+
+/// The first group of a limited token. No release takes it for a scope.
+const LIMITED: &str = "scope:limited";
 
 impl User {
     pub fn named(name: &str) -> Self {
@@ -52,7 +75,7 @@ impl User {
     }
 
     pub fn in_groups(name: &str, groups: Option<Vec<String>>) -> Self {
-        User { name: name.to_owned(), groups, is_root: false }
+        User { name: name.to_owned(), groups, is_root: false, origin: Origin::default() }
     }
 
     /// Local root. It has the permissions of hacluster, but logs and audit records show its own name.
@@ -70,6 +93,22 @@ impl User {
         Self::in_groups(&format!("token:{name}"), Some(vec![format!("scope:{}", scope.as_str())]))
     }
 
+    /// The holder of a token for some resources. Its groups carry them to other nodes.
+    pub fn of_limited_token(name: &str, resources: &[String]) -> Self {
+        let groups =
+            [LIMITED.to_owned()].into_iter().chain(resources.iter().map(|id| format!("resource:{id}")));
+        Self::in_groups(&format!("token:{name}"), Some(groups.collect()))
+    }
+
+    /// The limit, if this user holds a token for some resources. Such a user has no permission, and no ACL applies.
+    pub fn limit(&self) -> Option<Limit> {
+        self.name.strip_prefix("token:")?;
+        let (_, resources) = self.groups.as_ref()?.split_first().filter(|(first, _)| *first == LIMITED)?;
+        Some(Limit(
+            resources.iter().filter_map(|group| group.strip_prefix("resource:")).map(str::to_owned).collect(),
+        ))
+    }
+
     /// The scope, if this user holds an API token. It replaces the permission list.
     pub fn scope(&self) -> Option<Scope> {
         self.name.strip_prefix("token:")?;
@@ -83,7 +122,9 @@ impl User {
     /// Switches to the named user if this one is a superuser. For other users the name is ignored.
     pub fn acting_as(self, name: Option<&str>, groups: Option<Vec<String>>) -> Self {
         match name {
-            Some(name) if self.is_superuser() && !name.is_empty() => User::in_groups(name, groups),
+            Some(name) if self.is_superuser() && !name.is_empty() => {
+                User { origin: self.origin, ..User::in_groups(name, groups) }
+            }
             _ => self,
         }
     }

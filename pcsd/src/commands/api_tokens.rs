@@ -1,13 +1,16 @@
 //! `token create`, `list` and `revoke`, and the exchange of tokens between nodes.
 
-use super::{Ctx, Done};
+use super::{Ctx, Done, cib};
+use crate::auth::api_tokens::{describe, is_valid};
+use crate::auth::limit::{Limit, RESOURCES_MAX};
 use crate::auth::token_sync::WholeRecords;
-use crate::auth::{SECONDS_PER_DAY, api_tokens::is_valid, token_sync};
+use crate::auth::{SECONDS_PER_DAY, token_sync};
 use crate::peers::PeerError;
 use crate::replication::{self, Kind};
 use rhapsody_api::{Report, messages};
+use rhapsody_cib::time::input;
 use rhapsody_host::unix_seconds;
-use rhapsody_rest::tokens::{Create, Created, Revoke, Token, TokenRecord};
+use rhapsody_rest::tokens::{ApiToken, IssuedToken, NewToken, Revoke, Scope, Token, TokenRecord};
 use rhapsody_rest::{Nothing, TOKEN_SYNC};
 use std::time::Duration;
 
@@ -36,26 +39,30 @@ fn or_storage_error<T>(ctx: &Ctx, result: anyhow::Result<T>) -> Done<T> {
 }
 
 /// The tokens that are not revoked, sorted by name.
-pub async fn list(ctx: &Ctx, _: Nothing) -> Done<Vec<Token>> {
+pub async fn list(ctx: &Ctx, _: Nothing) -> Done<Vec<ApiToken>> {
     repair(ctx).await?;
     or_storage_error(ctx, ctx.app.api_tokens.damage().map_or(Ok(()), |damage| Err(damage.into())))?;
-    let mut tokens: Vec<Token> =
-        records(ctx)?.into_iter().filter(|record| !record.revoked).map(|record| record.token).collect();
-    tokens.sort_by(|a, b| (&a.name, a.created_at).cmp(&(&b.name, b.created_at)));
+    let mut tokens: Vec<ApiToken> =
+        records(ctx)?.iter().filter(|record| !record.revoked).map(describe).collect();
+    tokens.sort_by_key(|listed| (listed.token.name.clone(), listed.token.created_at));
     Ok(tokens)
 }
 
 /// Creates a token and sends it to all nodes. The response is the only place where its secret appears.
-pub async fn create(ctx: &Ctx, request: Create) -> Done<Created> {
-    let Create { name, scope, expires } = request;
+pub async fn create(ctx: &Ctx, request: NewToken) -> Done<IssuedToken> {
+    let NewToken { name, scope, expires, resources, .. } = request;
     if !is_valid_name(&name) {
         let allowed = "up to 64 letters, digits, '.', '_' and '-', beginning with a letter or digit";
         return Err(ctx.stop(messages::invalid_option_value("name", &name, allowed)));
     }
-    let expires = expires.as_deref().unwrap_or(LIFETIME_DEFAULT);
-    let Some(seconds) = lifetime_seconds(expires) else {
-        let allowed = "a lifetime of up to ten years, such as 15min, 12h or 30d";
+    let (expires, created_at) = (expires.as_deref().unwrap_or(LIFETIME_DEFAULT), unix_seconds());
+    let Some(expires_at) = expiry(expires, created_at) else {
+        let allowed = "a duration with a unit (12h, 30d) or a future time (2030-01-31), of up to ten years";
         return Err(ctx.stop(messages::invalid_option_value("expires", expires, allowed)));
+    };
+    let (scope, resources) = match resources {
+        Some(resources) => (Scope::Write, validate_limit(ctx, scope, resources).await?),
+        None => (scope.unwrap_or_default(), Vec::new()),
     };
     repair(ctx).await?;
     let existing = records(ctx)?;
@@ -67,11 +74,34 @@ pub async fn create(ctx: &Ctx, request: Create) -> Done<Created> {
             format!("there are {RECORDS_MAX} tokens already; each counts until a week after its expiry");
         return Err(ctx.stop(messages::request_refused(reason)));
     }
-    let (created_by, created_at) = (ctx.user.name.clone(), unix_seconds());
-    let token = Token { name, scope, created_by, created_at, expires_at: created_at + seconds };
-    let secret = or_storage_error(ctx, ctx.app.api_tokens.create(token.clone()))?;
+    let token = Token { name, scope, created_by: ctx.user.name.clone(), created_at, expires_at };
+    let secret = or_storage_error(ctx, ctx.app.api_tokens.create(token.clone(), &resources))?;
     distribute(ctx).await?;
-    Ok(Created { secret, token })
+    Ok(IssuedToken::new(secret, ApiToken::new(token, resources)))
+}
+
+/// Returns the resources of a limited token, sorted.
+async fn validate_limit(ctx: &Ctx, scope: Option<Scope>, mut resources: Vec<String>) -> Done<Vec<String>> {
+    let refuse = |reason: String| Err(ctx.stop(messages::command_invalid_payload(reason)));
+    if let Some(scope) = scope.filter(|scope| *scope != Scope::Write) {
+        return refuse(format!("a token for some resources cannot have the scope '{}'", scope.as_str()));
+    }
+    resources.sort();
+    resources.dedup();
+    // An empty list must not yield a token without a limit.
+    if !(1..=RESOURCES_MAX).contains(&resources.len()) {
+        return refuse(format!("'resources' must name 1 to {RESOURCES_MAX} resources"));
+    }
+    let cib = cib::current(ctx).await?;
+    for id in &resources {
+        if rhapsody_cib::ids::invalid_character(id).is_some() {
+            return refuse(format!("'{}' is not the id of a resource", id.escape_debug()));
+        }
+        if let Some(obstacle) = Limit::obstacle(&cib, id) {
+            return refuse(obstacle);
+        }
+    }
+    Ok(resources)
 }
 
 fn is_valid_name(name: &str) -> bool {
@@ -80,18 +110,10 @@ fn is_valid_name(name: &str) -> bool {
         && name.chars().all(|c| c.is_ascii_alphanumeric() || "._-".contains(c))
 }
 
-/// Parses a lifetime such as `30d`.
-fn lifetime_seconds(text: &str) -> Option<u64> {
-    let (number, unit) = text.split_at(text.find(|c: char| !c.is_ascii_digit())?);
-    let unit_seconds = match unit {
-        "s" => 1,
-        "min" => 60,
-        "h" => 3600,
-        "d" => SECONDS_PER_DAY,
-        _ => return None,
-    };
-    let seconds = number.parse::<u64>().ok()?.checked_mul(unit_seconds)?;
-    (1..=LIFETIME_DAYS_MAX * SECONDS_PER_DAY).contains(&seconds).then_some(seconds)
+/// Parses the end of a token that is created `now`.
+fn expiry(text: &str, now: u64) -> Option<u64> {
+    let end = u64::try_from(input::end_of_lifetime(text, now as i64).ok()?).ok()?;
+    (now + 1..=now + LIFETIME_DAYS_MAX * SECONDS_PER_DAY).contains(&end).then_some(end)
 }
 
 /// Revokes a token on all nodes. Fails if a node that may be serving requests has not confirmed the revocation.
@@ -161,6 +183,8 @@ mod tests {
 
     #[test]
     fn lifetimes_have_a_unit_and_a_bound() {
+        let lifetime_seconds = |text| expiry(text, 0);
+        assert_eq!(["P1D", "1970-01-02T00:00Z"].map(lifetime_seconds), [Some(86_400); 2]);
         assert_eq!(["1s", "2min", "3h", "4d"].map(lifetime_seconds), [1, 120, 10_800, 345_600].map(Some));
         for bad in ["", "30", "d", "0s", "-1d", "1.5h", "1é", "4000d", "18446744073709551615d"] {
             assert_eq!(lifetime_seconds(bad), None, "{bad}");

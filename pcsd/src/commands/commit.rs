@@ -4,10 +4,10 @@
 //! from a fresh copy of the CIB each time.
 
 use super::resource::awaited::Expectation;
-use super::{Ctx, Done, addresses, checks, cluster, rolling};
+use super::{Ctx, Done, access, addresses, checks, cluster, rolling};
 use rhapsody_api::core::{ConfigVersion, CoreError};
 use rhapsody_api::{Report, messages};
-use rhapsody_cib::Cib;
+use rhapsody_cib::{Cib, acl};
 use rhapsody_engine::{Change, EngineError, migration, node_state};
 
 /// The most attempts at a change. After its first conflict, a command holds this daemon's retry lock until its change
@@ -36,6 +36,7 @@ pub async fn review(ctx: &Ctx, old: &Cib, new: &Cib, forced: bool, tries_checks:
     if tries_checks {
         checks::before_change(ctx, old, new, forced).await?;
     }
+    access::warn_of_change(ctx, old, new);
     Ok(())
 }
 
@@ -61,6 +62,7 @@ pub async fn apply_unguarded(ctx: &Ctx, old: &Cib, new: Cib, attempt: Attempt) -
     let expectation = ctx.reports.expectation().is_some().then(|| Expectation::of_difference(old, &new));
     let change = new_change(ctx, old, new);
     let is_empty = change.patch.is_empty();
+    let summary = rhapsody_cib::patch::summarize(&change.patch);
     let response = submit(ctx, old, change, attempt.force).await;
 
     // After a conflict, keep the daemon's retry lock in the context for the next attempt. Any other result releases it.
@@ -79,6 +81,9 @@ pub async fn apply_unguarded(ctx: &Ctx, old: &Cib, new: Cib, attempt: Attempt) -
     let version = response.map_err(|error| cluster::refused(ctx, &error))?;
     unsupported.into_iter().for_each(|message| ctx.warning(message));
     ctx.reports.versions().record(version, !is_empty);
+    if !is_empty {
+        ctx.reports.add_change(version, summary);
+    }
     *ctx.reports.expectation() = expectation;
     Ok(true)
 }
@@ -89,7 +94,10 @@ fn new_change(ctx: &Ctx, old: &Cib, new: Cib) -> Change {
     let patch = versioned_patch(old, new);
     let base = ConfigVersion { admin_epoch: from.admin_epoch, epoch: from.epoch };
     let groups = if ctx.user.is_superuser() { Vec::new() } else { ctx.user.groups(&ctx.app.paths) };
-    Change { patch, base, force: false, user: ctx.user.name.clone(), groups }
+    // The engine knows only ACLs. A limited token needs none, and its change has been checked against its limit.
+    let is_exempt = ctx.user.limit().is_some() && acl::enabled(old);
+    let user = if is_exempt { crate::auth::SUPERUSER.to_owned() } else { ctx.user.name.clone() };
+    Change { patch, base, force: false, user, groups }
 }
 
 /// Sends the change to the engine, and warns if it is applied without quorum. With `force`, the change is still tried

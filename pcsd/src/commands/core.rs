@@ -1,7 +1,8 @@
 //! Forwards the requests of the low-level tools (`cibadmin`, `crm_attribute`, ...) for users other than root. The core
 //! accepts only root, so pcsd checks the permissions for them.
 
-use super::{Ctx, Done, audit, cib, cluster};
+use super::audit::PendingRecord;
+use super::{Ctx, Done, cib, cluster};
 use crate::acl_filter;
 use crate::auth::changes;
 use crate::permissions::{Access, Permission};
@@ -69,24 +70,6 @@ fn required_permission(request: &Request) -> Option<Permission> {
     })
 }
 
-/// Describes a request for the audit record, if it changes something other than the configuration. Values are left out
-/// because they may be secrets.
-fn audit_text(request: &Request) -> Option<String> {
-    let or_all = |name: &Option<String>| name.clone().unwrap_or_else(|| "all".to_owned());
-    Some(match request {
-        Request::Cleanup { resource, .. } => format!("a cleanup of {}", or_all(resource)),
-        Request::Refresh { resource, .. } => format!("a refresh of {}", or_all(resource)),
-        Request::SetAttribute { name, .. } => format!("a change of the attribute {name}"),
-        Request::SetTicket { ticket, .. } => format!("a change of the ticket {ticket}"),
-        Request::Fence { node, .. } => format!("a fence action on {node}"),
-        Request::CleanFenceHistory { node } => {
-            format!("a cleanup of the fencing history of {}", or_all(node))
-        }
-        Request::ConfirmFenced { node } => format!("a confirmation that {node} is down"),
-        _ => return None,
-    })
-}
-
 /// Applies a patch to a copy, to check it against permissions and an engine switch. Returns the engine's error for a
 /// patch that does not fit this version, because its effect on another version is unknown.
 async fn check_patch(ctx: &Ctx, patch: &str, base: ConfigVersion) -> Done<Option<CoreError>> {
@@ -125,11 +108,7 @@ fn count_node_attributes(cib: &Cib) -> usize {
 
 /// Runs an authorized request on the engine, audits it, and hides the secrets in its response.
 async fn forward(ctx: &Ctx, request: Request) -> Done<Response> {
-    let record = audit_text(&request).map(|text| audit::begin(&ctx.app, &ctx.user, &text));
-    let reply = rhapsody_engine::protocol::dispatch(ctx.app.engine(), request).await;
-    if let Some(record) = record {
-        record.write(reply.is_ok()).await;
-    }
+    let reply = dispatch_audited(ctx, request).await;
     match reply {
         Ok(Response::Attributes { mut values }) if !acl_filter::knows_secrets(&ctx.app, &ctx.user) => {
             for attribute in &mut values {
@@ -145,4 +124,25 @@ async fn forward(ctx: &Ctx, request: Request) -> Done<Response> {
         Err(EngineError::Core(error)) => Ok(Response::Error(error)),
         Err(error) => Err(cluster::refused(ctx, &error)),
     }
+}
+
+async fn dispatch_audited(ctx: &Ctx, request: Request) -> Result<Response, EngineError> {
+    let dispatch = |request| rhapsody_engine::protocol::dispatch(ctx.app.engine(), request);
+    if let Request::Apply { patch, .. } = &request {
+        // The request does not say which tool has sent it.
+        let mut pending = PendingRecord::new(&ctx.app, &ctx.user, "cib patch".to_owned());
+        let summary = rhapsody_cib::patch::summarize(patch);
+        let response = dispatch(request).await?;
+        if let Response::Applied { version } = response {
+            (pending.record.is_change, pending.record.needs_summary) = (true, true);
+            pending.record.changes.push((version, summary));
+            pending.write(true).await;
+        }
+        return Ok(response);
+    }
+    let Some(words) = rhapsody_engine::audit::words_of(&request) else { return dispatch(request).await };
+    let pending = PendingRecord::begin(&ctx.app, &ctx.user, words).await;
+    let reply = dispatch(request).await;
+    pending.write(reply.is_ok()).await;
+    reply
 }

@@ -130,8 +130,8 @@ handlers! {
     HOST_LIST => hosts::list;
     PCSD_STATUS => hosts::pcsd_status;
 
-    TOKEN_CREATE => api_tokens::create;
-    TOKEN_LIST => api_tokens::list;
+    API_TOKEN_CREATE => api_tokens::create;
+    API_TOKEN_LIST => api_tokens::list;
     TOKEN_REVOKE => api_tokens::revoke;
     TOKEN_SYNC => api_tokens::sync;
 

@@ -23,7 +23,12 @@ pub async fn local_events(ctx: &Ctx, params: Period) -> Done<Vec<Event>> {
     let _reading = JOURNAL_READER.acquire().await;
     let app = ctx.app.clone();
     let events = tokio::task::spawn_blocking(move || {
-        app.engine().journal(&(params.from..=params.to), &rhapsody_story::concerns)
+        let period = params.from..=params.to;
+        rhapsody_engine::audit::merge(
+            &app.paths,
+            &period,
+            app.engine().journal(&period, &rhapsody_story::concerns),
+        )
     })
     .await;
     let mut events = events.unwrap_or_default();

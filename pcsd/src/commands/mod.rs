@@ -1,6 +1,7 @@
 //! Runs the commands of `/api/v2`. pcsd's own are declared in `rhapsody_rest`. Every other name is an operation of
 //! `rhapsody_ops` on the live CIB, or one of `rhapsody_ops::conf` on the corosync.conf of all nodes.
 
+mod access;
 mod addresses;
 pub mod alerts;
 pub mod api_tokens;
@@ -60,10 +61,10 @@ mod wait;
 
 pub use context::{Ctx, Done, Stop, stop_unless};
 pub use redaction::without_secrets;
-pub use sink::Sink;
+pub use sink::{Sink, scrub};
 
 use crate::app::App;
-use crate::auth::{User, audit_target};
+use crate::auth::User;
 use crate::peers;
 use crate::permissions::Access::{self, Needs};
 use rhapsody_api::task::{Command, TaskFinish, TaskResult, TaskState};
@@ -101,13 +102,16 @@ pub async fn run(app: Arc<App>, user: User, command: Command, reports: Sink) -> 
         reports.push(Report::error(messages::command_unknown(&command_name)));
         return (TaskFinish::Fail, Value::Null);
     };
-    if !Needs(command.signature.permission).allows(&user, &app.paths) {
+    if !crate::permissions::may_run(&user, command, &app.paths) {
         reports.push(Report::error(messages::not_authorized(&user.name, &command_name)));
         return (TaskFinish::Fail, Value::Null);
     }
 
     let _permit = app.request_limits.acquire(&user, command).await;
     let ctx = Ctx::new(app.clone(), user.clone(), options, reports.clone());
+    if access::check_limit(&ctx, command, &params).await.is_err() {
+        return (TaskFinish::Fail, Value::Null);
+    }
     if command.alone && ctx.lock_cluster(&command_name, &params).await.is_err() {
         return (TaskFinish::Fail, Value::Null);
     }
@@ -116,11 +120,13 @@ pub async fn run(app: Arc<App>, user: User, command: Command, reports: Sink) -> 
         reports.cancellation.defer(true);
     }
 
-    let audit_record =
-        command.audited.then(|| audit::begin(&app, &user, &audit_target::describe(&command_name, &params)));
+    let audit_record = match command.audited {
+        true => Some(Box::pin(audit::PendingRecord::of_command(&app, &user, command, &params)).await),
+        false => None,
+    };
     let done = run_handler(&ctx, command, params).await;
     if let Some(audit_record) = audit_record {
-        audit_record.write(done.is_ok()).await;
+        Box::pin(audit_record.with_changes_in(&reports).write(done.is_ok() && !reports.has_errors())).await;
     }
     // The caller may go on to wait for the cluster.
     if command.alone || command.claim.is_some() {

@@ -36,8 +36,8 @@ impl Scenario {
 /// The dry run as a command of its own, for clients of `/api/v2`.
 pub async fn command(ctx: &Ctx, request: rhapsody_rest::preview::Request) -> Done<Preview> {
     let name = &request.command;
-    let access = super::access(name).ok_or_else(|| ctx.stop(messages::command_unknown(name)))?;
-    if !access.allows(&ctx.user, &ctx.app.paths) {
+    let command = super::declaration(name).ok_or_else(|| ctx.stop(messages::command_unknown(name)))?;
+    if !crate::permissions::may_run(&ctx.user, command, &ctx.app.paths) {
         return Err(ctx.stop(messages::not_authorized(&ctx.user.name, name)));
     }
     let (preview, _) = run(ctx, name, request.params.into()).await?;
@@ -49,6 +49,7 @@ pub async fn run(ctx: &Ctx, name: &str, params: Value) -> Done<(Preview, Value)>
     let Some(command) = super::declaration(name).filter(|command| command.preview) else {
         return Err(ctx.stop(messages::request_refused(format!("'{name}' has no dry run"))));
     };
+    super::access::check_limit(ctx, command, &params).await?;
     let old = cib::current(ctx).await?;
     let mut scenario = handlers::preview(ctx, command, &old, params).await?;
     // Only configuration commands have a diff. Other commands roll back their temporary changes.

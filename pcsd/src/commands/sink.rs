@@ -4,7 +4,11 @@ use super::resource::awaited::Expectation;
 use super::versions::Versions;
 use crate::cancellation::Cancellation;
 use rhapsody_api::Report;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use rhapsody_api::core::ConfigVersion;
+use rhapsody_cib::secrets;
+use serde_json::Value;
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use tokio::sync::watch;
 
 /// Further error reports are dropped. One is enough to fail the command, and each can take a thousand times the memory
@@ -19,6 +23,10 @@ pub struct Sink {
     serialized_result: Arc<Mutex<Option<Arc<str>>>>,
     versions: Arc<Mutex<Versions>>,
     expectation: Arc<Mutex<Option<Expectation>>>,
+    /// The changes of the configuration, each with its summary, for the audit record.
+    changes: Arc<Mutex<Vec<(ConfigVersion, String)>>>,
+    /// The secrets that the command works with, and that its caller may not see.
+    hidden: Arc<OnceLock<BTreeSet<String>>>,
     /// Closed when the client has gone away.
     client: Option<watch::Receiver<()>>,
     pub cancellation: Cancellation,
@@ -45,7 +53,28 @@ impl Sink {
             || self.client.as_ref().is_some_and(|client| client.has_changed().is_err())
     }
 
-    pub fn push(&self, report: Report) {
+    /// Masks these secrets in all further reports.
+    pub fn hide(&self, secrets: BTreeSet<String>) {
+        let _ = self.hidden.set(secrets);
+    }
+
+    pub fn hides_secrets(&self) -> bool {
+        self.hidden.get().is_some()
+    }
+
+    pub fn add_change(&self, version: ConfigVersion, summary: String) {
+        self.changes.lock().unwrap_or_else(PoisonError::into_inner).push((version, summary));
+    }
+
+    pub fn take_changes(&self) -> Vec<(ConfigVersion, String)> {
+        std::mem::take(&mut self.changes.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    pub fn push(&self, mut report: Report) {
+        if let Some(hidden) = self.hidden.get() {
+            report.message.message = secrets::scrub(report.message.message, hidden);
+            report.message.payload.values_mut().for_each(|value| scrub(value, hidden));
+        }
         let mut reports = self.reports();
         let is_full = || reports.iter().filter(|report| report.is_error()).count() >= ERRORS_MAX;
         if !(report.is_error() && is_full()) {
@@ -84,5 +113,15 @@ impl Sink {
 
     fn reports(&self) -> MutexGuard<'_, Vec<Report>> {
         self.reports.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Removes secrets from all strings, because an agent may print one to stderr.
+pub fn scrub(value: &mut Value, hidden: &BTreeSet<String>) {
+    match value {
+        Value::String(text) => *text = secrets::scrub(std::mem::take(text), hidden),
+        Value::Array(items) => items.iter_mut().for_each(|item| scrub(item, hidden)),
+        Value::Object(fields) => fields.values_mut().for_each(|field| scrub(field, hidden)),
+        _ => {}
     }
 }

@@ -98,7 +98,8 @@ async fn send_to(
 
 /// Builds pcs's cookie: the token for the host, and the user to act as unless that is the superuser.
 fn cookie(app: &App, host: &Host, user: &User) -> String {
-    let mut cookie = format!("token={}", host.token);
+    let client = user.origin.address.as_deref().unwrap_or(crate::auth::cookies::NO_ADDRESS);
+    let mut cookie = format!("token={}; relayed_for={client}", host.token);
     if !user.is_superuser() {
         let groups = base64::engine::general_purpose::STANDARD.encode(user.groups(&app.paths).join(" "));
         cookie.push_str(&format!("; CIB_user={}; CIB_user_groups={groups}", user.name));

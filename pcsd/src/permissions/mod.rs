@@ -36,6 +36,7 @@ impl Access {
             Access::Public | Access::Token => true,
             Access::Needs(_) if user.is_superuser() => true,
             Access::Needs(Permission::Superuser) => false,
+            Access::Needs(_) if user.limit().is_some() => false,
             // An API token has a scope, which replaces the list.
             Access::Needs(permission) => match user.scope() {
                 Some(scope) => scope.includes(permission),
@@ -43,6 +44,12 @@ impl Access {
             },
         }
     }
+}
+
+/// Whether the user may run a command. The request of a limited token must then pass `commands::access::check_limit`.
+pub fn may_run(user: &User, command: &rhapsody_ops::Declaration, paths: &Paths) -> bool {
+    Access::Needs(command.signature.permission).allows(user, paths)
+        || (command.is_for_limited_tokens() && user.limit().is_some())
 }
 
 /// Whether an entry of the list gives the permission to the user, or to one of the user's groups.

@@ -6,6 +6,8 @@ mod config;
 mod http;
 mod idempotency;
 mod items;
+mod limited;
+mod log;
 mod repeat;
 mod security;
 mod vocabulary;

@@ -55,5 +55,5 @@ async fn a_write_token_changes_neither_acls_nor_sbd_by_any_route() {
     assert_eq!(pcsd.post(&writer.token, "/remote/set_sbd_config", &[("config", "SBD_OPTS=x")]).await.0, 403);
     assert_eq!(core.cib(), before);
     assert_eq!(writer.send("PATCH /v1/properties", json!({"batch-limit": "3"})).await.0, 200);
-    until(async || pcsd.log().contains("hacluster: rhapsody.token.create (name: ci, scope: write)")).await;
+    until(async || pcsd.log().contains("hacluster: 'token create ci scope=write")).await;
 }

@@ -8,16 +8,17 @@ use rhapsody_cib::Cib;
 
 pub struct Filter {
     node: Option<String>,
-    /// The named resource, or the primitives in it.
+    /// The named resource, and the primitives in it.
     resources: Option<Vec<String>>,
 }
 
 impl Filter {
     pub fn from_options(options: &Options) -> Filter {
-        // Events name primitives, so a group or clone is replaced by the primitives in it. If that lookup fails, the id
-        // is used as given, because the log must also work while the cluster is down, and for removed resources.
+        // Events name primitives, so those in a group or clone are added. If that lookup fails, only the id
+        // is used, because the log must also work while the cluster is down, and for removed resources.
         let resources = options.value("--resource").map(|id| {
-            local_cib(options).and_then(|cib| primitives_in(&cib, id)).unwrap_or_else(|| vec![id.to_owned()])
+            let members = local_cib(options).and_then(|cib| primitives_in(&cib, id)).unwrap_or_default();
+            [members, vec![id.to_owned()]].concat()
         });
         Filter { node: options.value("--node").map(str::to_owned), resources }
     }
@@ -56,9 +57,11 @@ fn is_about(entry: &Entry<'_>, subject: Option<&str>, name: &str) -> bool {
     match subject {
         // `web:1` is an instance of `web`.
         Some(subject) => subject == name || subject.split(':').next() == Some(name),
-        None if has_several_subjects(entry.event) => {
-            entry.line.text.split(' ').any(|word| word.trim_end_matches(['.', ',']) == name)
-        }
+        None if has_several_subjects(entry.event) => entry
+            .line
+            .text
+            .split([' ', '\'', '=', '(', ')', ','])
+            .any(|word| word.trim_end_matches('.') == name),
         None => false,
     }
 }
@@ -66,8 +69,8 @@ fn is_about(entry: &Entry<'_>, subject: Option<&str>, name: &str) -> bool {
 /// Returns whether each line of the event names its own nodes or resources.
 fn has_several_subjects(event: &Event) -> bool {
     let data = event.data();
-    matches!(data, EventData::ViewInstalled { .. } | EventData::Change { .. })
-        || data.topic() == Topic::Transition
+    matches!(data, EventData::ViewInstalled { .. })
+        || matches!(data.topic(), Topic::Audit | Topic::Transition)
 }
 
 #[cfg(test)]

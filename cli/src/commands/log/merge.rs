@@ -1,6 +1,6 @@
 //! Merges the journals of several nodes into one log.
 
-use rhapsody_api::core::Event;
+use rhapsody_api::core::{Event, Topic};
 use rhapsody_rest::journal::OfNode;
 use rhapsody_story::{Line, Story};
 use std::collections::BTreeMap;
@@ -40,7 +40,8 @@ pub fn merge(journals: &[OfNode]) -> (Vec<Entry<'_>>, Story) {
                 earlier.journal != journal
                     && event.wall_ms.saturating_sub(earlier.wall_ms) <= DUPLICATE_WINDOW_MS
             });
-            if !is_duplicate {
+            // A command is logged only where it was run, so two nodes have run two.
+            if !is_duplicate || event.data().topic() == Topic::Audit {
                 occurrences.insert(line.text.clone(), Occurrence { journal, wall_ms: event.wall_ms });
                 entries.push(Entry { node: &journals[journal].node, event, line });
             }

@@ -130,7 +130,8 @@ fn follow(
 ) -> Done {
     context.flush()?;
     let node = journal.map_or("", |journal| journal.node.as_str());
-    let last_number = journal.and_then(|journal| journal.events.last()).map_or(0, |event| event.number);
+    let last_number =
+        journal.and_then(|journal| journal.events.iter().map(|event| event.number).max()).unwrap_or(0);
     let mut events =
         Session::connect("rhapsody log").and_then(|core| core.events(last_number)).map_err(cannot_follow)?;
     loop {

@@ -2,6 +2,7 @@
 //! possibly hacluster, can connect to the engine. Other users go through pcsd, which forwards the requests that they
 //! are permitted to make.
 
+mod audit;
 mod change;
 pub mod guards;
 
@@ -137,7 +138,7 @@ impl Store {
     /// Like [`Store::request`], but without the guard, and with an error that the caller can inspect.
     fn send(&mut self, request: Request) -> Result<Response, ClientError> {
         match self {
-            Store::Engine(engine) => engine.request(request),
+            Store::Engine(engine) => audit::send(engine, request),
             Store::Pcsd(pcsd) => send_through_pcsd(pcsd, request),
             Store::File(path) => Err(ClientError::Protocol(format!("{} is not a cluster", path.display()))),
         }

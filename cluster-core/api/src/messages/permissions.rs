@@ -44,6 +44,39 @@ pub fn not_authorized_to_see_log(user: &str) -> Message {
     Message::new(code::NOT_AUTHORIZED, text).with("user", user)
 }
 
+/// A request exceeds the limit of a token.
+pub fn not_authorized_by_limit(user: &str, resources: &[String], reason: &str) -> Message {
+    let text = format!(
+        "Permission denied: '{user}' may only operate the resources {}; {reason}",
+        resources.join(", ")
+    );
+    Message::new(code::NOT_AUTHORIZED, text).with("user", user)
+}
+
+// Changes that alter what others may do.
+
+pub fn acls_lock_out(users: &[String]) -> Message {
+    let text = format!(
+        "The ACLs give these users and tokens no access, so their requests will be refused: {}; \
+         give each a role with 'rhapsody acl user create NAME ROLE'",
+        users.join(", ")
+    );
+    Message::new(code::ACLS_LOCK_OUT, text).with("users", users.to_vec())
+}
+
+pub fn token_outlives_resource(token: &str, resource: &str) -> Message {
+    let text = format!(
+        "The token '{token}' stays valid for any later resource named '{resource}', unless you revoke it"
+    );
+    Message::new(code::TOKEN_NAMES_RESOURCE, text).with("token", token).with("resource_id", resource)
+}
+
+pub fn token_covers_new_resource(token: &str, resource: &str) -> Message {
+    let text =
+        format!("The token '{token}' was made for an earlier '{resource}', and may operate the new one too");
+    Message::new(code::TOKEN_NAMES_RESOURCE, text).with("token", token).with("resource_id", resource)
+}
+
 // pcsd's permissions. `kind` is `user` or `group`.
 
 pub fn permissions_unreadable(reason: impl Display) -> Message {

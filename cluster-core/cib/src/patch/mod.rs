@@ -7,12 +7,14 @@ mod apply;
 mod diff;
 mod matching;
 mod path;
+mod summary;
 
 use crate::{Cib, Version};
 use rhapsody_xml::{Document, Element, ParseError};
 use thiserror::Error;
 
 pub use diff::diff;
+pub use summary::summarize;
 
 // Errors quote only the start of an unexpected name or value, which may have any length.
 const SHOWN_NAME_CHARS_MAX: usize = 60;

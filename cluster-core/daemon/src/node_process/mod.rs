@@ -5,7 +5,6 @@
 
 mod agents;
 mod authkey;
-mod changes;
 mod clients;
 mod conf_file;
 mod corosync_conf;

@@ -2,7 +2,7 @@
 //! it completes with the state of the links.
 
 use super::clients::{ClientId, Requester};
-use super::{Shell, changes, now};
+use super::{Shell, now};
 use crate::log;
 use rhapsody_node::{Input, NodeId};
 use rhapsody_protocol::{ConfigVersion, CoreError, EventData, Member, Request, Response};
@@ -137,7 +137,7 @@ impl Shell {
         let change = match &request {
             Request::Apply { patch, user, .. } => Some(Change {
                 user: user.clone().unwrap_or_else(|| "root".to_owned()),
-                summary: changes::summarize(patch),
+                summary: rhapsody_cib::patch::summarize(patch),
             }),
             _ => None,
         };

@@ -90,10 +90,11 @@ pub fn constraints(context: &Context) -> Result<Page, Error> {
 
 pub fn tokens(context: &Context) -> Result<Page, Error> {
     let rows = html! {
-        @for token in context.query(rhapsody_rest::TOKEN_LIST, &Default::default())? {
+        @for listed in context.query(rhapsody_rest::API_TOKEN_LIST, &Default::default())? {
+            @let token = &listed.token;
             tr data-filter data-key=(token.name) {
                 td { b { (token.name) } }
-                td { (token.scope.as_str()) }
+                td { (listed.rights()) }
                 td { (time(token.created_at)) " by " (token.created_by) }
                 td { "until " (time(token.expires_at)) }
                 td { div.buttons { (button(context, "Revoke", "revoke-token", &[("id", &token.name)])) } }

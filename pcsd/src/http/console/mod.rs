@@ -5,9 +5,10 @@ mod events;
 mod session;
 
 use crate::app::App;
+use crate::serve::Peer;
 use axum::Router;
 use axum::body::Body;
-use axum::extract::{Path, State};
+use axum::extract::{Extension, Path, State};
 use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri, header};
 use axum::middleware::map_response;
 use axum::response::{Html, IntoResponse, Redirect, Response};
@@ -72,10 +73,12 @@ async fn page(State(app): State<Arc<App>>, uri: Uri, headers: HeaderMap) -> Resu
 async fn dialog(
     State(app): State<Arc<App>>,
     Path(name): Path<String>,
+    Extension(peer): Extension<Peer>,
     headers: HeaderMap,
     body: Body,
 ) -> Result<Response, Refusal> {
-    let session = Session::find(&app, &headers)?;
+    let mut session = Session::find(&app, &headers)?;
+    session.user.origin.address = peer.user.is_none().then_some(peer.name);
     let input = session.read_form(&app, &headers, body).await?;
     backend::render(app, session, &DIALOG_THREADS, move |context| {
         rhapsody_console::dialog(context, &name, &input)

@@ -60,15 +60,18 @@ pub struct Route {
 }
 
 impl Route {
-    /// Runs the handler, and writes an audit record if the route does more than read. The superuser's requests get
-    /// none: nodes send them to each other during a command, which has its own record.
+    /// Runs the handler, and writes an audit record if the route needs more than `read`. The superuser gets none for a
+    /// request that one of our nodes relays, or for the fetches that pcs's nodes repeat all the time.
     pub fn call(&'static self, call: Call) -> ReplyFuture {
-        if call.user.is_superuser() || !matches!(self.access, Needs(Write | Grant | Full)) {
+        let is_routine =
+            call.user.is_superuser() && (call.user.origin.is_relayed || self.path.contains("get_"));
+        if is_routine || !matches!(self.access, Needs(Write | Grant | Full)) {
             return (self.run)(call);
         }
-        let description = format!("{} (node: {})", self.path, crate::cluster_files::own_name(&call.app));
-        let record = crate::commands::audit::begin(&call.app, &call.user, &description);
+        let name = self.path.trim_start_matches("/remote/").replace('_', " ");
+        let words = format!("{name} node={}", crate::cluster_files::own_name(&call.app));
         Box::pin(async move {
+            let record = crate::commands::audit::PendingRecord::begin(&call.app, &call.user, words).await;
             let reply = (self.run)(call).await;
             record.write(reply.status == 200).await;
             reply

@@ -5,6 +5,7 @@
 
 use super::v0_command::required_json;
 use crate::auth::{self, User, accounts};
+use crate::commands::audit::PendingRecord;
 use crate::http::{Call, Reply};
 use crate::permissions::{Access, Permission};
 use rhapsody_engine::{programs, tool};
@@ -71,17 +72,25 @@ pub async fn run(call: Call) -> Result<Reply, Reply> {
     let program = programs::find("rhapsody").map_err(|error| Reply::refused(error.to_string()))?;
     let mut command = Command::new(program);
     command.args(options).arg("--").args(&words).current_dir("/").env("RHAPSODY_USE_SOCKET", "1");
-    if as_root {
-        // Only the command's name is logged, which has two words for each of `AS_ROOT`.
-        tracing::info!("{}: {} as root", call.user.name, words[..2].join(" "));
-    } else if !call.user.is_superuser() {
+    if !as_root && !call.user.is_superuser() {
         let (uid, gid) = process_ids(&call.user).ok_or_else(|| refusal("access_denied"))?;
         command.uid(uid).gid(gid);
     }
 
     let _permit = PROCESSES.try_acquire().map_err(|_| Reply::refused("Too many commands are running"))?;
     let form = call.form();
+    // The program's own requests come from this node, so only this record has the client's address. It has just the
+    // command's name, because an argument may be a token.
+    let name = words[..words.len().min(2)].join(" ");
+    let record =
+        match name.contains("status") || ["cluster corosync", "quorum device"].contains(&name.as_str()) {
+            true => None,
+            false => Some(PendingRecord::begin(&call.app, &call.user, format!("pcs {name}")).await),
+        };
     let output = tool::run(&mut command, form.get("stdin").unwrap_or_default(), TIMEOUT).await;
+    if let Some(record) = record {
+        record.write(output.as_ref().is_ok_and(|output| output.code == Some(0))).await;
+    }
     let output = output.map_err(|error| Reply::refused(error.to_string()))?;
     let data = json!({"stdout": output.stdout, "stderr": output.stderr, "code": output.code.unwrap_or(1)});
     Ok(Reply::v0(&json!({"status": "ok", "data": data})))

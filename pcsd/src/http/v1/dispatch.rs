@@ -5,7 +5,7 @@ use super::problem::Problem;
 use super::query::Query;
 use super::route::{Action, Route};
 use super::view::{self, View};
-use super::{cluster_file, command, login, reads, table};
+use super::{cluster_file, command, limited, login, reads, table};
 use crate::admission;
 use crate::app::App;
 use crate::auth::User;
@@ -98,6 +98,7 @@ async fn respond(app: Arc<App>, route: &'static Route, request: Request) -> Hand
     let query = Query::parse(head.uri.query().unwrap_or_default(), &route.query)?;
     let conditions = Conditions::from_headers(&head.headers);
     let call = Call { app, user, peer, id, query, headers: head.headers };
+    limited::check_path(&call, route).await?;
     let as_toml = route.as_toml.filter(|_| cluster_file::is_preferred(&call.headers));
     let mut response = match as_toml {
         Some(handler) => handler(call).await?,
@@ -129,7 +130,9 @@ async fn authorize(app: &App, route: &Route, peer: &Peer, headers: &HeaderMap) -
         Access::Public => User::in_groups("", Some(Vec::new())),
         _ => admission::authenticate(app, peer, headers).await.ok_or_else(messages::not_authenticated)?,
     };
-    if !route.access.allows(&user, &app.paths) {
+    let is_allowed =
+        route.access.allows(&user, &app.paths) || (user.limit().is_some() && limited::allows(route));
+    if !is_allowed {
         return Err(messages::not_authorized(&user.name, &format!("{} {}", route.method, route.path)).into());
     }
     Ok(user)

@@ -8,7 +8,7 @@ use crate::auth::User;
 pub use crate::commands::preview::Preview;
 use crate::commands::resource::awaited::Expectation;
 use crate::commands::{self, Ctx, Sink, preview, repetition};
-use crate::permissions::Access;
+use crate::permissions;
 use rhapsody_api::task::{Command, TaskFinish};
 use rhapsody_api::{Report, messages};
 use rhapsody_ops::Declaration;
@@ -58,7 +58,7 @@ pub async fn run(
     sink: Sink,
 ) -> Result<Outcome, Problem> {
     let command = commands::declaration(name).ok_or_else(|| messages::command_unknown(name))?;
-    if !Access::Needs(command.signature.permission).allows(&user, &app.paths) {
+    if !permissions::may_run(&user, command, &app.paths) {
         return Err(messages::not_authorized(&user.name, name).into());
     }
     if options.if_match.is_some() {

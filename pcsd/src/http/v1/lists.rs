@@ -13,7 +13,7 @@ pub async fn failovers(call: Call) -> HandlerResult {
 
 pub async fn tokens(call: Call) -> HandlerResult {
     let tokens =
-        execute::result_of(call.app.clone(), call.user.clone(), rhapsody_rest::TOKEN_LIST.name).await?;
+        execute::result_of(call.app.clone(), call.user.clone(), rhapsody_rest::API_TOKEN_LIST.name).await?;
     list_or_entry(&call, &tokens, "token", "name")
 }
 

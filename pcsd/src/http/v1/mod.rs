@@ -13,6 +13,7 @@ pub mod events;
 pub mod execute;
 mod health;
 pub mod idempotency;
+mod limited;
 mod lists;
 mod login;
 mod metrics;

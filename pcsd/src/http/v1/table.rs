@@ -13,7 +13,7 @@ use rhapsody_ops::objects::items::ItemKind;
 use rhapsody_ops::{conf, table as ops};
 use rhapsody_rest as rest;
 use rhapsody_rest::readiness::ReadinessAnswer;
-use rhapsody_rest::tokens::Token;
+use rhapsody_rest::tokens::ApiToken;
 use rhapsody_status::why::Explanation;
 use rhapsody_story::failover::Failover;
 use serde_json::{Map, Value, json};
@@ -198,7 +198,7 @@ fn dedicated_command_routes() -> Vec<Route> {
             rest::STONITH_FENCE, Object(Kind::Node), Fields, |id| json!({"node": id});
 
         POST "/v1/tokens" create_token "Create a token that is valid on every node":
-            rest::TOKEN_CREATE, Unchecked, Fields, |_| json!({});
+            rest::API_TOKEN_CREATE, Unchecked, Fields, |_| json!({});
         DELETE "/v1/tokens/{id}" revoke_token "Revoke the token on every node":
             rest::TOKEN_REVOKE, Unchecked, None, |id| json!({"name": id});
     }
@@ -270,9 +270,9 @@ fn other_routes() -> Vec<Route> {
         POST "/v1/login" login "Log in with a password, for a token that is valid on this node":
             Action::Login, public();
         GET "/v1/tokens" list_tokens "List the tokens":
-            serve!(lists::tokens, JSON, Vec<Token>);
+            serve!(lists::tokens, JSON, Vec<ApiToken>);
         GET "/v1/tokens/{id}" get_token "Show the token":
-            serve!(lists::tokens, JSON, Token);
+            serve!(lists::tokens, JSON, ApiToken);
 
         GET "/v1/tasks" list_tasks "List the caller's tasks on this node":
             serve!(tasks::list, JSON, Vec<tasks::Task>);

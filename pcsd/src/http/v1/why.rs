@@ -3,13 +3,12 @@
 use super::dispatch::{Call, HandlerResult};
 use super::problem::Problem;
 use super::view::{self, View};
+use crate::commands::scrub;
 use rhapsody_api::messages;
-use rhapsody_cib::secrets;
 use rhapsody_ops::objects::Kind;
 use rhapsody_scheduler::explain::explain;
 use rhapsody_status::why::explanations;
 use serde_json::{Value, json};
-use std::collections::BTreeSet;
 use tokio::sync::Semaphore;
 
 /// Each request runs the scheduler, and readers must not take all cores with that.
@@ -35,14 +34,4 @@ fn explain_resource(view: &View, id: &str) -> Option<Value> {
     let mut value = json!(explanations(&reasons, &view.cib, None));
     scrub(&mut value, &view.hidden_secrets);
     Some(value)
-}
-
-/// Removes secrets from all strings, because an agent may print one to stderr.
-fn scrub(value: &mut Value, hidden: &BTreeSet<String>) {
-    match value {
-        Value::String(text) => *text = secrets::scrub(std::mem::take(text), hidden),
-        Value::Array(items) => items.iter_mut().for_each(|item| scrub(item, hidden)),
-        Value::Object(fields) => fields.values_mut().for_each(|field| scrub(field, hidden)),
-        _ => {}
-    }
 }

@@ -4,8 +4,8 @@ use super::action_form;
 use crate::Input;
 use crate::dialogs::field::Field;
 use crate::dialogs::form::Form;
-use rhapsody_rest::tokens::{Create, Revoke, Scope};
-use rhapsody_rest::{TOKEN_CREATE, TOKEN_REVOKE};
+use rhapsody_rest::tokens::{NewToken, Revoke, Scope};
+use rhapsody_rest::{API_TOKEN_CREATE, TOKEN_REVOKE};
 
 pub fn create_form(input: &Input) -> Form {
     let name_field = Field::new("name", "Name", "The log shows it as the user token:NAME.").required();
@@ -15,17 +15,23 @@ pub fn create_form(input: &Input) -> Form {
         .required();
     let lifetime_field = Field::new("expires", "Lifetime", "Such as 12h or 30d.").initially("90d").required();
     let scope = Scope::parse(scope_field.value(input));
-    let request = Create {
-        name: name_field.value(input).to_owned(),
-        scope: scope.unwrap_or_default(),
-        expires: Some(lifetime_field.value(input).to_owned()),
-    };
-    let mut form = Form::new("Add token".to_owned(), "Create", TOKEN_CREATE, &request)
+    let resources_field = Field::new(
+        "resources",
+        "Resources",
+        "With the scope write: the only resources that it may operate, separated by commas.",
+    );
+    let resources = Some(resources_field.value(input)).filter(|list| !list.is_empty());
+    let mut request = NewToken::default();
+    request.name = name_field.value(input).to_owned();
+    request.scope = scope;
+    request.expires = Some(lifetime_field.value(input).to_owned());
+    request.resources = resources.map(|list| list.split(',').map(|id| id.trim().to_owned()).collect());
+    let mut form = Form::new("Add token".to_owned(), "Create", API_TOKEN_CREATE, &request)
         .note("The token will be valid on every node.");
     if scope.is_none() {
         form.errors.add(&scope_field.name, "This must be read, write or full.".to_owned());
     }
-    Form { fields: vec![name_field, scope_field, lifetime_field], ..form }
+    Form { fields: vec![name_field, scope_field, resources_field, lifetime_field], ..form }
 }
 
 pub fn revoke_form(name: &str) -> Form {

@@ -1,0 +1,167 @@
+//! The limit of a token that may operate only some resources.
+//!
+//! Such a token has no permission. It may run a command only if the command's row says so, and only on the resources
+//! that [`Limit::check`] accepts. [`Limit::check_change`] then judges the result, whatever command has led to it.
+
+use rhapsody_cib::{Cib, Element, Version, constraints, patch};
+use rhapsody_ops::resource::{check, tree};
+use std::collections::HashSet;
+
+/// The most resources of one token.
+pub const RESOURCES_MAX: usize = 50;
+
+/// The ids of outermost resources.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Limit(pub Vec<String>);
+
+impl Limit {
+    /// The reason why a token cannot be given this resource, if there is one.
+    pub fn obstacle(cib: &Cib, id: &str) -> Option<String> {
+        let Some(resource) = tree::find(cib, id) else { return Some(format!("there is no resource '{id}'")) };
+        let top = tree::top(cib, resource);
+        if top != resource {
+            // Moving, restarting and cleaning up a member all act on what contains it.
+            Some(format!("'{id}' cannot be operated apart from '{}'; name that instead", tree::id(cib, top)))
+        } else if tree::primitives_in(cib, top).into_iter().any(|part| tree::is_stonith(cib, part)) {
+            Some(format!("'{id}' is or has a fence device, on which all services depend"))
+        } else {
+            None
+        }
+    }
+
+    /// The named resources with their members and checks. A name counts only while it has no [`Limit::obstacle`].
+    fn covered(&self, cib: &Cib) -> HashSet<Element> {
+        let names = self.0.iter().filter(|id| Self::obstacle(cib, id).is_none());
+        let named: Vec<Element> = names.filter_map(|id| tree::find(cib, id)).collect();
+        let is_alone = |check: &Element| tree::primitives_in(cib, tree::top(cib, *check)).len() == 1;
+        let checks = named.iter().flat_map(|resource| check::within(cib, *resource));
+        let checks = checks.chain(check::steering_only(cib, &named)).filter(is_alone);
+        let tops = named.iter().copied().chain(checks.map(|check| tree::top(cib, check)));
+        tops.flat_map(|top| cib.descendants(top))
+            .filter(|part| tree::KINDS.contains(&cib.name(*part)))
+            .collect()
+    }
+
+    /// Checks that there are ids, and that each names a covered resource. A tag is none, and no id would mean all.
+    pub fn check(&self, cib: &Cib, ids: &[&str]) -> Result<(), String> {
+        let covered = self.covered(cib);
+        match ids.iter().find(|id| !tree::find(cib, id).is_some_and(|resource| covered.contains(&resource))) {
+            None if ids.is_empty() => Err("the request names none".to_owned()),
+            None => Ok(()),
+            Some(id) if self.0.iter().any(|own| own == id) => {
+                Err(Self::obstacle(cib, id).unwrap_or_default())
+            }
+            Some(id) => Err(format!("'{}' is not among them", id.escape_debug())),
+        }
+    }
+
+    /// Checks that only the target roles and the moves of covered resources differ.
+    pub fn check_change(&self, old: &Cib, new: &Cib) -> Result<(), String> {
+        match patch::diff(&self.without_own_state(old), &self.without_own_state(new)) {
+            None => Ok(()),
+            Some(_) => Err("this would change more than their state".to_owned()),
+        }
+    }
+
+    fn without_own_state(&self, cib: &Cib) -> Cib {
+        let covered = self.covered(cib);
+        let is_own_move = |location: &constraints::Location| {
+            let resource = location.resource().and_then(|id| tree::find(cib, id));
+            location.id().starts_with("cli-") && resource.is_some_and(|resource| covered.contains(&resource))
+        };
+        let mut own: Vec<Element> =
+            constraints::locations(cib).filter(is_own_move).map(|it| it.element()).collect();
+        for set in covered.iter().flat_map(|resource| cib.children_named(*resource, "meta_attributes")) {
+            let is_role = |pair: &Element| cib.attr(*pair, "name") == Some("target-role");
+            if cib.children(set).all(|pair| is_role(&pair)) {
+                own.push(set);
+            } else {
+                own.extend(cib.children(set).filter(is_role));
+            }
+        }
+        let mut rest = cib.clone();
+        rest.set_version(Version { admin_epoch: 0, epoch: 0, num_updates: 0 });
+        own.into_iter().for_each(|element| rest.remove(element));
+        rest
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const CHECK: &str = "class='ocf' provider='rhapsody' type='ServiceCheck'";
+    const NODE_CHECK: &str = "class='ocf' provider='rhapsody' type='NodeCheck'";
+
+    fn text() -> String {
+        let steers = |id: &str, resource: &str, check: &str| {
+            format!(
+                "<rsc_location id='{id}' rsc='{resource}'><rule id='{id}-r' score='1'>\
+                 <expression id='{id}-e' attribute='passes-{check}' operation='eq' value='1'/></rule></rsc_location>"
+            )
+        };
+        format!(
+            "<cib><configuration><resources>\
+             <group id='shop'><primitive id='web'/></group><primitive id='db'/>\
+             <primitive id='web-check' {CHECK}>\
+             <meta_attributes id='m'><nvpair id='c' name='container' value='web'/></meta_attributes></primitive>\
+             <clone id='uplink-clone'><primitive id='uplink' {NODE_CHECK}/></clone>\
+             <clone id='shared-clone'><primitive id='shared' {NODE_CHECK}/></clone>\
+             <group id='mixed'><primitive id='power' class='stonith'/></group>\
+             </resources><constraints>{}{}{}</constraints>\
+             <tags><tag id='all'><obj_ref id='shop'/></tag></tags></configuration></cib>",
+            steers("a", "shop", "uplink"),
+            steers("b", "shop", "shared"),
+            steers("d", "db", "shared"),
+        )
+    }
+
+    fn limit(id: &str) -> Limit {
+        Limit(vec![id.to_owned()])
+    }
+
+    #[test]
+    fn members_and_checks_are_covered_and_nothing_else() {
+        let cib = Cib::parse(&text()).unwrap();
+        assert_eq!(
+            limit("shop").check(&cib, &["shop", "web", "web-check", "uplink", "uplink-clone"]),
+            Ok(())
+        );
+        for ids in [&[][..], &[""], &["db"], &["shop", "db"], &["all"], &["shared"], &["web:0"], &["m"]] {
+            assert!(limit("shop").check(&cib, ids).is_err(), "{ids:?}");
+        }
+    }
+
+    #[test]
+    fn a_name_stops_counting_when_it_becomes_a_member_or_gets_a_fence_device() {
+        let cib = Cib::parse(&text()).unwrap();
+        for id in ["web", "mixed", "power", "gone"] {
+            assert!(limit(id).check(&cib, &[id]).is_err(), "{id}");
+        }
+    }
+
+    #[test]
+    fn only_roles_and_moves_of_its_own_may_change() {
+        let is_allowed = |from: &str, to: String| {
+            let (old, new) = (Cib::parse(&text()).unwrap(), Cib::parse(&text().replace(from, &to)).unwrap());
+            let (forward, back) =
+                (limit("shop").check_change(&old, &new), limit("shop").check_change(&new, &old));
+            assert_eq!(forward, back);
+            forward.is_ok()
+        };
+        let sets = |id: &str, kind: &str, name: &str| {
+            let set = format!("<{kind} id='s'><nvpair id='n' name='{name}' value='Stopped'/></{kind}>");
+            is_allowed(&format!("<primitive id='{id}'/>"), format!("<primitive id='{id}'>{set}</primitive>"))
+        };
+        assert!(sets("web", "meta_attributes", "target-role"));
+        assert!(!sets("db", "meta_attributes", "target-role"));
+        assert!(!sets("web", "meta_attributes", "is-managed"));
+        assert!(!sets("web", "instance_attributes", "target-role"));
+        let places = |id: &str, resource: &str| {
+            let location = format!("<rsc_location id='{id}' rsc='{resource}' node='n1' score='1'/>");
+            is_allowed("</constraints>", format!("{location}</constraints>"))
+        };
+        assert!(places("cli-prefer-shop", "shop"));
+        assert!(!places("cli-prefer-shop", "db") && !places("permanent", "shop"));
+    }
+}

@@ -1,0 +1,74 @@
+//! What the commands do about access: the check of a limited token's request, and the warnings about a change that
+//! alters what others may do.
+
+use super::{Ctx, Done, cib};
+use crate::auth::{self, User, accounts, api_tokens, local};
+use crate::permissions::{self, Access, Permission};
+use rhapsody_api::messages;
+use rhapsody_cib::acl::{self, Who};
+use rhapsody_cib::{Cib, secrets};
+use rhapsody_ops::resource::tree;
+use rhapsody_rest::Declaration;
+use rhapsody_rest::tokens::ApiToken;
+use serde_json::Value;
+use std::collections::BTreeSet;
+
+/// Refuses the request of a limited token unless it is about that token's resources.
+pub async fn check_limit(ctx: &Ctx, command: &Declaration, params: &Value) -> Done {
+    let Some(limit) = ctx.user.limit().filter(|_| !command.for_any_token) else { return Ok(()) };
+    let refuse = |reason: &str| ctx.stop(messages::not_authorized_by_limit(&ctx.user.name, &limit.0, reason));
+    let field = command.operates.ok_or_else(|| refuse("this command operates none"))?;
+    // A forced change is also made without quorum, which can cost the whole cluster its later changes.
+    if params.get("force_flags").is_some_and(|flags| flags.as_array().is_none_or(|flags| !flags.is_empty())) {
+        return Err(refuse("it cannot force a change"));
+    }
+    let ids = params[field].as_array().map_or(std::slice::from_ref(&params[field]), Vec::as_slice);
+    let ids: Vec<&str> = ids.iter().map(Value::as_str).collect::<Option<_>>().unwrap_or_default();
+    let mut cib = cib::whole(ctx).await?;
+    limit.check(&cib, &ids).map_err(|reason| refuse(&reason))?;
+    ctx.reports.hide(secrets::hide(&mut cib));
+    Ok(())
+}
+
+/// Warns of the users and tokens that a change locks out, and of the tokens whose resource it deletes or creates.
+pub fn warn_of_change(ctx: &Ctx, old: &Cib, new: &Cib) {
+    let records = ctx.app.api_tokens.records().unwrap_or_default();
+    let tokens: Vec<ApiToken> =
+        records.iter().filter(|record| api_tokens::is_valid(record)).map(api_tokens::describe).collect();
+    for ApiToken { token, resources, .. } in &tokens {
+        for id in resources {
+            match (tree::find(old, id), tree::find(new, id)) {
+                (Some(_), None) => ctx.warning(messages::token_outlives_resource(&token.name, id)),
+                (None, Some(_)) => ctx.warning(messages::token_covers_new_resource(&token.name, id)),
+                _ => {}
+            }
+        }
+    }
+    if acl::enabled(new) && !acl::enabled(old) {
+        let unlimited = tokens.iter().filter(|token| token.resources.is_empty());
+        let holders = unlimited.map(|it| User::of_token(&it.token.name, it.token.scope));
+        let sees_nothing = |user: &User| {
+            let groups = user.groups(&ctx.app.paths);
+            acl::concern(new, &user.name)
+                && acl::visible(new, Who { user: &user.name, groups: &groups }).is_none()
+        };
+        let names: Vec<String> =
+            accounts(ctx).chain(holders).filter(sees_nothing).map(|user| user.name).collect();
+        if !names.is_empty() {
+            ctx.warning(messages::acls_lock_out(&names));
+        }
+    }
+}
+
+/// The accounts that this node knows and that may read.
+fn accounts(ctx: &Ctx) -> impl Iterator<Item = User> {
+    let paths = &ctx.app.paths;
+    let entries = permissions::list(paths).map(|list| list.permissions).unwrap_or_default();
+    let mut names = BTreeSet::from_iter(entries.into_iter().filter(|it| it.kind == "user").map(|it| it.name));
+    names.extend(if auth::uses_pam(paths) { Vec::new() } else { local::names(paths) });
+    names.extend(if paths.is_system() { accounts::members_of(auth::GROUP) } else { Vec::new() });
+    names
+        .into_iter()
+        .map(|name| User::named(&name))
+        .filter(|user| Access::Needs(Permission::Read).allows(user, paths))
+}

@@ -1,0 +1,30 @@
+//! The routes that a token for some resources may use. Every other route is refused.
+
+use super::dispatch::Call;
+use super::problem::Problem;
+use super::route::{Action, Route};
+use super::view;
+use crate::commands;
+use rhapsody_api::messages;
+
+/// The status, and the caller's own tasks.
+const FOR_ANY_TOKEN: [&str; 4] = ["get_cluster", "list_tasks", "get_task", "cancel_task"];
+/// The reads of the resource that the path names.
+const OF_A_RESOURCE: [&str; 4] = ["get_resource", "get_group", "get_clone", "explain_resource"];
+
+pub fn allows(route: &Route) -> bool {
+    match route.action {
+        Action::Run(run) => commands::declaration(run.command).is_some_and(|it| it.is_for_limited_tokens()),
+        _ => FOR_ANY_TOKEN.iter().chain(&OF_A_RESOURCE).any(|name| *name == route.name),
+    }
+}
+
+/// Refuses a limited token if the path names a resource that is not its own.
+pub async fn check_path(call: &Call, route: &Route) -> Result<(), Problem> {
+    let Some(limit) = call.user.limit() else { return Ok(()) };
+    if !route.path.contains("{id}") || FOR_ANY_TOKEN.contains(&route.name.as_str()) {
+        return Ok(());
+    }
+    let checked = limit.check(&view::get(&call.app, &call.user).await?.cib, &[&call.id]);
+    checked.map_err(|reason| messages::not_authorized_by_limit(&call.user.name, &limit.0, &reason).into())
+}

@@ -1,0 +1,62 @@
+//! Who did what, in `rhapsody.log`.
+
+use super::*;
+use crate::fake_core::FakeCore;
+use rhapsody_rest::journal::OfNode;
+
+async fn lines(api: &Api) -> Vec<String> {
+    let (_, mut outcome) =
+        api.send("POST /v1/commands/rhapsody.log", json!({"from": "1h", "to": "now"})).await;
+    let journals: Vec<OfNode> = serde_json::from_value(outcome["result"].take()).unwrap();
+    let mut story = rhapsody_story::Story::default();
+    journals[0].events.iter().flat_map(|event| story.tell(event)).map(|line| line.text).collect()
+}
+
+#[tokio::test]
+async fn commands_are_logged_while_the_cluster_is_stopped_and_outlive_pcsd() {
+    let mut pcsd = Pcsd::start();
+    let admin = Api::superuser(&pcsd).await;
+    let deploy = admin.new_token("deploy", "full", "1h").await;
+    assert_eq!(deploy.call("DELETE /v1/tokens/absent").await.0, 404);
+    pcsd.post(&admin.token, "/remote/set_certs", &[("ssl_key", "tiger")]).await;
+    pcsd.terminate();
+    pcsd.start_again();
+    assert_eq!(
+        lines(&Api { http: client(), ..admin })
+            .await
+            .iter()
+            .map(|line| line.split(" node=").next().unwrap())
+            .collect::<Vec<_>>(),
+        [
+            "User hacluster ran 'token create deploy scope=full expires=1h' from 127.0.0.1.",
+            "User token:deploy ran 'token revoke absent' from 127.0.0.1, which failed.",
+            "User hacluster ran 'set certs",
+        ]
+    );
+}
+
+#[tokio::test]
+async fn a_change_has_its_values_and_no_secret() {
+    let pcsd = Pcsd::start();
+    let core = FakeCore::start(&pcsd.root);
+    let admin = Api::superuser(&pcsd).await;
+    let set = |name: &str| json!({"name": "n1", "attributes": {"rack": "7", name: "tiger"}});
+    assert_eq!(admin.send("POST /v1/commands/rhapsody.node.attribute", set("password")).await.0, 200);
+    let mut misspelt = set("pasword");
+    misspelt["name"] = json!("absent");
+    assert_ne!(admin.send("POST /v1/commands/rhapsody.node.attribute", misspelt).await.0, 200);
+    let cib = core.cib().replace("\"7\"", "\"8\"").replace("tiger", "tiger2");
+    let push = json!({"cib": cib, "scope": "configuration"});
+    assert_eq!(admin.send("POST /v1/commands/rhapsody.cluster.cib_push", push).await.0, 200);
+    assert_eq!(
+        lines(&admin).await,
+        [
+            "User hacluster changed the configuration with 'node attribute n1 rack=7 password=****' from 127.0.0.1.",
+            "User hacluster ran 'node attribute absent rack=... pasword=...' from 127.0.0.1, which failed.",
+            "User hacluster changed the configuration with 'cluster cib push' from 127.0.0.1: \
+             rack=8 set on node 1, password=**** set on node 1.",
+        ]
+    );
+    let stored = std::fs::read_to_string(pcsd.root.join("var/log/rhapsody/audit.jsonl")).unwrap();
+    assert!(!stored.contains("tiger") && !pcsd.log().contains("tiger"));
+}
