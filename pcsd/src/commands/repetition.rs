@@ -51,7 +51,7 @@ const REFUSING: &[&str] = &[
     rest::CLUSTER_ADD_NODES.name,
     rest::CLUSTER_REMOVE_NODES.name,
     rest::CLUSTER_SETUP.name,
-    rest::TOKEN_CREATE.name,
+    rest::API_TOKEN_CREATE.name,
     rest::TOKEN_REVOKE.name,
 ];
 
