@@ -157,6 +157,7 @@ async fn every_route_is_refused_unless_it_shows_the_status_or_operates_the_resou
         "DELETE /v1/tasks/{id}",
         // These need no permission. A command checks its own.
         "POST /remote/auth",
+        "POST /remote/join",
         "POST /api/v2/task/run",
         "POST /api/v2/task/create",
         "GET /api/v2/task/result",

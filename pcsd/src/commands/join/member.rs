@@ -48,9 +48,10 @@ pub async fn respond(call: Call) -> Reply {
         return Reply::json(&Verdict { reports: vec![Report::error(messages::join_token_not_accepted())] });
     };
 
-    let (name, creator) = (grant.node.name, User::named(&grant.created_by));
-    let description = format!("{} (node: {name}, from: {})", CLUSTER_JOIN.name, call.peer);
-    let record = audit::begin(&call.app, &creator, &description);
+    let (name, mut creator) = (grant.node.name, User::named(&grant.created_by));
+    creator.origin.address = Some(call.peer.clone());
+    let words = format!("{} {name}", crate::commands::words(CLUSTER_JOIN.name));
+    let record = audit::PendingRecord::begin(&call.app, &creator, words).await;
     let has_joined = join(&ctx, &name, &application).await.is_ok();
     ctx.unlock_cluster();
     record.write(has_joined).await;
