@@ -140,7 +140,16 @@ pub async fn has_nothing_to_clean(ctx: &Ctx, params: Cleanup) -> Done<bool> {
             .is_some_and(|id| ids.iter().any(|covered| covered == id) || tree::find(&cib, id).is_none())
     };
     let section = params.node.as_deref().map_or(cib.status(), |node| cib.node_state(node));
-    Ok(!section.into_iter().flat_map(|section| cib.descendants(section)).any(is_covered))
+    let elements = section.into_iter().flat_map(|section| cib.descendants(section));
+    Ok(!elements.filter(|element| !is_successful_probe(&cib, *element)).any(is_covered))
+}
+
+/// A probe that finds its resource running or promoted, as after a cleanup, is recorded like a failure.
+fn is_successful_probe(cib: &Cib, record: Element) -> bool {
+    FailedOperation::from_record(cib, record)
+        .is_some_and(|probe| (probe.operation, probe.interval_ms) == ("monitor", "0"))
+        && cib.attr(record, "op-status") == Some("0")
+        && matches!(cib.attr(record, "rc-code"), Some("0" | "8"))
 }
 
 /// Whether the resource is configured or has a history. Orphans and the implicit resources of a bundle have only that.
