@@ -222,7 +222,7 @@ installed: setup programs
 
 .PHONY: services
 services: setup programs
-	@tests/setup/packages --only keepalived python3
+	@tests/setup/packages --only keepalived nginx python3
 	RHAPSODY_REQUIRE_ALL=1 $(CARGO) test -q -p rhapsody-tests --test live -- --ignored services:: keepalived::
 
 witness: programs

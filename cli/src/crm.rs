@@ -1,6 +1,7 @@
 //! `crm`: connects the `rhapsody_crm` crate, which implements crmsh's language, to the CIB and to this program's
 //! commands.
 
+mod copy;
 mod pcsd;
 mod sbd;
 mod secrets;
@@ -199,6 +200,10 @@ impl rhapsody_crm::Host for LocalHost {
             Node { name: node.name, addresses, is_here }
         };
         Ok(conf.settings().nodes.into_iter().map(convert).collect())
+    }
+
+    fn copy_file(&mut self, path: &str, nodes: &[String]) -> Result<Vec<String>, String> {
+        copy::through_pcsd(path, nodes)
     }
 
     fn machine(&self) -> String {

@@ -45,6 +45,7 @@ pub const OPTIONS: &[(&str, Takes)] = &[
     ("--config", Nothing),
     ("--corosync", Nothing),
     ("--defaults", Nothing),
+    ("--delete", Nothing),
     ("--disabled", Nothing),
     ("--enable", Nothing),
     ("--engine", Value),

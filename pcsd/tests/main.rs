@@ -4,6 +4,7 @@ mod access;
 mod certificates;
 mod common;
 mod config;
+mod copy;
 mod fake_core;
 mod live;
 mod pcs_routes;

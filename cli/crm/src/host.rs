@@ -64,6 +64,10 @@ pub trait Host {
     fn unpack(&self, file: &Path) -> Result<String, String>;
     /// Lists the nodes of this machine's cluster. The cluster need not be running.
     fn nodes(&mut self) -> Result<Vec<Node>, String>;
+    /// Copies a local file to the same path on other nodes without ssh. Returns the nodes that this has reached.
+    fn copy_file(&mut self, _path: &str, _nodes: &[String]) -> Result<Vec<String>, String> {
+        Ok(Vec::new())
+    }
     /// Returns the name of this machine, which need not be in a cluster.
     fn machine(&self) -> String;
     /// Authorises the host `at`, or the local host if that is `None`, to manage this machine, which it will know by

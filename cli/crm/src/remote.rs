@@ -21,7 +21,7 @@ fn print_output(node: &Node, output: Output) {
     ssh::print_stderr(node, &output);
 }
 
-/// `copy <file> [<node> ...]`: copies a file to the same path on other nodes.
+/// `copy <file> [<node> ...]`: copies a file to the same path on other nodes. It uses ssh only where pcsd cannot.
 pub fn copy(shell: &mut Shell, words: &[String]) -> CommandResult {
     let path = absolute_path(&words[1])?;
     if !Path::new(&path).is_file() {
@@ -29,6 +29,10 @@ pub fn copy(shell: &mut Shell, words: &[String]) -> CommandResult {
     }
     let mut nodes = select_nodes(shell, &words[2..])?;
     nodes.retain(|node| !node.is_here);
+    let names: Vec<String> = nodes.iter().map(|node| node.name.clone()).collect();
+    let reached = if names.is_empty() { names } else { shell.host.copy_file(&path, &names)? };
+    reached.iter().for_each(|name| say::info(format!("{name}: has {path}")));
+    nodes.retain(|node| !reached.contains(&node.name));
     let report = |node: &Node, output: Output| {
         ssh::print_stderr(node, &output);
         if output.status.success() {

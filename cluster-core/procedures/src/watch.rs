@@ -67,6 +67,7 @@ impl Watch {
             self.refreshed_at = Some(ctx.instant());
             self.spawn(ctx, "the record of a procedure".to_owned(), |ctx| async move {
                 files::refresh(&*ctx).await;
+                crate::copy::refresh(&*ctx).await;
                 Ok(())
             });
         }

@@ -8,6 +8,7 @@
 
 pub mod capabilities;
 pub mod cluster;
+pub mod copy;
 pub mod daemons;
 #[cfg(test)]
 mod documentation;

@@ -119,6 +119,14 @@ commands! {
     CLUSTER_AUTHKEY "rhapsody.cluster.authkey" Superuser:
         files::Authkey => () { effect: Action, alone, secret: &["key"], claims: Claim::Key };
 
+    // The files of services.
+    CLUSTER_COPY "rhapsody.cluster.copy" Full:
+        crate::copy::CopyFiles => crate::copy::Copied { effect: Action, alone, secret: &["plan"] };
+    CLUSTER_COPY_PLAN "rhapsody.cluster.copy_plan" Full:
+        crate::copy::CopyFiles => crate::copy::Copied { effect: Read, secret: &["plan"] };
+    CLUSTER_COPY_PART "rhapsody.cluster.copy_part" Superuser:
+        readiness::Document => readiness::Document { effect: Internal, secret: &["json"] };
+
     // Booth.
     BOOTH_CONFIG_OF "rhapsody.booth.config_of" Full:
         files::BoothOf => Option<String> { effect: Read, audited };

@@ -85,7 +85,7 @@ pub fn members_of(group: &str) -> Vec<String> {
     }
 }
 
-fn group_name(gid: libc::gid_t) -> Option<String> {
+pub fn group_name(gid: libc::gid_t) -> Option<String> {
     let mut buffer = vec![0 as c_char; BUFFER_BYTES];
     let mut result = std::ptr::null_mut();
     // SAFETY: as in `name_of`.

@@ -183,6 +183,10 @@ handlers! {
     CLUSTER_CONFIG_WRITE => conf::whole::write;
     CLUSTER_AUTHKEY => conf::whole::authkey;
 
+    CLUSTER_COPY => super::copy::run;
+    CLUSTER_COPY_PLAN => super::copy::plan;
+    CLUSTER_COPY_PART => super::copy::handle_request;
+
     BOOTH_CONFIG_OF => booth::config;
     BOOTH_PULL => booth::pull;
     BOOTH_SYNC => booth::sync;

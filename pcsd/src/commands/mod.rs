@@ -16,6 +16,7 @@ mod commit;
 mod conf;
 mod config;
 mod context;
+pub mod copy;
 mod core;
 mod dr;
 pub mod engine;

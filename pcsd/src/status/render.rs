@@ -38,6 +38,7 @@ impl Inputs {
         let mut warnings = app.engine().warnings().await?;
         warnings.extend(commands::engine::warning(app));
         warnings.extend(commands::runner::entry::warning(app));
+        warnings.extend(commands::copy::warnings(app));
         warnings.extend(token_sync::warnings(app));
         let readiness_warning = commands::readiness::status_warning(app).await;
         let supports_all_settings = app.engine().capabilities().all_settings;

@@ -45,7 +45,7 @@ static COMMANDS: [Command; 16] = [
     )
     .old_names(&["delete"]),
     command("rename", (1, 1), "<name>", "rename the cluster", forward),
-    command("copy", (1, MANY), "<file> [<node> ...]", "copy a file to other nodes by ssh", remote::copy),
+    command("copy", (1, MANY), "<file> [<node> ...]", "copy a file to other nodes", remote::copy),
     command(
         "diff",
         (1, MANY),

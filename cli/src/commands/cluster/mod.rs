@@ -6,6 +6,7 @@ mod cib;
 mod config;
 mod config_output;
 mod config_text;
+mod copy;
 mod corosync;
 mod destroy;
 mod edit;
@@ -171,6 +172,16 @@ pub const NOUN: Noun = Noun {
             words: "rehearse",
             options: &["--dry-run", "--force", "--output-format", "--wait", "--watch", "--yes"],
             run: rehearse::run,
+        },
+        Verb {
+            words: "copy",
+            options: &["--delete", "--dry-run", "--force", "--from", "--skip-offline", "--to", "--yes"],
+            run: copy::run,
+        },
+        Verb {
+            words: "copy undo",
+            options: &["--dry-run", "--force", "--skip-offline", "--to", "--yes"],
+            run: copy::undo,
         },
         Verb { words: "uidgid", options: &[], run: uidgid::list },
         Verb { words: "uidgid add", options: &["--dry-run"], run: uidgid::add },

@@ -8,6 +8,7 @@ pub use cluster::{Cluster, Files, Inhibitors, Machine, Survey};
 pub use futures_util::future::BoxFuture as Pending;
 
 use crate::Stop;
+use crate::copy::Copies;
 use rhapsody_api::{Message, Report};
 use std::sync::{Arc, mpsc};
 use std::time::{Duration, Instant};
@@ -19,7 +20,7 @@ pub type Ctx = dyn Runner;
 /// A lock, which is held until this is dropped.
 pub type Lock = Box<dyn Send + Sync>;
 
-pub trait Runner: Process + Cluster + Survey + Machine + Files + Send + Sync {}
+pub trait Runner: Process + Cluster + Survey + Machine + Files + Copies + Send + Sync {}
 
 /// The clocks, the threads and the client of the process that runs a procedure.
 pub trait Process {

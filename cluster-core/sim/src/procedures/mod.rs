@@ -6,12 +6,14 @@
 mod administrator;
 mod checks;
 mod commands;
+mod copy;
 mod faults;
 mod join;
 mod runner;
 mod site;
 mod steps;
 
+pub use copy::run_copy;
 pub use faults::Fault;
 pub use join::run as run_join;
 

@@ -65,6 +65,7 @@ pub struct Host {
     /// Its corosync.conf is that of the machine, unless it was erased.
     pub is_erased: bool,
     pub files: Files,
+    pub copies: super::copy::Disk,
     pub entry: Entry,
     pub seen: Seen,
     pub rehearsal_lock: Weak<()>,

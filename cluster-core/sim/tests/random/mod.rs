@@ -5,6 +5,7 @@
 
 #[cfg(debug_assertions)]
 mod bugs;
+mod copies;
 mod joins;
 mod procedures;
 

@@ -121,6 +121,7 @@ pub(super) async fn site(app: &App) -> Site {
     let mut site =
         Site::new(rhapsody_host::unix_seconds() as i64, crate::corosync::usable(&app.paths).as_ref());
     site.file_findings = crate::state_files::findings(app);
+    site.file_findings.extend(crate::commands::copy::findings(app));
     site.expected_votes = app.engine().quorum().await.ok().map(|quorum| quorum.expected_votes);
     let cached = app.readiness.cached();
     let evidence = cached.evidence.clone();

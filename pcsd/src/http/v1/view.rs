@@ -149,6 +149,7 @@ async fn compute(app: Arc<App>, user: User, with_secrets: bool) -> Result<View, 
         let mut status = Status { fencing, ..Status::new(&cib, rhapsody_host::unix_seconds() as i64) };
         status.warnings.extend(rhapsody_procedures::records::warnings(&cib));
         status.warnings.extend(crate::commands::runner::entry::warning(&app));
+        status.warnings.extend(crate::commands::copy::warnings(&app));
         let is_partial = acl_filter::count_elements(&cib) < element_count;
         if is_partial {
             status.seen_in_part();

@@ -29,6 +29,8 @@ type Versions = BTreeMap<String, String>;
 pub struct Comparison {
     /// The reasons why the start would fail.
     pub losses: Vec<String>,
+    /// The missing paths among them that a copy from the active node would bring.
+    pub copies: Vec<String>,
     pub warnings: Vec<Finding>,
     /// The ids of the warnings that no earlier run outweighs, because a service can start in spite of their cause, or
     /// because that comes and goes without a change of any file.

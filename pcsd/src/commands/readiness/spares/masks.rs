@@ -65,6 +65,12 @@ impl Masks {
         ]
     }
 
+    /// The lines with settings, each with whether it has an identity, or the name or an address of this node.
+    pub fn classify_lines<'a>(&self, text: &'a str, name: &str) -> Vec<(&'a str, bool)> {
+        let is_own = |line: &str| is_identity(line) || mask_word(&self.mask_local(line), name) != line;
+        settings::lines(text).map(|line| (line, is_own(line))).collect()
+    }
+
     fn mask_names(&self, text: &str) -> String {
         self.names.iter().fold(text.to_owned(), |text, name| mask_word(&text, name))
     }

@@ -20,10 +20,14 @@ pub mod runs;
 mod settings;
 mod standing;
 mod usage;
+mod users;
 
+pub use files::{automounts, is_shared_file_system, mounts};
+pub use masks::Masks;
 pub use network::own_addresses;
 pub use results::{Alike, Comparisons, mark_not_compared};
 pub use usage::Port;
+pub use users::users_of;
 
 use super::blocking;
 use crate::commands::{Ctx, Done, cib, cluster};

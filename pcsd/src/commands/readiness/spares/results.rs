@@ -3,6 +3,7 @@
 use super::compare::Comparison;
 use super::runs::Proof;
 use super::{Usages, standing};
+use rhapsody_procedures::copy::command_line;
 use rhapsody_readiness::marks::COMPARED_AGAIN;
 use rhapsody_readiness::{Evidence, Layout, NodeEvidence, ResourceProblem, Standings};
 use std::collections::{BTreeMap, BTreeSet};
@@ -74,7 +75,8 @@ impl Comparisons {
                 if comparison.is_alike() && layout.without_process.contains(&id) {
                     alike.insert((id.clone(), node.clone()));
                 }
-                add_comparison(probed, &node, id, comparison);
+                let active = layout.active.get(&id).and_then(|nodes| nodes.first());
+                add_comparison(probed, &node, active, id, comparison);
             }
         }
         alike
@@ -82,7 +84,13 @@ impl Comparisons {
 }
 
 /// Adds the comparison of one service to the evidence of the spare `node`.
-fn add_comparison(probed: &mut NodeEvidence, node: &str, id: String, comparison: Comparison) {
+fn add_comparison(
+    probed: &mut NodeEvidence,
+    node: &str,
+    active: Option<&String>,
+    id: String,
+    comparison: Comparison,
+) {
     if let Some(ResourceProblem::Invalid { text, .. }) = probed.resources.get(&id) {
         if comparison.binds_moving_address {
             let text = format!("its validation fails without the address on which it listens: {text}");
@@ -94,7 +102,13 @@ fn add_comparison(probed: &mut NodeEvidence, node: &str, id: String, comparison:
     let is_already_missing = matches!(probed.resources.get(&id), Some(ResourceProblem::Missing { .. }));
     if !comparison.losses.is_empty() && !is_already_missing {
         let text = comparison.losses[..comparison.losses.len().min(LOSSES_NAMED_MAX)].join("; ");
-        let fix = format!("correct that on {node}; {COMPARED_AGAIN}");
+        let paths = comparison.copies.iter().map(String::as_str);
+        let fix = match active.filter(|_| comparison.copies.len() == comparison.losses.len()) {
+            Some(active) => {
+                format!("run '{}'; {COMPARED_AGAIN}", command_line(paths.chain(["--from", active])))
+            }
+            None => format!("correct that on {node}; {COMPARED_AGAIN}"),
+        };
         probed.resources.insert(id, ResourceProblem::Missing { text, fix });
     }
     probed.findings.extend(comparison.warnings);

@@ -1,9 +1,11 @@
 //! Compares the files and directories that a service uses with those of a spare.
 
 use super::{Spare, parameter};
+use crate::commands::readiness::spares::collect::paths::is_packaged;
 use crate::commands::readiness::spares::files::{self, is_below};
 use crate::commands::readiness::spares::reader::Miss;
 use crate::commands::readiness::spares::usage::{Kind, Need, PathUse};
+use rhapsody_procedures::copy::command_line;
 use rhapsody_readiness::{Candidate, FILE_DIFFERS_FIX, warning};
 use std::collections::BTreeSet;
 use std::fs::Metadata;
@@ -73,11 +75,8 @@ impl Spare<'_> {
             0 => format!("{first} is"),
             more => format!("{first} and {more} more files are"),
         };
-        self.warn(
-            "path-missing",
-            &used.path,
-            format!("{files} missing on {here}, unlike on {active_node}, where {id} runs"),
-        );
+        let text = format!("{files} missing on {here}, unlike on {active_node}, where {id} runs");
+        self.warn_with_copy("path-missing", used, text);
     }
 
     /// Warns of a program or library that has another size here, and so may be damaged.
@@ -137,9 +136,10 @@ impl Spare<'_> {
             self.result.has_doubt = true;
         } else if need == Need::Loss && !self.is_active && !is_refuted {
             self.result.losses.push(format!("{path} is missing, which {id} uses on {active_node}"));
+            self.result.copies.extend(self.copy_fix(used).map(|_| path.clone()));
         } else {
             let text = format!("{path} is missing on {here}, and {id} uses it on {active_node}");
-            self.warn("path-missing", path, text);
+            self.warn_with_copy("path-missing", used, text);
         }
         self.result.compared_files.insert(path.to_owned());
     }
@@ -165,7 +165,7 @@ impl Spare<'_> {
         if access_matters && (owner != used.owner || lacks_permissions) {
             let theirs = format!("{} and {:o} on {active_node}", used.owner, used.mode);
             let text = format!("{path} has the owner {owner} and the mode {mode:o} on {here}, but {theirs}");
-            self.warn("path-access", path, text);
+            self.warn_with_copy("path-access", used, text);
         }
     }
 
@@ -190,7 +190,10 @@ impl Spare<'_> {
         let is_same = self.has_same_settings(used);
         if !is_same {
             let text = format!("{path} differs between {active_node} and {here}");
-            let difference = warning(format!("file-differs@{path}"), text, FILE_DIFFERS_FIX);
+            let fix =
+                self.copy_fix(used).map(|fix| format!("if the version of {active_node} is right: {fix}"));
+            let difference =
+                warning(format!("file-differs@{path}"), text, fix.as_deref().unwrap_or(FILE_DIFFERS_FIX));
             let name = path.rsplit('/').next().unwrap_or_default();
             if ACCESS_LISTS.iter().any(|part| name.contains(part)) {
                 self.result.add_lasting(difference);
@@ -199,6 +202,30 @@ impl Spare<'_> {
             }
         }
         is_same
+    }
+
+    /// The command that copies the path from the active node. There is none for a service's state, for a file that a
+    /// package brings, or for one that has a node's name, address or id.
+    fn copy_fix(&self, used: &PathUse) -> Option<String> {
+        let Spare { host, active_node, .. } = *self;
+        // Masking has changed nothing if the digests are all the same.
+        let is_general = |digests: &[String]| digests.iter().all(|digest| *digest == digests[0]);
+        let own =
+            host.reader.comparable(&used.path).map(|text| host.masks.digests(&text)).unwrap_or_default();
+        let is_text = !used.digests.is_empty() && is_general(&used.digests) && is_general(&own);
+        let is_installed = used.entries.is_some() || !used.contents.is_empty() || is_text;
+        // A copy follows no link, so both nodes must have the same real path.
+        let real = host.reader.entry(&used.path).map_or_else(|_| used.path.clone(), |entry| entry.target);
+        (is_installed && real == used.target && !is_packaged(&real))
+            .then(|| command_line([real.as_str(), "--from", active_node]))
+    }
+
+    fn warn_with_copy(&mut self, code: &str, used: &PathUse, text: String) {
+        let mut warning = super::difference(code, &used.path, self.here, self.active_node, text);
+        // The access to a directory is no reason to copy all that it holds.
+        let is_worth_it = code != "path-access" || used.kind != Kind::Directory;
+        warning.fix = self.copy_fix(used).filter(|_| is_worth_it).or(warning.fix);
+        self.result.add_lasting(warning);
     }
 
     fn has_same_settings(&self, used: &PathUse) -> bool {

@@ -179,3 +179,18 @@ fn a_run_outweighs_a_different_file_unless_that_says_who_may_log_in() {
     };
     assert!(lasting("/etc/passwd") && !lasting("/etc/group"));
 }
+
+#[test]
+fn a_copy_is_the_fix_only_for_a_file_without_settings_of_one_node() {
+    let fix = |path: &str, digests: [&str; 3]| {
+        let mut usage = Usage { node: "n1".to_owned(), ..shell_usage(&host("n1")) };
+        let used = &mut usage.paths[0];
+        (used.path, used.target, used.digests) =
+            (path.into(), path.into(), digests.map(str::to_owned).into());
+        used.need = super::super::usage::Need::Warning;
+        compare_on(&host("n2"), &usage).warnings.pop().unwrap().fix.unwrap()
+    };
+    assert!(fix("/etc/shells", ["a"; 3]).ends_with(": rhapsody cluster copy /etc/shells --from n1"));
+    assert_eq!(fix("/etc/no such", ["a"; 3]), "rhapsody cluster copy '/etc/no such' --from n1");
+    assert!(!fix("/etc/shells", ["a", "b", "b"]).contains("cluster copy"));
+}

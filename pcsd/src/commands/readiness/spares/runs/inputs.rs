@@ -81,6 +81,11 @@ impl Inputs {
         })
     }
 
+    pub fn covers(&self, path: &str) -> bool {
+        let is_in_tree = self.trees.iter().any(|tree| is_below(path, &[tree]));
+        self.stamps.contains_key(path) || (is_in_tree && is_configuration(path))
+    }
+
     /// The file that was written last, among those that `previous` does not have in the same state.
     pub fn newest(&self, previous: Option<&Inputs>) -> Option<(String, i64)> {
         let is_new = |(name, stamp): &(&String, &Stamp)| {

@@ -77,6 +77,13 @@ pub enum Proof {
     Failed(String),
 }
 
+impl Record {
+    /// Whether a change of the path ends the proof of the last run.
+    pub fn has_input(&self, path: &str) -> bool {
+        self.run.as_ref().is_some_and(|run| run.inputs.covers(path))
+    }
+}
+
 impl Run {
     /// Describes the present run of a service. `since_s` is its start by the CIB, for a service without processes.
     pub fn observe(host: &Host, candidate: &Candidate, usage: &Usage, since_s: Option<i64>) -> Run {

@@ -1,0 +1,189 @@
+//! The versions of a path, and what a node remembers of them.
+
+use super::Notes;
+use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Beyond these limits, a node forgets the paths that were copied longest ago.
+const KEPT_BYTES_MAX: u64 = 64 << 20;
+const KEPT_PATHS_MAX: usize = 10_000;
+
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Content {
+    #[default]
+    Absent,
+    /// With the [`digest`] of its contents.
+    File(String),
+    /// With its text.
+    Link(String),
+    Directory,
+    /// A device, a socket or a FIFO.
+    Special,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Version {
+    pub content: Content,
+    pub bytes: u64,
+    pub mode: u32,
+    /// A name, or a number that has none. So is the group.
+    pub owner: String,
+    pub group: String,
+    pub modified_ns: i64,
+}
+
+/// A path as a node has it now.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Found {
+    pub version: Version,
+    /// A hash of each line with a setting.
+    pub lines: BTreeSet<u64>,
+    /// Those of the lines that have this node's name, address or identity.
+    pub own_lines: BTreeSet<u64>,
+    /// Why the path is changed only by force, as the end of a sentence about it.
+    pub caveat: Option<String>,
+}
+
+/// What a node has at and below the named paths.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Listing {
+    pub found: BTreeMap<String, Found>,
+    pub index: Index,
+    pub notes: Notes,
+}
+
+/// The version that a copy has replaced.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(super) struct Previous {
+    /// The number of the copy. A repetition has the same.
+    pub copy: u64,
+    pub source: String,
+    pub version: Version,
+    pub copied: Version,
+    /// It was replaced by force, so an undo gives it to no other node.
+    pub is_own: bool,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Change {
+    pub path: String,
+    pub from: Version,
+    pub to: Version,
+    /// An undo has none.
+    pub(super) previous: Option<Previous>,
+}
+
+/// One node's part of a command.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct Work {
+    /// The number of this run of the command.
+    pub run: u64,
+    /// In the order in which they are made.
+    pub changes: Vec<Change>,
+    /// The paths that are already as on the source.
+    pub(super) alike: BTreeMap<String, Version>,
+}
+
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(super) struct Kept {
+    run: u64,
+    /// What the last command has left here. Any other version was edited.
+    left: Version,
+    /// The version that may still be in place, because that command has not finished.
+    outgoing: Option<Version>,
+    pub previous: Option<Previous>,
+    /// The last version that an undo or a repeated copy has replaced.
+    displaced: Option<Version>,
+}
+
+/// What a node remembers of each path that was copied.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct Index(pub(super) BTreeMap<String, Kept>);
+
+pub fn digest(bytes: &[u8]) -> String {
+    Sha256::digest(bytes).iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+impl Content {
+    pub fn noun(&self) -> &'static str {
+        match self {
+            Content::Absent => "nothing",
+            Content::File(_) => "file",
+            Content::Link(_) => "link",
+            Content::Directory => "directory",
+            Content::Special => "special file",
+        }
+    }
+}
+
+impl Version {
+    /// What two versions must share to count as the same. Times are no part of it.
+    pub(super) fn identity(&self) -> (&Content, u32, &str, &str) {
+        (&self.content, self.mode, &self.owner, &self.group)
+    }
+
+    pub fn is_like(&self, other: &Version) -> bool {
+        self.identity() == other.identity()
+    }
+
+    pub fn digest(&self) -> Option<&String> {
+        if let Content::File(digest) = &self.content { Some(digest) } else { None }
+    }
+}
+
+impl Kept {
+    pub fn is_edited(&self, now: &Version) -> bool {
+        ![&self.left].into_iter().chain(&self.outgoing).any(|version| version.is_like(now))
+    }
+
+    fn versions(&self) -> impl Iterator<Item = &Version> {
+        self.previous.iter().map(|previous| &previous.version).chain(&self.displaced)
+    }
+}
+
+impl Index {
+    /// Records the work. The node stores the result before it renames anything.
+    pub fn begin(&mut self, work: &Work) {
+        for (path, version) in &work.alike {
+            let kept = self.0.entry(path.clone()).or_default();
+            (kept.run, kept.left, kept.outgoing) = (work.run, version.clone(), None);
+        }
+        for Change { path, from, to, previous } in &work.changes {
+            let kept = self.0.entry(path.clone()).or_default();
+            let copy_of = |previous: &Option<Previous>| previous.as_ref().map(|previous| previous.copy);
+            if previous.is_some() && copy_of(previous) != copy_of(&kept.previous) {
+                kept.previous.clone_from(previous);
+            } else if from.digest().is_some() && !kept.versions().any(|version| version.is_like(from)) {
+                kept.displaced = Some(from.clone());
+            }
+            (kept.run, kept.left, kept.outgoing) = (work.run, to.clone(), Some(from.clone()));
+        }
+        let bytes = |index: &Index| index.0.values().flat_map(Kept::versions).map(|kept| kept.bytes).sum();
+        while (self.0.len() > KEPT_PATHS_MAX || KEPT_BYTES_MAX < bytes(self))
+            && let Some(oldest) = self.0.values().map(|kept| kept.run).filter(|run| *run != work.run).min()
+        {
+            self.0.retain(|_, kept| kept.run != oldest);
+        }
+    }
+
+    /// Records that all changes of the work are made.
+    pub fn finish(&mut self, work: &Work) {
+        self.0.values_mut().filter(|kept| kept.run == work.run).for_each(|kept| kept.outgoing = None);
+    }
+
+    /// The digests of the contents that the node must keep.
+    pub fn digests(&self) -> BTreeSet<&String> {
+        self.0.values().flat_map(Kept::versions).filter_map(Version::digest).collect()
+    }
+
+    pub fn within(mut self, roots: &[String]) -> Index {
+        self.0.retain(|path, _| roots.iter().any(|root| super::is_within(path, root)));
+        self
+    }
+}

@@ -1,0 +1,204 @@
+//! `cluster copy` in pcsd: the commands, and the requests that its procedure sends to each node.
+
+mod apply;
+mod limits;
+mod store;
+mod tree;
+
+use super::readiness::{planned, spares};
+use super::{Ctx, Done, on_nodes};
+use crate::app::App;
+use crate::cluster_files;
+use crate::peers::PeerError;
+use futures_util::future::join_all;
+use rhapsody_api::messages;
+use rhapsody_cib::Cib;
+use rhapsody_procedures::copy::{self, Contents, Copies, Failure, Listing, Notes, Reply, Step, Work};
+use rhapsody_procedures::runner::Pending;
+use rhapsody_readiness::{Finding, Layout, warning};
+use rhapsody_rest::CLUSTER_COPY_PART;
+use rhapsody_rest::copy::{Copied, CopyFiles};
+use rhapsody_rest::readiness::Document;
+use rhapsody_status::Warning;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+use store::Store;
+use tree::Tree;
+
+const TIMEOUT: Duration = Duration::from_secs(60);
+const NOTES_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// A request to one node.
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Part {
+    Notes(Notes),
+    /// The services that use any of these paths.
+    Users(Vec<String>),
+    Files(FileRequest),
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum FileRequest {
+    List(Vec<String>),
+    Fetch(BTreeMap<String, String>),
+    Step(Step, Work, Contents),
+}
+
+pub async fn plan(ctx: &Ctx, request: CopyFiles) -> Done<Copied> {
+    let nodes = ctx.nodes()?;
+    Ok(complete(ctx, &nodes, copy::preview(ctx, &request).await?).await)
+}
+
+pub async fn run(ctx: &Ctx, request: CopyFiles) -> Done<Copied> {
+    let nodes = ctx.nodes()?;
+    let copied = copy::run(ctx, &request).await?;
+    ctx.unlock_cluster();
+    // Otherwise the status would count the ended proofs until the next probes.
+    if copied.changed && ctx.app.engine().is_running() {
+        planned::probe(ctx).await;
+    }
+    Ok(complete(ctx, &nodes, copied).await)
+}
+
+/// Adds what the procedure does not know.
+async fn complete(ctx: &Ctx, nodes: &[String], mut copied: Copied) -> Copied {
+    for kept in copied.changes.iter_mut().filter_map(|change| change.kept_as.as_mut()) {
+        *kept = store::directory(&ctx.app.paths).join(&*kept).display().to_string();
+    }
+    let paths: BTreeSet<String> = copied.changes.iter().map(|change| change.path.clone()).collect();
+    let asked = nodes.iter().filter(|node| !paths.is_empty() && !copied.away.contains(node));
+    let replies: Vec<Reply<Vec<String>>> =
+        join_all(asked.map(|node| ask(ctx, node, Part::Users(paths.iter().cloned().collect())))).await;
+    copied.services = replies.into_iter().flatten().flatten().collect::<BTreeSet<_>>().into_iter().collect();
+    copied
+}
+
+async fn ask<T: DeserializeOwned>(ctx: &Ctx, node: &str, part: Part) -> Reply<T> {
+    let timeout = ctx.request_timeout(if matches!(part, Part::Notes(_)) { NOTES_TIMEOUT } else { TIMEOUT });
+    let nodes = [node.to_owned()];
+    // The call on this node has no limit of its own, and a file system can hang.
+    let asking = on_nodes::run::<Result<T, String>>(ctx, &nodes, CLUSTER_COPY_PART, json!(part), timeout);
+    let response = tokio::time::timeout(timeout, asking).await.ok().and_then(|mut all| all.pop());
+    let is_unknown = |text: &str| {
+        // pcs's pcsd refuses the request in a form of its own.
+        text == messages::command_unknown(CLUSTER_COPY_PART.name).message || text.starts_with('{')
+    };
+    let older =
+        || Failure::Refused("its pcsd cannot copy files; upgrade it, or leave it out with --to".into());
+    match response.map_or(Err(PeerError::TimedOut(timeout)), |(_, response)| response) {
+        Ok(result) => result.map_err(Failure::Refused),
+        Err(PeerError::Refused(text)) if is_unknown(&text) => Err(older()),
+        Err(PeerError::UnexpectedStatus(404)) => Err(older()),
+        Err(error) if error.is_silence() => Err(Failure::Silent(error.message("cluster copy").into())),
+        Err(error) => Err(Failure::Refused(error.to_string())),
+    }
+}
+
+impl Copies for Ctx {
+    fn own_notes(&self) -> Notes {
+        store::load_notes(&self.app.paths)
+    }
+
+    fn swap_notes<'a>(&'a self, node: &'a str, notes: &'a Notes) -> Pending<'a, Reply<Notes>> {
+        Box::pin(ask(self, node, Part::Notes(notes.clone())))
+    }
+
+    fn list_files<'a>(&'a self, node: &'a str, paths: &'a [String]) -> Pending<'a, Reply<Listing>> {
+        Box::pin(ask(self, node, Part::Files(FileRequest::List(paths.to_vec()))))
+    }
+
+    fn fetch_files<'a>(
+        &'a self,
+        node: &'a str,
+        wanted: &'a BTreeMap<String, String>,
+    ) -> Pending<'a, Reply<Contents>> {
+        Box::pin(ask(self, node, Part::Files(FileRequest::Fetch(wanted.clone()))))
+    }
+
+    fn take_step<'a>(
+        &'a self,
+        node: &'a str,
+        step: Step,
+        work: &'a Work,
+        contents: &'a Contents,
+    ) -> Pending<'a, Reply<()>> {
+        Box::pin(ask(self, node, Part::Files(FileRequest::Step(step, work.clone(), contents.clone()))))
+    }
+}
+
+pub async fn handle_request(ctx: &Ctx, request: Document) -> Done<Document> {
+    let app = ctx.app.clone();
+    let has_notes = request.json.get("notes").is_some();
+    let cib = if has_notes { Ok(None) } else { cib_text(&app).await };
+    let answer = move |part: Part| -> Result<Value, String> {
+        let parse = |text: String| Cib::parse(&text).map_err(|error| format!("cannot read the CIB: {error}"));
+        let cib = cib?.map(parse).transpose()?;
+        match part {
+            Part::Notes(notes) => {
+                let (notes, has_changed) = store::offer_notes(&app.paths, &notes)?;
+                if has_changed {
+                    app.readiness.clear_prediction();
+                }
+                Ok(json!(notes))
+            }
+            Part::Users(paths) => {
+                Ok(json!(cib.map(|cib| spares::users_of(&app, &cib, &paths)).unwrap_or_default()))
+            }
+            Part::Files(request) => {
+                let now = rhapsody_host::unix_seconds() as i64;
+                handle_files(&app, &cib.map(|cib| Layout::new(&cib, now)).unwrap_or_default(), request)
+            }
+        }
+    };
+    on_nodes::serve(ctx, request, answer).await
+}
+
+/// The CIB names the storage that the cluster manages, also while this node is stopped.
+async fn cib_text(app: &App) -> Result<Option<String>, String> {
+    match app.engine().snapshot().await {
+        Ok(snapshot) => Ok(Some(snapshot.cib.to_string())),
+        Err(_) => app.engine().stored_cib().map_err(|error| format!("cannot read the CIB: {error:#}")),
+    }
+}
+
+fn handle_files(app: &App, layout: &Layout, request: FileRequest) -> Result<Value, String> {
+    let tree = Tree::new(&app.paths, limits::Forbidden::of_node(app, &layout.moving_paths));
+    let mut store = Store::open(&app.paths)?;
+    match request {
+        FileRequest::List(paths) => {
+            let identity = limits::Identity::of_node(app, &layout.moving_addresses);
+            let mut listing = Listing::default();
+            listing.found = tree.list(&paths, &identity)?;
+            listing.index = store.state.index.clone().within(&paths);
+            listing.notes = store::load_notes(&app.paths);
+            Ok(json!(listing))
+        }
+        FileRequest::Fetch(wanted) => Ok(json!(apply::fetch(&tree, &store, wanted)?)),
+        FileRequest::Step(step, work, contents) => {
+            apply::take(&tree, &mut store, step, &work, &contents).map(|()| Value::Null)
+        }
+    }
+}
+
+fn unfinished(app: &App) -> Vec<copy::Unfinished> {
+    let notes = store::load_notes(&app.paths);
+    if notes == Notes::default() { Vec::new() } else { notes.unfinished(&cluster_files::node_names(app)) }
+}
+
+/// The status names the nodes that a copy has not reached.
+pub fn warnings(app: &App) -> Vec<Warning> {
+    unfinished(app).iter().map(|copy| Warning { code: "COPY_UNFINISHED", text: copy.advice() }).collect()
+}
+
+/// The same for `cluster check`.
+pub fn findings(app: &App) -> Vec<Finding> {
+    let finding = |copy: &copy::Unfinished| {
+        warning(format!("copy-unfinished@{}", copy.paths[0]), copy.text(), copy.command.clone())
+    };
+    unfinished(app).iter().map(finding).collect()
+}
