@@ -14,9 +14,9 @@ TIMEOUT_MS = 60_000
 expect.set_options(timeout=TIMEOUT_MS)
 
 
-def start(lab: Lab, token_ms: int) -> None:
-    lab.do("up", "--systemd" if ENGINE == "pacemaker" else f"--token={token_ms}")
-    if ENGINE == "pacemaker":
+def start(lab: Lab, token_ms: int, systemd: bool) -> None:
+    lab.do("up", *(["--systemd"] if systemd else []), *([f"--token={token_ms}"] if ENGINE == "embedded" else []))
+    if systemd:
         for node in ("n1", "n2", "n3"):
             lab.ok(node, "ln -sf rhapsody-agent /usr/sbin/fence_rhapsody_lab")
     hosts = " ".join(f"n{n} addr=10.77.0.1{n}" for n in (1, 2, 3))
@@ -31,11 +31,11 @@ def start(lab: Lab, token_ms: int) -> None:
 
 
 @contextmanager
-def cluster(name: str, token_ms: int = 3000) -> Iterator[Lab]:
+def cluster(name: str, token_ms: int = 3000, systemd: bool = False) -> Iterator[Lab]:
     lab = Lab(Path(os.environ["RHAPSODY_BIN_DIR"]), f"console-{name}-{ENGINE}", limit_s=300)
     lab.remove()
     try:
-        start(lab, token_ms)
+        start(lab, token_ms, systemd or ENGINE == "pacemaker")
         yield lab
     finally:
         lab.remove()

@@ -13,12 +13,9 @@ SERVICES = """
     }
     rhapsody property set stop-all-resources=true
     create db Stateful 'Orders database' promotable
-    create vip IPaddr2 10.77.0.100 ip=10.77.0.100 cidr_netmask=24 --group website
-    create web Dummy Storefront --group website
     create queue Dummy 'Job queue' state=/run/queue op monitor interval=1s
     create mailer Dummy 'Order mail'
     create reports Dummy 'Monthly reports' --disabled
-    rhapsody constraint location website prefers n3=80 n2=50
     rhapsody constraint location queue prefers n1=50
     rhapsody constraint order promote db-clone then queue kind=Optional
     rhapsody constraint order queue then mailer
@@ -26,6 +23,12 @@ SERVICES = """
     rhapsody constraint colocation add mailer with queue
     rhapsody property set stop-all-resources=
     rhapsody status wait
+"""
+UNIT = """
+    mkdir -p /srv/website && echo fine > /srv/website/health
+    printf '[Service]\\nExecStart=/usr/bin/python3 -u -m http.server -d /srv/website 8080\\n' \\
+        > /etc/systemd/system/website.service
+    systemctl daemon-reload
 """
 
 
@@ -37,9 +40,27 @@ def shoot(page: Page, name: str) -> None:
         page.screenshot(path=f"{sys.argv[1]}/{name}-{variant}.png", full_page=whole, animations="disabled")
 
 
+def add_the_website(page: Page, lab: Lab) -> None:
+    press(page, "Add service")
+    fields = {"Name": "website", "Unit": "website", "Address": "10.77.0.100/24"}
+    for label, value in (fields | {"URL to check": "http://127.0.0.1:8080/health"}).items():
+        page.get_by_label(label, exact=True).fill(value)
+    shoot(page, "add-service")
+    press(page, "Review")
+    press(page.get_by_role("dialog"), "Create")
+    lab.ok("n1", "rhapsody status wait; rhapsody constraint location website prefers n3=800 n2=50 --wait")
+    page.goto("/ui/resource?id=website")
+    expect(page.locator("#checks")).to_contain_text("Passing")
+    expect(page.locator("#events")).to_contain_text("website-unit started on n3")
+    expect(page.locator("#unit-log")).to_contain_text("GET /health")
+    shoot(page, "service")
+    page.goto("/")
+
+
 def tour(page: Page, lab: Lab) -> None:
     shoot(page, "login")
     log_in(page)
+    add_the_website(page, lab)
     tile(page, "website", "n3").drag_to(page.locator("#node-n2"))
     expect(page.locator(".plan")).to_be_visible()
     shoot(page, "move")
@@ -68,7 +89,9 @@ def tour(page: Page, lab: Lab) -> None:
 
 
 def main() -> None:
-    with cluster("screenshots", token_ms=1000) as lab, chromium() as browser:
+    with cluster("screenshots", token_ms=1000, systemd=True) as lab, chromium() as browser:
+        for node in ("n1", "n2", "n3"):
+            lab.ok(node, UNIT)
         lab.ok("n1", SERVICES)
         tour(new_page(browser, lab), lab)
     print(f"the screenshots are in {sys.argv[1]}")

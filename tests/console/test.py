@@ -257,6 +257,8 @@ def explain_delete_and_restore(page: Page, _: Lab) -> None:
     checkpoint = page.locator("tbody b").first.inner_text()
     page.goto("/ui/resource?id=vip")
     expect(page.locator("#why")).to_contain_text("assigned to n2, which has the highest score")
+    expect(page.locator(".heading .address")).to_have_text("10.77.0.100")
+    expect(page.locator("#events")).to_contain_text("vip started on n2")
     page.set_viewport_size({"width": 1280, "height": 800})
     expect(page.locator(".graph")).to_contain_text("prefers")
     audit(page)

@@ -89,6 +89,33 @@ fn the_overview_lists_a_failure_with_a_cleanup_button() {
 }
 
 #[test]
+fn a_new_service_shows_its_address_and_then_its_check_before_any_score() {
+    let console = Console::new();
+    let fields = "name=shop&unit=shop&address=192.0.2.10/24&url=http://ann:hunter2@127.0.0.1/<i>&step=apply";
+    assert_eq!(console.request("service", "name=shop&step=apply").status, UNPROCESSABLE_CONTENT);
+    // This backend has no agents.
+    let created = console.request("service", &format!("{fields}&force=on"));
+    assert_eq!(created.status, OK, "{}", created.html);
+    assert!(console.request("/", "").html.contains(r#"<code class="address">192.0.2.10</code>"#));
+
+    for id in ["shop", "shop-unit"] {
+        let html = console.request("/ui/resource", &format!("id={id}")).html;
+        let parts = [
+            "192.0.2.10",
+            ">shop-check</a>",
+            "127.0.0.1/&lt;i&gt;",
+            "/ui/recent?id=",
+            "/ui/unit-log?id=",
+            "Scores",
+        ];
+        assert!(parts.map(|part| html.find(part).expect(part)).is_sorted(), "{html}");
+        assert!(!html.contains("hunter2") && !html.contains(r#"warn">it is part of"#), "{html}");
+    }
+    let html = console.request("/ui/resource", "id=web").html;
+    assert!(html.contains("No check tests") && !html.contains("unit-log"), "{html}");
+}
+
+#[test]
 fn the_cleanup_of_an_orphan_names_it() {
     let console = Console::new();
     let web = rhapsody_ops::resource::tree::find(&console.cib.borrow(), "web").unwrap();

@@ -38,6 +38,34 @@ pub struct UnitFailure {
     pub next_commands: Vec<String>,
 }
 
+/// The request of `rhapsody.resource.unit_log`, which returns the last log lines of a resource's running units.
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+#[non_exhaustive]
+pub struct UnitLogOf {
+    /// A resource, group or clone.
+    pub resource: String,
+}
+
+impl UnitLogOf {
+    pub fn new(resource: &str) -> UnitLogOf {
+        UnitLogOf { resource: resource.to_owned() }
+    }
+}
+
+/// The log of a systemd unit on one node.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct UnitLog {
+    pub unit: String,
+    pub node: String,
+    /// Oldest first, each with its time in UTC.
+    pub lines: Vec<String>,
+    /// The reason, if the lines could not be read or may not be shown.
+    pub unavailable: Option<String>,
+}
+
 /// Sends a test notification through alerts.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]

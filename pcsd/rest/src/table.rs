@@ -320,6 +320,7 @@ commands! {
     ALERT_TEST "rhapsody.alert.test" Write: services::AlertTest => () { effect: Action };
     UNIT_FAILURES "rhapsody.resource.unit_failures" Read:
         services::UnitFailuresOf => Vec<services::UnitFailure> { effect: Read };
+    UNIT_LOG "rhapsody.resource.unit_log" Read: services::UnitLogOf => Vec<services::UnitLog> { effect: Read };
     ALERT_TEST_PART "rhapsody.alert.test_part" Superuser:
         readiness::Document => readiness::Document { effect: Internal };
     CHECK_PART "rhapsody.resource.check_part" Superuser:

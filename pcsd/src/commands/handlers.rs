@@ -312,6 +312,7 @@ handlers! {
     ALERT_TEST => alerts::test;
     ALERT_TEST_PART => alerts::test_locally;
     CHECK_PART => checks::try_locally;
+    UNIT_LOG => units::log::list;
     UNIT_FAILURES => units::failures::list;
     UNIT_JOURNAL_PART => units::journal::local_excerpt;
     UNIT_STAYS_UP_PART => units::stay_up::watch_locally;

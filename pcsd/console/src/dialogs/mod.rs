@@ -16,6 +16,7 @@ mod objects;
 mod primitive;
 mod properties;
 mod render;
+mod service;
 mod spec_text;
 
 use crate::{Context, Error, Input, Mode, Outcome, Reply, http_status};
@@ -71,6 +72,7 @@ fn build_form(context: &Context, name: &str, input: &Input) -> Result<Form, Erro
         "group" => objects::group(context, input),
         "clone" => objects::clone(context, input),
         "constraint" => constraint::form(context, input),
+        "service" => Ok(service::form(input)),
         "check" => Ok(check::form(input)),
         "properties" => properties::form(context, input),
         "level" => level::add(context, input),

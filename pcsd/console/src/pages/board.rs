@@ -1,8 +1,8 @@
 //! The board on the overview: a card for each node, with a tile for each resource on it.
 
-use super::node;
+use super::{node, service};
 use crate::state::{State, is_promoted, label};
-use crate::widgets::{node_link, resource_url, time};
+use crate::widgets::{base_id, node_link, resource_url, time};
 use crate::{Cluster, Context};
 use maud::{Markup, html};
 use rhapsody_api::core::FenceState;
@@ -25,13 +25,14 @@ struct Board<'a> {
     cluster: Cluster<'a>,
     /// Each node is drawn as one row of small tiles, without its links and buttons.
     is_dense: bool,
+    addresses: HashMap<&'a str, &'a str>,
 }
 
 pub fn render(context: &Context, cluster: Cluster) -> Markup {
     let nodes = &cluster.status.nodes;
     let tiles = tiles_by_node(&cluster.status.resources);
     let is_dense = nodes.len() > CARDS_MAX || tiles.values().any(|tiles| tiles.len() > TILES_ON_CARD_MAX);
-    let board = Board { context, cluster, is_dense };
+    let board = Board { context, cluster, is_dense, addresses: service::addresses(cluster.cib) };
     html! {
         div.board.dense[is_dense] id="board" {
             @for node in nodes {
@@ -135,11 +136,14 @@ impl Board<'_> {
     fn instance_link(&self, instance: &Resource, tag: Option<&str>) -> Markup {
         let state = State::of_resource(instance);
         let agent_type = instance.agent.rsplit(':').next().unwrap_or_default();
+        let address = self.addresses.get(base_id(&instance.id)).copied();
+        let description = instance.description.as_deref().filter(|text| Some(*text) != address);
         html! {
             a.mark.(state.tone) href=(resource_url(&instance.id)) {
                 b { (instance.id) }
+                @if let Some(address) = address { " " code.address { (address) } }
                 @if !self.is_dense {
-                    " " small { (instance.description.as_deref().unwrap_or(agent_type)) }
+                    " " small { (description.unwrap_or(if address.is_some() { "" } else { agent_type })) }
                     @if let Some(tag) = tag { " " span.tag { (tag) } }
                 }
                 @if !self.is_dense || state.label != label::STARTED {

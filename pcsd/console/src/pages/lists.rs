@@ -22,6 +22,7 @@ pub fn resources(context: &Context) -> Result<Page, Error> {
         (button(context, "Add group", "group", &[]))
         (button(context, "Add clone", "clone", &[]))
         (button(context, "Add fence device", "fence-device", &[]))
+        (button(context, "Add service", "service", &[]))
         (button(context, "Add resource", "resource", &[]))
     };
     Ok(list_page("Resources", buttons, table("Resources", &["Name", "State", "Runs on", "Type"], rows)))

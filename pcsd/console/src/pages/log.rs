@@ -1,8 +1,8 @@
 //! The journal, formatted as by `rhapsody log`, with the newest entry first.
 
-use super::{Page, history_page};
+use super::{Page, history_page, service};
 use crate::state::Tone;
-use crate::widgets::{self, count, filter, time};
+use crate::widgets::{self, base_id, count, filter, time};
 use crate::{Context, Error};
 use maud::{Markup, html};
 use rhapsody_api::core::{Event, EventData, Topic};
@@ -23,6 +23,8 @@ const DUPLICATE_WINDOW_MS: u64 = 1000;
 /// One event of the journal, formatted.
 struct Entry {
     time_ms: u64,
+    /// The resource that the event names in a field of its own.
+    resource: Option<String>,
     /// Whether the event records an audited command or a change of the configuration.
     is_change: bool,
     /// Whether this is routine progress, which the overview's board and timeline already show.
@@ -41,11 +43,22 @@ impl Entry {
         let is_start = matches!(data, EventData::OperationStarted { .. } | EventData::FenceStarted { .. });
         Some(Entry {
             time_ms: event.wall_ms,
+            resource: event.resource().map(|id| base_id(id).to_owned()),
             is_progress: !is_problem(priority) && (is_start || data.topic() == Topic::Transition),
             is_change: data.topic() == Topic::Audit || matches!(data, EventData::ElementChanged { .. }),
             priority,
             lines,
         })
+    }
+
+    /// Changes and transitions name their resources only in the text.
+    fn is_about(&self, ids: &[String]) -> bool {
+        if let Some(resource) = &self.resource {
+            return ids.contains(resource);
+        }
+        let is_delimiter = |c: char| c.is_whitespace() || "'(),:;".contains(c);
+        let mut words = self.lines.iter().flat_map(|line| line.text.split(is_delimiter));
+        words.any(|word| ids.iter().any(|id| id == word.trim_end_matches('.')))
     }
 
     fn duplicates(&self, other: &Entry) -> bool {
@@ -130,11 +143,16 @@ fn filtered_page(
     Ok(history_page(title, content))
 }
 
-/// The list of recent events on the overview.
-pub fn recent(context: &Context) -> Markup {
-    match read(context, Scope::LAST_DAY) {
+/// The list of recent events on the overview, or on the page of a resource.
+pub fn recent(context: &Context, resource: Option<&str>) -> Markup {
+    let ids = resource.map(|id| match context.cluster() {
+        Ok(cluster) => service::ids_within(cluster.cib, id),
+        Err(_) => vec![id.to_owned()],
+    });
+    let scope = if ids.is_some() { Scope { days: HISTORY_DAYS, all_nodes: false } } else { Scope::LAST_DAY };
+    match read(context, scope) {
         Ok(mut entries) => {
-            entries.retain(|entry| !entry.is_progress);
+            entries.retain(|entry| !entry.is_progress && ids.as_ref().is_none_or(|ids| entry.is_about(ids)));
             render_entries(&entries, RECENT_ENTRIES)
         }
         Err(error) => widgets::error(&error),

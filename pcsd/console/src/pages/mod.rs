@@ -10,6 +10,7 @@ mod node;
 mod overview;
 mod placement;
 mod resource;
+mod service;
 mod settings;
 mod units;
 mod vitals;
@@ -25,7 +26,7 @@ struct Page {
     content: Markup,
 }
 
-/// Renders the page at `path`, or an error page. `/ui/recent` is only a fragment, which the overview includes.
+/// Renders the page at `path`, or an error page. `/ui/recent` and `/ui/unit-log` are fragments, which pages include.
 pub fn page(context: &Context, path: &str, query: &Input) -> Reply {
     let (section, page) = match path {
         "/" | "/ui" | "/ui/" => (Some(Section::OVERVIEW), overview::page(context)),
@@ -40,7 +41,8 @@ pub fn page(context: &Context, path: &str, query: &Input) -> Reply {
         "/ui/log" => (Some(Section::HISTORY), log::page(context)),
         "/ui/configurations" => (Some(Section::HISTORY), configurations::page(context, query)),
         "/ui/tokens" => (Some(Section::TOKENS), lists::tokens(context)),
-        "/ui/recent" => return Reply::new(http_status::OK, log::recent(context)),
+        "/ui/recent" => return Reply::new(http_status::OK, log::recent(context, query.non_empty("id"))),
+        "/ui/unit-log" => return Reply::new(http_status::OK, service::unit_logs(context, query.text("id"))),
         _ => (None, Err(Error::not_found("page", path))),
     };
     let (status, page) = match page {

@@ -76,6 +76,7 @@ fn board_heading(context: &Context, cluster: Cluster) -> Markup {
                 @if !cluster.status.summary.maintenance_mode {
                     (button(context, "Maintenance mode", "cluster-maintenance", &[]))
                 }
+                (button(context, "Add service", "service", &[]))
                 (button(context, "Add resource", "resource", &[]))
             }
         }

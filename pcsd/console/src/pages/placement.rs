@@ -12,7 +12,11 @@ pub fn render(explanations: &[Reasons]) -> Markup {
         @for (index, reasons) in explanations.iter().enumerate() {
             details open[index == 0] data-key=(reasons.id) {
                 summary { b { (reasons.id) } " " (verdict(reasons)) }
-                @for condition in &reasons.conditions { p.notice.warn { (condition) } }
+                @for condition in &reasons.conditions {
+                    // Being a member of a group or clone is no problem.
+                    @if condition.starts_with("it is part of ") { p.muted { (condition) } }
+                    @else { p.notice.warn { (condition) } }
+                }
                 @if let Some(change) = &reasons.change {
                     p.notice.busy {
                         @if change.is_blocked { "Blocked: " } @else { "Next: " }

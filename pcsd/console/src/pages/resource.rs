@@ -1,7 +1,8 @@
-//! One resource, group or clone: its failures, placement, constraints and settings.
+//! One resource, group or clone: its failures, checks, events and log, and then its placement, settings and constraints.
 
-use super::{Page, board, graph, lists, placement, units};
+use super::{Page, board, graph, lists, placement, service, units};
 use crate::constraints::{self, Constraint};
+use crate::input::encode;
 use crate::problems::failure_text;
 use crate::state::State;
 use crate::widgets::{base_id, button, commas, resource_link, time};
@@ -26,11 +27,20 @@ pub fn page(context: &Context, id: &str) -> Result<Page, Error> {
     let explanations = explain(cib, context.now as i64, id);
     let family = element.map(|element| family(cluster, element)).unwrap_or_default();
     let related = related_constraints(cib, &family, explanations.as_deref().unwrap_or_default());
+    // A member of a group is reached at the group's address.
+    let members =
+        element.map(|element| tree::primitives_in(cib, tree::top(cib, element))).unwrap_or_default();
+    let addresses: Vec<&str> =
+        members.into_iter().filter_map(|member| service::address_of(cib, member)).collect();
+    let query = encode(&[("id", id)]);
     let content = html! {
         div.heading {
             h1 { (id) }
             (State::of_instances(&instances))
             @if is_active { span { "on " (lists::nodes_of(&instances)) } }
+            @if !addresses.is_empty() {
+                span { "at " (commas(addresses.iter().map(|address| html! { code.address { (address) } }))) }
+            }
             div.buttons id="actions" {
                 @if let Some(element) = element { (buttons(context, cluster, element, &instances)) }
                 // Without an element, the only action is a cleanup.
@@ -40,6 +50,17 @@ pub fn page(context: &Context, id: &str) -> Result<Page, Error> {
         @if let Some(text) = description { p.muted { (text) } }
         (failures(cluster, &instances))
         (units::failures(context, status, id))
+        @if let Some(element) = element.filter(|element| !tree::is_stonith(cib, *element)) {
+            (service::checks(cluster, element, &family))
+        }
+        // These two are fetched separately, because reading a journal must not delay the state.
+        section.card id="events" {
+            div.heading { h2 { "Recent events" } a.more href="/ui/log" { "Whole log" } }
+            div data-include={ "/ui/recent?" (query) } {}
+        }
+        @if element.is_some_and(|element| service::has_unit(cib, element)) {
+            section.card id="unit-log" { h2 { "Log of the unit" } div data-include={ "/ui/unit-log?" (query) } {} }
+        }
         div.columns.wide-left id="details" {
             section.card id="why" {
                 h2 { @if is_active { "Why it runs here" } @else { "Why it is not running" } }

@@ -80,7 +80,7 @@ async fn fetch_excerpt(ctx: &Ctx, failed: &FailedUnit<'_>) -> Excerpt {
     };
     let duration_ms = failure.exec.parse::<i64>().unwrap_or(0);
     let ended_s = began_s.saturating_add(duration_ms / 1000);
-    let request = json!(Request { unit: failed.unit.to_owned(), began_s, ended_s });
+    let request = json!(Request { unit: failed.unit.to_owned(), began_s, ended_s, is_tail: false });
     let nodes = std::slice::from_ref(&failure.node);
     let mut responses = on_nodes::run(ctx, nodes, UNIT_JOURNAL_PART, request, NODE_TIMEOUT).await;
     responses.pop().and_then(|(_, response)| response.ok()).unwrap_or_default()
@@ -116,7 +116,7 @@ fn describe(
 }
 
 /// Masks the passwords in a line of log, both in URLs and in `name=value` pairs.
-fn mask_line(line: &str) -> String {
+pub fn mask_line(line: &str) -> String {
     // One call of `masked` handles either a single URL or the pairs, so two passes are needed. The first hides each
     // `://` from it, so that it masks the pairs. The second gives it one word at a time, so that it masks every URL.
     let without_pairs = masked("line", &line.replace("://", "\0")).replace('\0', "://");

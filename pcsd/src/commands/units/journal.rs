@@ -9,6 +9,7 @@ use serde_json::Value;
 const ENTRIES_MAX: usize = 40;
 /// The most lines in an excerpt.
 const LINES_MAX: usize = 8;
+const TAIL_LINES: usize = 15;
 const LINE_CHARS_MAX: usize = 300;
 /// The journal is read this far beyond the operation's end, whose time is rounded down to seconds.
 const END_MARGIN_S: i64 = 2;
@@ -19,6 +20,9 @@ pub struct Request {
     pub unit: String,
     pub began_s: i64,
     pub ended_s: i64,
+    /// Asks for the last lines, of whichever run. A pcsd of 0.3.0 ignores it, and gives those of the last run.
+    #[serde(default)]
+    pub is_tail: bool,
 }
 
 /// How a unit's process ended, and the last lines of that run.
@@ -33,7 +37,8 @@ pub struct Excerpt {
 /// Handles a [`Request`] with this node's journal.
 pub async fn local_excerpt(ctx: &Ctx, request: Document) -> Done<Document> {
     on_nodes::serve(ctx, request, |request: Request| {
-        parse_excerpt(&read_entries(&request).unwrap_or_default(), request.began_s)
+        let entries = read_entries(&request).unwrap_or_default();
+        if request.is_tail { parse_tail(&entries) } else { parse_excerpt(&entries, request.began_s) }
     })
     .await
 }
@@ -77,6 +82,18 @@ fn parse_excerpt(entries: &str, began_s: i64) -> Excerpt {
     excerpt.lines.truncate(LINES_MAX);
     excerpt.lines.reverse();
     excerpt
+}
+
+/// The last lines with their times. `entries` has the newest first.
+fn parse_tail(entries: &str) -> Excerpt {
+    let line = |text: &str| {
+        let entry: Value = serde_json::from_str(text).ok()?;
+        let message: String = message_of(&entry)?.chars().take(LINE_CHARS_MAX).collect();
+        Some(format!("{}  {message}", rhapsody_cib::time::format_utc(time_s(&entry)?)))
+    };
+    let mut lines: Vec<String> = entries.lines().filter_map(line).take(TAIL_LINES).collect();
+    lines.reverse();
+    Excerpt { exit: None, lines }
 }
 
 /// journalctl gives a line with control characters as an array of bytes. Its colours are removed.

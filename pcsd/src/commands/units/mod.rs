@@ -3,6 +3,7 @@
 
 pub mod failures;
 pub mod journal;
+pub mod log;
 pub mod stay_up;
 
 use rhapsody_agents_run::exec::{self, Command, End};

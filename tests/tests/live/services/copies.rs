@@ -23,7 +23,10 @@ fn start(engine: &str) -> Cluster {
     let c = Cluster::boot_with(&format!("copy-{engine}"), 3, &["--systemd"]);
     c.on_each(|node| {
         c.write(node, FILE, conf("old"));
-        c.ok(node, "ln -s rhapsody-agent /usr/sbin/fence_rhapsody_lab; mkdir -p /var/log/nginx /var/lib/nginx");
+        c.ok(
+            node,
+            "ln -s rhapsody-agent /usr/sbin/fence_rhapsody_lab; mkdir -p /var/log/nginx /var/lib/nginx",
+        );
     });
     c.authenticate();
     c.set_up("site", &[&format!("totem token=10000 --engine {engine} --start --wait=180")]);
@@ -43,7 +46,10 @@ fn a_full_disk_changes_no_node(c: &Cluster, source: &str, full: &str) {
     let copy = "rhapsody cluster copy /etc/site/pages --yes";
     c.refused(source, copy, &["No space left on device", "no file was changed on any node"]);
     for node in c.nodes().iter().filter(|node| *node != source) {
-        assert_eq!(c.ok(node, "cd /etc/site; ls -A pages; ls -A | grep -v filler; cat pages/a"), "a\npages\nold\n");
+        assert_eq!(
+            c.ok(node, "cd /etc/site; ls -A pages; ls -A | grep -v filler; cat pages/a"),
+            "a\npages\nold\n"
+        );
     }
     c.shows(source, "rhapsody status", &["The copy of /etc/site/pages", "is not finished on", full]);
     c.ok(full, "rm /etc/site/filler");
@@ -68,7 +74,10 @@ fn nginx_conf_is_copied_and_taken_back(engine: &str) {
     c.shows(spare, "rhapsody cluster check --full || true", &[&fix]);
     c.refused(spare, &fix, &["use --yes"]);
     let plan = c.ok(spare, &format!("{fix} --dry-run"));
-    assert!(plan.contains(&format!("{spare}: replace {FILE}")) && plan.contains("Used by: web-unit"), "{plan}");
+    assert!(
+        plan.contains(&format!("{spare}: replace {FILE}")) && plan.contains("Used by: web-unit"),
+        "{plan}"
+    );
     assert_eq!(c.ok(spare, &format!("cat {FILE}")), conf("old"));
     c.ok(spare, &format!("{fix} --yes"));
     all_have(&c, "new");
