@@ -142,7 +142,8 @@ async fn a_newer_an_edited_or_a_nodes_own_file_is_replaced_only_by_force() {
     cluster.fails(FILE, undo(), "was edited since the copy").await;
     assert_eq!(cluster.read(FILE), ["new", "edit", "new"]);
     let forced = cluster.succeeds(FILE, force()).await;
-    assert_eq!(fs::read_to_string(forced["changes"][0]["kept_as"].as_str().unwrap()).unwrap(), "edit");
+    let kept = forced["changes"][0]["kept_as"].as_str().unwrap();
+    assert_eq!(cluster.read(&kept[kept.rfind("/var/lib/").unwrap()..]), ["-", "edit", "-"]);
     cluster.write(0, FILE, "later", 4);
     cluster.fails(FILE, undo(), "was edited since the copy").await;
     cluster.succeeds(FILE, json!({"undo": true, "force_flags": ["FORCE"]})).await;

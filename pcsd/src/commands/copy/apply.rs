@@ -52,8 +52,8 @@ pub fn take(
     // A late request must leave the files of a newer run alone.
     if store.state.staged_run == Some(work.run) {
         discard(tree, store);
-        // Without room for this, the next copy discards again.
-        if store.save().is_ok() || step == Step::Stage {
+        // Only an installation changes the index, and the stored one must not name contents that are gone.
+        if store.save().is_ok() || step != Step::Install {
             store.sweep();
         }
     }
