@@ -68,6 +68,7 @@ macro_rules! checks {
 
 checks! {
     AUTH_AUTH_HOSTS => are_authenticated;
+    CLUSTER_COPY => super::copy::is_done;
     CLUSTER_START => are_started;
     CLUSTER_STOP => are_stopped;
     CLUSTER_ENABLE => are_enabled;

@@ -105,6 +105,7 @@ async fn a_repetition_changes_nothing_in_a_running_cluster() {
 #[tokio::test]
 async fn a_repetition_changes_nothing_in_a_stopped_cluster() {
     let hosts = [(); 3].map(|()| Pcsd::start());
+    std::fs::write(hosts[0].root.join("etc/web.conf"), "to be copied").unwrap();
     let mut text = STOPPED.replace("PASSWORD", PASSWORD);
     for (number, host) in (1..).zip(&hosts) {
         text = text.replace(&format!("PORT{number}"), &host.port.to_string());

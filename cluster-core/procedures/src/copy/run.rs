@@ -29,7 +29,7 @@ pub async fn preview(ctx: &Ctx, request: &CopyFiles) -> Done<Copied> {
 /// The caller has the cluster lock.
 pub async fn run(ctx: &Ctx, request: &CopyFiles) -> Done<Copied> {
     let (plan, copied) = prepare(ctx, request).await?;
-    if request.plan.as_ref().is_some_and(|confirmed| *confirmed != copied.plan) {
+    if copied.changed && request.plan.as_ref().is_some_and(|confirmed| *confirmed != copied.plan) {
         return Err(ctx.stop(messages::copy_refused("the files have changed since the plan was made")));
     }
     let mut contents = Contents::new();

@@ -65,6 +65,11 @@ pub async fn run(ctx: &Ctx, request: CopyFiles) -> Done<Copied> {
     Ok(complete(ctx, &nodes, copied).await)
 }
 
+/// Whether the request would change no file.
+pub async fn is_done(ctx: &Ctx, request: CopyFiles) -> Done<bool> {
+    Ok(!copy::preview(ctx, &request).await?.changed)
+}
+
 /// Adds what the procedure does not know.
 async fn complete(ctx: &Ctx, nodes: &[String], mut copied: Copied) -> Copied {
     for kept in copied.changes.iter_mut().filter_map(|change| change.kept_as.as_mut()) {
