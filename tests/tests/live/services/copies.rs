@@ -81,7 +81,7 @@ fn nginx_conf_is_copied_and_taken_back(engine: &str) {
     assert_eq!(c.ok(spare, &format!("cat {FILE}")), conf("old"));
     c.ok(spare, &format!("{fix} --yes"));
     all_have(&c, "new");
-    c.shows(spare, "rhapsody cluster check || true", &["not proven"]);
+    c.shows(spare, "rhapsody cluster check || true", &["Not proven"]);
     c.shows("client", "tail -1 /etc/answers", &["old"]);
     c.ok(active, "systemctl reload nginx");
     c.shows("client", "tail -1 /etc/answers", &["new"]);
