@@ -232,6 +232,7 @@ impl Copies for Pcsd {
     fn list_files<'a>(&'a self, node: &'a str, _: &'a [String]) -> Pending<'a, Reply<Listing>> {
         let list = |disk: &mut Disk, _| {
             let mut listing = Listing::default();
+            listing.found.entry(ROOT.to_owned()).or_default().version.content = Content::Directory;
             for (path, version) in &disk.files {
                 let mut found = Found::default();
                 found.version = version.clone();
