@@ -91,11 +91,17 @@ fn the_overview_lists_a_failure_with_a_cleanup_button() {
 #[test]
 fn a_new_service_shows_its_address_and_then_its_check_before_any_score() {
     let console = Console::new();
-    let fields = "name=shop&unit=shop&address=192.0.2.10/24&url=http://ann:hunter2@127.0.0.1/<i>&step=apply";
+    let fields = "name=shop&unit=shop&address=192.0.2.10/24&step=apply";
     assert_eq!(console.request("service", "name=shop&step=apply").status, UNPROCESSABLE_CONTENT);
-    // This backend has no agents.
+    // This backend has no agents, so the service needs force, and its check cannot come from the form.
     let created = console.request("service", &format!("{fields}&force=on"));
     assert_eq!(created.status, OK, "{}", created.html);
+    let check = "<primitive id='shop-check' class='ocf' provider='rhapsody' type='ServiceCheck'>\
+        <meta_attributes id='m'><nvpair id='c' name='container' value='shop-unit'/></meta_attributes>\
+        <instance_attributes id='i'><nvpair id='u' name='url' value='http://ann:hunter2@127.0.0.1/&lt;i>'/>\
+        </instance_attributes></primitive></resources>";
+    let xml = console.cib.borrow().to_xml().replace("</resources>", check);
+    console.cib.replace(Cib::parse(&xml).unwrap());
     assert!(console.request("/", "").html.contains(r#"<code class="address">192.0.2.10</code>"#));
 
     for id in ["shop", "shop-unit"] {

@@ -121,7 +121,8 @@ commands! {
 
     // The files of services.
     CLUSTER_COPY "rhapsody.cluster.copy" Full:
-        crate::copy::CopyFiles => crate::copy::Copied { effect: Action, alone, secret: &["plan"] };
+        crate::copy::CopyFiles => crate::copy::Copied
+        { effect: Action, alone, secret: &["plan"], words: "cluster copy {paths}" };
     CLUSTER_COPY_PLAN "rhapsody.cluster.copy_plan" Full:
         crate::copy::CopyFiles => crate::copy::Copied { effect: Read, secret: &["plan"] };
     CLUSTER_COPY_PART "rhapsody.cluster.copy_part" Superuser:
