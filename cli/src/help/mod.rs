@@ -101,7 +101,9 @@ fn argument_terms(entry: &Entry, file: &File) -> Vec<Term> {
 fn option_terms(names: &[&'static str], entry: &Entry, file: &File) -> Vec<Term> {
     let mut terms: Vec<Term> = Vec::new();
     for &name in names {
-        let spelling = option(name).map_or(name, |(spelling, _)| spelling);
+        // An entry may give the option's value another name.
+        let own = entry.terms.iter().copied().find(|(term, _)| *term != name && name_of(term) == name);
+        let spelling = own.or_else(|| option(name)).map_or(name, |(spelling, _)| spelling);
         terms.push((spelling, description(name, entry, file)));
     }
     terms.sort_by_key(|(spelling, _)| (spelling.starts_with("--"), *spelling));
