@@ -42,7 +42,7 @@ fn help_describes_nothing_that_does_not_exist() {
                 continue;
             };
             for (term, _) in &entry.terms {
-                if !verb.options.contains(term) && !entry.synopsis.contains(term) {
+                if !verb.options.contains(&name_of(term)) && !entry.synopsis.contains(term) {
                     problems.push(format!("{} {}: does not take {term}", noun.name, entry.words));
                 }
             }
