@@ -108,6 +108,13 @@ drain_and_return() {
   ok n1 rhapsody node drain "$node" --watch 5s
   ok n1 rhapsody node return "$node"
   [ "$(primary)" != "$node" ] || fail "$node is still the primary"
+  # The mysql agent makes the primary read-only while the address still stops. A monitor in that time fails, on
+  # Pacemaker too, and the recipe says to clean it up. Any other failure stays, and stops the rehearsal.
+  if says "mariadb 5s-interval monitor on $node returned 'OK'" n1 rhapsody status; then
+    echo "$test: the monitor on $node ran between the notification and the demotion"
+    ok n1 rhapsody resource cleanup mariadb node="$node" operation=monitor interval=5s
+    settle
+  fi
 }
 
 plain_move() {
