@@ -74,6 +74,20 @@ fn the_phases_of_a_lost_node_add_up() {
 }
 
 #[test]
+fn a_member_that_is_fenced_and_recovered_before_the_next_view_has_one_failover() {
+    let (tracker, ended) = track([
+        (1, view(&[], &["n1", "n2"])),
+        (5000, EventData::Fenced { node: "n2".into() }),
+        (5010, TRANSITION_START),
+        (5200, succeeded("vip", "start", "n1")),
+        (5210, TRANSITION_END),
+        (6000, view(&["n1", "n2"], &["n1"])),
+    ]);
+    assert_eq!((ended[0].duration_ms, recovered(&ended[0])), (Some(200), vec!["vip n1".into()]));
+    assert!(ended.len() == 1 && tracker.current().is_none());
+}
+
+#[test]
 fn a_reboot_within_the_timeout_is_a_failover() {
     let (tracker, _) = track([
         (1, EventData::PeerSuspected { node: "n2".into(), silent_ms: 0, ended_by: Some(Detection::NewBoot) }),

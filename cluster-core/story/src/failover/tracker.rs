@@ -15,7 +15,7 @@ pub struct Tracker {
     open: Option<OpenFailover>,
     /// The members of the latest view.
     members: Vec<String>,
-    /// Nodes that announced their shutdown.
+    /// Nodes that announced their shutdown, or whose failover has begun with their fencing.
     leaving: BTreeSet<String>,
     /// The nodes that were suspected since that view was installed.
     suspected: BTreeMap<String, Suspicion>,
@@ -102,6 +102,15 @@ impl Tracker {
                 let suspicion =
                     Suspicion { time_ms: event.wall_ms, silent_ms: *silent_ms, ended_by: *ended_by };
                 self.suspected.insert(node.clone(), suspicion);
+            }
+            // The services of a member that was fenced on request may be recovered before its silence is noticed.
+            EventData::Fenced { node }
+                if self.open.is_none()
+                    && self.members.contains(node)
+                    && !self.suspected.contains_key(node) =>
+            {
+                let is_new = self.leaving.insert(node.clone());
+                return is_new.then(|| Failover::new(event, FailoverCause::NodeLost, node));
             }
             EventData::ViewInstalled { members, before, anew, .. } => {
                 let previous = std::mem::replace(&mut self.members, members.clone());
