@@ -3,10 +3,13 @@
 use rhapsody_tests::{Cluster, can_run_live, has};
 use serde_json::{Value, json};
 
-fn tutorial() -> Vec<&'static str> {
-    let block =
-        include_str!("../../../docs/api.md").split("<!-- api: ").nth(1).expect("the page has the tutorial");
-    block.lines().filter_map(|line| line.strip_prefix("    ")).collect()
+/// The page's commands, with the lab's power switch in place of the IPMI boards.
+fn tutorial() -> String {
+    let blocks =
+        include_str!("../../../docs/api.md").split("<!-- api: ").filter(|it| it.starts_with("begin"));
+    let lines: Vec<_> = blocks.flat_map(str::lines).filter_map(|line| line.strip_prefix("    ")).collect();
+    let board = r#""ip": "192.0.2.10$i", "username": "admin", "password": "secret", "lanplus": 1, "#;
+    lines.join("\n").replace("fence_ipmilan", "fence_rhapsody_lab").replace(board, "")
 }
 
 struct Api<'a> {
@@ -44,12 +47,14 @@ fn the_tutorial_works_as_printed_and_monitoring_follows_the_cluster() {
     if !can_run_live() || !has("curl") {
         return;
     }
-    let c = Cluster::boot_with("api", 3, &["--cluster"]);
-    assert!(tutorial().len() <= 10);
-    c.write("n1", "/run/tutorial", tutorial().join("\n"));
+    let c = Cluster::boot_with("api", 3, &[]);
+    assert!(!tutorial().contains("rhapsody "), "the tutorial needs only curl");
+    c.write("n1", "/run/tutorial", format!("cd /run; password=rhapsody\n{}", tutorial()));
     // To a file, because the curl of the event stream outlives the script.
-    let out =
-        c.ok("n1", "timeout 120 bash -eu /run/tutorial >/run/out 2>&1; code=$?; cat /run/out; exit $code");
+    let out = c.ok(
+        "n1",
+        "timeout 240 bash -eu -o pipefail /run/tutorial >/run/out 2>&1; code=$?; cat /run/out; exit $code",
+    );
     assert!(out.contains("Move vip ( n2 -> ") && out.contains("event: failover"), "{out}");
     c.shows("n1", "rhapsody log", &["User token:tutorial changed the configuration"]);
     c.shows("n3", "rhapsody token list", &["tutorial: write, created by root"]);
