@@ -191,12 +191,15 @@ clients: programs
 engines: setup programs
 	@tests/engines "$$($(CARGO) test -p rhapsody-tests --test live --no-run 2>&1 | sed -n 's/.*Executable.*(\(.*\))/\1/p')" $(SUITE)
 
-.PHONY: api-fuzz api-example openapi
+.PHONY: api-fuzz api-example role openapi
 api-fuzz: programs
 	@tests/api/fuzz $(BIN)
 
 api-example: programs
 	@tests/api/example $(BIN)
+
+role: programs
+	@tests/api/role $(BIN)
 
 openapi:
 	UPDATE=1 $(CARGO) test -q -p rhapsody-pcsd --bins openapi
