@@ -13,7 +13,8 @@ use rhapsody_cib::{Cib, ClusterOptions, RuleContext, boolean, sbd};
 /// The meta attribute with which a device is included in the power check, or excluded, whatever its agent.
 pub const META_ATTRIBUTE: &str = "power-check";
 
-// The agents that are queried by default, without their `fence_` prefix. `reason` says why.
+// The agents that are queried by default, without their `fence_` prefix. `reason` says why. Agents that take any
+// state but "on" for off do not belong here.
 const BOARD_AGENTS: &[&str] = &[
     "ipmilan",
     "ipmilanplus",
@@ -26,27 +27,10 @@ const BOARD_AGENTS: &[&str] = &[
     "ilo3",
     "ilo4",
     "ilo5",
-    "ilo_ssh",
-    "ilo3_ssh",
-    "ilo4_ssh",
-    "ilo5_ssh",
-    "amt",
     "amt_ws",
 ];
-const POWER_STRIP_AGENTS: &[&str] = &[
-    "apc",
-    "apc_snmp",
-    "tripplite_snmp",
-    "eaton_snmp",
-    "emerson",
-    "ipdu",
-    "lindypdu",
-    "netio",
-    "raritan",
-    "raritan_px3",
-    "wti",
-    "cyberpower_ssh",
-];
+const POWER_STRIP_AGENTS: &[&str] =
+    &["apc", "eaton_snmp", "lindypdu", "netio", "raritan", "raritan_px3", "wti", "cyberpower_ssh"];
 const CLOUD_AGENTS: &[&str] = &["aws", "azure_arm", "gce"];
 const LAB_AGENT: &str = "rhapsody_lab";
 
@@ -120,6 +104,14 @@ mod tests {
         assert!(!is_queried("fence_ipmilan", &meta("power-check", "false")));
         assert!(!is_queried("fence_virsh", ""));
         assert!(is_queried("fence_virsh", &meta("power-check", "true")));
+    }
+
+    #[test]
+    fn an_agent_that_takes_an_unknown_state_for_off_is_not_queried() {
+        for agent in "amt apc_snmp emerson ilo_ssh ilo3_ssh ilo4_ssh ilo5_ssh ipdu tripplite_snmp".split(' ')
+        {
+            assert!(!is_queried(&format!("fence_{agent}"), ""), "{agent}");
+        }
     }
 
     #[test]
