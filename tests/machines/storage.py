@@ -34,6 +34,7 @@ class Recipe:
         check(blocks, f"the step '{title}' has no commands")
         for first_line, script in blocks:
             check(first_line.startswith("# on "), f"a block of '{title}' does not name its nodes")
+            script = script.replace("-u hacluster", "-u hacluster -p rhapsody").replace("YOUR-DISK", "virtio-data")
             self.site.run_on([self.site.guests[name] for name in first_line.split()[2:]], script)
         self.skipped.discard(title)
 
