@@ -8,6 +8,9 @@ permissions:
   contents: read
 
 jobs:
+  test:
+    uses: ./.github/workflows/changes.yml
+
   build:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
@@ -39,7 +42,7 @@ jobs:
 
   # This job is separate, so that no build script runs with a token that can write.
   attach:
-    needs: build
+    needs: [test, build]
     runs-on: ubuntu-24.04
     timeout-minutes: 10
     permissions:
