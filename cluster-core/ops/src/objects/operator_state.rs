@@ -17,9 +17,7 @@ pub(super) fn complete(cib: &Cib, request: &mut Request) -> Vec<Message> {
             copy_missing(&current, spec, |name| NODE_ATTRIBUTES.contains(&name))
         }
         Kind::Resource | Kind::FenceDevice | Kind::Group | Kind::Clone => {
-            copy_missing_in("meta", &current, spec, |name| {
-                name == "target-role" || META_ATTRIBUTES.contains(&name)
-            })
+            copy_missing_in("meta", &current, spec, |name| META_ATTRIBUTES.contains(&name))
         }
         Kind::Constraint | Kind::Property => Vec::new(),
     };

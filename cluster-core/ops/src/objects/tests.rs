@@ -192,13 +192,12 @@ fn the_spec_of_a_ban_or_move_with_a_lifetime_can_be_changed() {
 fn put_keeps_the_state_of_operators_unless_it_names_it() {
     let cib = &mut cluster();
     check_put(cib, Kind::Group, "g", json!({"members": ["b"]}));
-    let (agent, out) =
-        ("ocf:t:D", json!({"target-role": "Stopped", "is-managed": "false", "maintenance": "true"}));
+    let (agent, out) = ("ocf:t:D", json!({"is-managed": "false", "maintenance": "true"}));
     let node = json!({"standby": true, "maintenance": true, "attributes": {"rhapsody-drain": "{}", "master-a": "5"}});
     for (kind, id, with_state, without, warnings) in [
         (Kind::Node, "n1", node, json!({}), 2),
-        (Kind::Resource, "a", json!({"agent": agent, "meta": out}), json!({"agent": agent}), 3),
-        (Kind::Group, "g", json!({"members": ["b"], "meta": out}), json!({"members": ["b"], "meta": {}}), 3),
+        (Kind::Resource, "a", json!({"agent": agent, "meta": out}), json!({"agent": agent}), 2),
+        (Kind::Group, "g", json!({"members": ["b"], "meta": out}), json!({"members": ["b"], "meta": {}}), 2),
         (Kind::Properties, "", json!({"maintenance-mode": "true"}), json!({}), 1),
     ] {
         assert!(run(OBJECT_PUT, cib, kind, id, &with_state).changed);
@@ -206,7 +205,9 @@ fn put_keeps_the_state_of_operators_unless_it_names_it() {
         let kept = outcome.reports.iter().filter(|report| report.message.code == "OPERATOR_STATE_KEPT");
         assert!(outcome.done && !outcome.changed && kept.count() == warnings, "{id}: {outcome:?}");
     }
-    run(OBJECT_PUT, cib, Kind::Resource, "a", &json!({"agent": agent, "meta": {"target-role": ""}}));
+    // Released programs enable a resource by a PUT without its role.
+    run(OBJECT_PATCH, cib, Kind::Resource, "a", &json!({"meta": {"target-role": "Stopped"}}));
+    run(OBJECT_PUT, cib, Kind::Resource, "a", &json!({"agent": agent}));
     run(OBJECT_PATCH, cib, Kind::Resource, "a", &json!({"meta": {"maintenance": null}}));
     assert_eq!(Kind::Resource.get(cib, "a").unwrap()["meta"], json!({"is-managed": "false"}));
 }
