@@ -1,6 +1,7 @@
 //! The cluster's status as text and data. The result is cached while the CIB is unchanged and the text shows the
 //! current second, so that any number of clients cost one rendering.
 
+pub mod absent_nodes;
 mod render;
 
 use crate::app::App;

@@ -80,6 +80,7 @@ impl Inputs {
         if acl_filter::count_elements(&cib) < element_count {
             status.seen_in_part();
         } else {
+            status.warnings.extend(super::absent_nodes::warnings(app, &cib));
             // The path of a secret names its resource.
             status.warnings.extend(crate::state_files::warnings(app));
             status.warnings.extend(self.readiness_warning.take());

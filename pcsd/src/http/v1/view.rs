@@ -153,6 +153,8 @@ async fn compute(app: Arc<App>, user: User, with_secrets: bool) -> Result<View, 
         let is_partial = acl_filter::count_elements(&cib) < element_count;
         if is_partial {
             status.seen_in_part();
+        } else {
+            status.warnings.extend(crate::status::absent_nodes::warnings(&app, &cib));
         }
         Ok(View {
             version: versions::of_cib(&cib),
