@@ -253,3 +253,33 @@ async fn no_node_renames_if_one_cannot_stage() {
     cluster.succeeds(FILE, json!({})).await;
     assert_eq!(cluster.read(FILE), ["new"; 3]);
 }
+
+#[tokio::test]
+async fn an_undo_after_a_failed_copy_takes_back_the_one_before_only_by_force() {
+    let cluster = Cluster::start().await;
+    cluster.succeeds(DIRECTORY, json!({})).await;
+    let (store, aside) = (cluster.at(2, "/var/lib/rhapsody/copies"), cluster.at(2, "/var/lib/aside"));
+    fs::rename(&store, &aside).unwrap();
+    symlink("nowhere", &store).unwrap();
+    cluster.write(0, "/etc/web/more", "more", 3);
+    cluster.fails(DIRECTORY, json!({}), "no file was changed on any node").await;
+    fs::remove_file(&store).unwrap();
+    fs::rename(aside, store).unwrap();
+
+    cluster.fails(DIRECTORY, undo(), "takes back the one before").await;
+    assert_eq!(cluster.read(FILE), ["new"; 3]);
+    cluster.succeeds(DIRECTORY, json!({"undo": true, "force_flags": ["FORCE"]})).await;
+    assert_eq!(cluster.read(FILE), ["old"; 3]);
+}
+
+#[tokio::test]
+async fn an_edit_that_an_undo_has_brought_back_is_protected_again() {
+    let cluster = Cluster::start().await;
+    cluster.succeeds(FILE, json!({})).await;
+    cluster.write(1, FILE, "hotfix", 1);
+    cluster.write(0, FILE, "newer", 3);
+    cluster.succeeds(FILE, force()).await;
+    cluster.succeeds(FILE, undo()).await;
+    cluster.fails(FILE, json!({}), "was edited since the last copy").await;
+    assert_eq!(cluster.read(FILE), ["newer", "hotfix", "new"]);
+}

@@ -1,8 +1,8 @@
 //! `cluster copy` and `copy undo`: shows the changes on each node, asks, and has pcsd make them.
 
-use crate::Done;
 use crate::commands::{confirm, usage};
 use crate::context::Context;
+use crate::{Done, Failure};
 use rhapsody_rest as rest;
 use rhapsody_rest::copy::{CopyFiles, FileAction, FileChange};
 use rhapsody_text::printable;
@@ -43,6 +43,12 @@ fn change(context: &mut Context, paths: &[String], is_undo: bool) -> Done {
     }
     request.plan = Some(plan.plan);
     let copied = context.run(rest::CLUSTER_COPY, &request)?;
+    // pcsd takes a request that has nothing left to do for a repetition. Here another copy has come first.
+    if plan.changed && !copied.changed {
+        return Err(Failure::message(
+            "the files have changed since the plan was made, and nothing was copied",
+        ));
+    }
     for FileChange { node, path, kept_as, .. } in &copied.changes {
         if let Some(kept) = kept_as {
             context.line(printable::line(&format!("{node}: the replaced {path} is kept as {kept}")));

@@ -51,7 +51,8 @@ impl Plan {
         let mut notes = Vec::new();
         for root in &request.paths {
             notes.push(if request.undo {
-                Note { only: request.to.iter().cloned().collect(), ..plan.add_undo(root, listings) }
+                let sees_all = away.is_empty() && request.to.is_empty();
+                Note { only: request.to.iter().cloned().collect(), ..plan.add_undo(root, listings, sees_all) }
             } else {
                 plan.add_copy(root, source, request.delete, listings)
             });
@@ -175,14 +176,26 @@ impl Plan {
     }
 
     /// Takes back the last copy that has changed anything at or below `root`.
-    fn add_undo(&mut self, root: &str, listings: &Listings) -> Note {
+    fn add_undo(&mut self, root: &str, listings: &Listings, sees_all: bool) -> Note {
         let mut replaced: Vec<(&String, &String, &Previous)> = Vec::new();
         for (node, listing) in listings {
             let kept = listing.index.0.iter().filter(|(path, _)| is_within(path, root));
             replaced.extend(kept.filter_map(|(path, kept)| Some((node, path, kept.previous.as_ref()?))));
         }
-        let noted = self.known.0.iter().filter(|(path, _)| is_within(path, root)).map(|(_, note)| note.copy);
-        let copy = noted.chain(replaced.iter().map(|(.., previous)| previous.copy)).max().unwrap_or_default();
+        let notes = self.known.0.iter().filter(|(path, _)| is_within(path, root)).map(|(_, note)| note);
+        let noted = notes.max_by_key(|note| note.copy).cloned().unwrap_or_default();
+        let effective = replaced.iter().map(|(.., previous)| previous.copy).max().unwrap_or_default();
+        let mut copy = noted.copy.max(effective);
+        // Whoever takes back a failed copy may not know that it changed nothing, and may want to keep the one before.
+        if sees_all && !noted.is_undone && (1..noted.copy).contains(&effective) {
+            self.object(
+                "",
+                root,
+                "was not changed by its last copy, so this takes back the one before",
+                true,
+            );
+            copy = effective;
+        }
         if copy == 0 {
             self.object("", root, "has no previous version, because no copy has changed it", false);
         }

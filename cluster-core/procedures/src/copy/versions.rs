@@ -162,7 +162,10 @@ impl Index {
             } else if from.digest().is_some() && !kept.versions().any(|version| version.is_like(from)) {
                 kept.displaced = Some(from.clone());
             }
-            (kept.run, kept.left, kept.outgoing) = (work.run, to.clone(), Some(from.clone()));
+            // A node's own version counts as an edit again when an undo brings it back.
+            let is_own = previous.is_none() && kept.previous.as_ref().is_some_and(|previous| previous.is_own);
+            let left = if is_own { from } else { to };
+            (kept.run, kept.left, kept.outgoing) = (work.run, left.clone(), Some(from.clone()));
         }
         let bytes = |index: &Index| index.0.values().flat_map(Kept::versions).map(|kept| kept.bytes).sum();
         while (self.0.len() > KEPT_PATHS_MAX || KEPT_BYTES_MAX < bytes(self))
