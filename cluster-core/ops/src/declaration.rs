@@ -83,7 +83,8 @@ macro_rules! declaration {
             /// The fields of the request, at any depth, that are hidden when the request is shown again.
             pub secret: &'static [&'static str],
             /// The command as the log shows it, if its name is not what a user types. `{field}` stands for the value of
-            /// a field, and for a boolean it is the field's name, with `un` in front if it is false.
+            /// a field, and for a boolean it is the field's name, with `un` in front if it is false. What follows
+            /// ` | ` is shown instead if one of the fields before it is empty.
             pub words: Option<&'static str>,
             /// The field that names the resources which the command starts, stops, moves or cleans up. A token that is
             /// limited to those resources may run the command.

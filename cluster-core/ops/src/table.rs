@@ -248,7 +248,7 @@ changes! {
 
     CLUSTER_CIB_PUSH "rhapsody.cluster.cib_push" Full
         cluster::cib_push::run: cluster::cib_push::Request => bool
-        { effect: Cib, replaces_cib }, nothing;
+        { effect: Cib, replaces_cib, words: "cluster cib-push" }, nothing;
     CLUSTER_CIB_UPGRADE "rhapsody.cluster.cib_upgrade" Full
         cluster::cib_upgrade::run: cluster::cib_upgrade::Request => ()
         { effect: Cib }, nothing;
@@ -285,7 +285,7 @@ changes! {
         { effect: Cib }, nothing;
     CONSTRAINT_LOCATION_ADD "rhapsody.constraint.location_add" Write
         constraint::location::run: constraint::location::Request => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "constraint location {resource} {preferences}" }, nothing;
     CONSTRAINT_LOCATION_CREATE_WITH_RULE "constraint.location.create_with_rule" Write
         constraint::rule::create: constraint::rule::Request => ()
         { effect: Cib, words: "constraint location {resource_id} rule {rule}" }, nothing;
@@ -450,7 +450,7 @@ changes! {
         { effect: Cib }, |request, _| any(&request.resource_id);
     RESOURCE_UNGROUP "rhapsody.resource.ungroup" Write
         resource::unclone::ungroup: resource::unclone::UngroupRequest => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "resource group remove {group_id} {resource_ids} | resource ungroup {group_id}" }, nothing;
     RESOURCE_UNMANAGE "resource.unmanage" Write
         resource::switch::unmanage: resource::switch::ManageRequest => ()
         { effect: Cib }, nothing;

@@ -299,7 +299,7 @@ commands! {
     CLUSTER_REBOOT_RESUME "rhapsody.cluster.reboot_resume" Write: Nothing => () { effect: Action };
     CLUSTER_REBOOT_CANCEL "rhapsody.cluster.reboot_cancel" Write: Nothing => () { effect: Action };
     CLUSTER_REBOOT_COMMAND_ENDED "rhapsody.cluster.reboot_command_ended" Write:
-        rolling::CommandEnded => () { effect: Action };
+        rolling::CommandEnded => () { effect: Action, internal };
     CLUSTER_REBOOT_OBSTACLE "rhapsody.cluster.reboot_obstacle" Superuser:
         Nothing => Option<String> { effect: Internal };
     CLUSTER_REHEARSAL_PLAN "rhapsody.cluster.rehearsal_plan" Write:
@@ -348,7 +348,7 @@ commands! {
         preview::Request => preview::Preview { effect: Read, secret: &["params"], for_any_token };
     PERMISSIONS_LIST "rhapsody.permissions.list" Read: Nothing => permissions::Listed { effect: Read };
     PERMISSIONS_SET "rhapsody.permissions.set" Grant: permissions::Entry => ()
-        { effect: Action, alone, words: "permission set {type} {name} {allow}" };
+        { effect: Action, alone, words: "permission set {type} {name} {allow} | permission remove {type} {name}" };
     CORE_MEMBERS "rhapsody.core.members" Read: Nothing => state::Members { effect: Read };
 }
 

@@ -16,6 +16,7 @@ pub fn summarize(patch: &str) -> String {
     if patch.len() > PATCH_BYTES_MAX {
         return "many changes".to_owned();
     }
+    let patch = if patch.is_empty() { "<diff/>" } else { patch };
     let Ok(doc) = Document::parse(patch) else { return "nothing that is understood".to_owned() };
     let changes = || doc.children_named(doc.root(), "change");
     let creations = changes().filter(|change| doc.attr(*change, "operation") == Some("create"));
@@ -140,7 +141,7 @@ mod tests {
 
     #[test]
     fn a_patch_without_changes_is_a_new_version() {
-        assert_eq!(summarize("<diff/>"), "a new version");
+        assert_eq!([summarize("<diff/>"), summarize("")], ["a new version"; 2]);
     }
 
     #[test]

@@ -56,7 +56,7 @@ pub fn of_command(command: &Declaration, params: &Value, detail: Detail) -> Stri
         given.filter(|(_, value)| !command.replaces_cib || value.is_boolean()).collect();
     let writer = Writer { secret: command.secret, detail, parent: "", is_recipient: false };
     let mut words = Vec::new();
-    for word in template(command, &defaults).split(' ') {
+    for word in template(command, params, &defaults).split(' ') {
         let Some(name) = word.strip_prefix('{').and_then(|word| word.strip_suffix('}')) else {
             words.push(word.to_owned());
             continue;
@@ -83,9 +83,11 @@ pub fn of_command(command: &Declaration, params: &Value, detail: Detail) -> Stri
     format!("{}{}", printable::line(&line[..end]), if end < line.len() { "..." } else { "" })
 }
 
-fn template(command: &Declaration, defaults: &Value) -> String {
+fn template(command: &Declaration, params: &Value, defaults: &Value) -> String {
     if let Some(words) = command.words {
-        return words.to_owned();
+        let Some((full, other)) = words.split_once(" | ") else { return words.to_owned() };
+        let mut fields = full.split(' ').filter_map(|word| word.strip_prefix('{')?.strip_suffix('}'));
+        return if fields.any(|field| is_empty(&params[field])) { other } else { full }.to_owned();
     }
     let name = crate::commands::words(command.name());
     match defaults.as_object().and_then(|fields| fields.keys().next()) {
@@ -211,6 +213,16 @@ mod tests {
     fn a_request_reads_like_its_command_line() {
         for (command, params, expected) in [
             ("resource.disable", json!({"resource_or_tag_ids": ["shop", "db"]}), "resource disable shop db"),
+            (
+                "rhapsody.permissions.set",
+                json!({"type": "user", "name": "joe", "allow": []}),
+                "permission remove user joe",
+            ),
+            (
+                "rhapsody.resource.ungroup",
+                json!({"group_id": "shop", "resource_ids": ["db"]}),
+                "resource group remove shop db",
+            ),
             ("rhapsody.cluster.stop", json!({"all": true, "nodes": [], "wait": false}), "cluster stop --all"),
             (
                 "rhapsody.cluster.stop",
