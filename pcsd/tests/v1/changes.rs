@@ -63,6 +63,7 @@ async fn bad_requests_name_their_fault_and_change_nothing() {
     for (line, body, status, named) in [
         ("PUT /v1/nodes/n1", r#"{"standby": true, "stanby": true}"#, 422, "/stanby"),
         ("PATCH /v1/nodes/n1", r#"{"attributes": {"rack": 1.10}}"#, 422, "/attributes/rack"),
+        ("PUT /v1/config", r#"{"nodes": {"n1": {"attributes": {"w": 1.5}}}}"#, 422, "/nodes/n1/attributes/w"),
         ("PUT /v1/nodes/n9", "{}", 404, "n9"),
         ("PUT /v1/resources/r", "{}", 422, "/agent"),
         ("PUT /v1/groups/g", r#"{"members": ["ghost"]}"#, 422, "ghost"),

@@ -34,6 +34,7 @@ pub fn parse(call: &Call, route: &Route, run: Run, bytes: Bytes) -> Result<(Run,
     };
     vocabulary::translate(run.body, &call.id, &mut body)?;
     if let Err(problem) = validate(route, &body) {
+        let problem = vocabulary::fraction(run.body, &body).unwrap_or(problem);
         return if is_configuration { put_json_file(run, &body, problem) } else { Err(problem) };
     }
     match route.without_fields {

@@ -66,6 +66,24 @@ fn convert_to_text(value: &mut Value) {
     }
 }
 
+/// The error for the first fraction in an invalid body, which says more than the schema does.
+pub fn fraction(format: Body, body: &Value) -> Option<Problem> {
+    let pointer = find_fraction(body).filter(|_| !matches!(format, Body::Fields | Body::None))?;
+    let detail = "must be in quotes, because JSON does not tell 1.10 from 1.1".to_owned();
+    Some(Problem::from_field_errors(vec![FieldError { pointer, detail }]))
+}
+
+fn find_fraction(value: &Value) -> Option<String> {
+    let below = |name: &str, inner: &Value| {
+        Some(format!("/{}{}", name.replace('~', "~0").replace('/', "~1"), find_fraction(inner)?))
+    };
+    match value {
+        Value::Array(items) => items.iter().enumerate().find_map(|(n, item)| below(&n.to_string(), item)),
+        Value::Object(fields) => fields.iter().find_map(|(name, field)| below(name, field)),
+        _ => value.is_f64().then(String::new),
+    }
+}
+
 fn translate_level(fields: &mut Map<String, Value>) -> Result<(), Problem> {
     if let Some(level) = fields.shift_remove("level") {
         set_once(fields, "level", "index", level)?;
