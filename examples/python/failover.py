@@ -13,7 +13,12 @@ from typing import TypeVar
 
 from rhapsody_client import AuthenticatedClient, models
 from rhapsody_client.api.nodes import fence_node, get_node
-from rhapsody_client.api.resources import delete_resource, get_resource, move_resource, put_resource
+from rhapsody_client.api.resources import (
+    delete_resource,
+    get_resource,
+    move_resource,
+    put_resource,
+)
 
 T = TypeVar("T")
 
