@@ -20,11 +20,10 @@ fn compare(conf: &Conf, cib: &Cib) -> Vec<Warning> {
     absent.retain(|node| !listed.is_empty() && !has("uname", &node.name) && !has("id", &node.id.to_string()));
     let warning = |name: &str| {
         let text = format!(
-            "The addition of {name} is not finished: its vote is expected, but it has not joined; allow its links \
-             in the firewalls and run 'rhapsody cluster start {name}' to finish it, or \
-             'rhapsody cluster node remove {name} --skip-offline' to abandon it"
+            "Node {name} was added and its vote is expected, but it has not joined; open the links' ports and run \
+             'rhapsody cluster start {name}', or run 'rhapsody cluster node remove {name} --skip-offline'"
         );
-        Warning { code: "PROCEDURE_UNFINISHED", text: rhapsody_text::printable::line(&text).into_owned() }
+        Warning { code: "NODE_NOT_JOINED", text: rhapsody_text::printable::line(&text).into_owned() }
     };
     absent.iter().map(|node| warning(&node.name)).collect()
 }
@@ -43,6 +42,6 @@ mod tests {
         };
         assert!(warnings("").is_empty());
         let found = warnings("<node id='7' uname='n1'/><node id='2' uname='other'/>");
-        assert!(found.len() == 1 && found[0].text.starts_with("The addition of n3 is not finished"));
+        assert!(found.len() == 1 && found[0].text.starts_with("Node n3 was added"));
     }
 }
