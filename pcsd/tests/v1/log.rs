@@ -53,7 +53,7 @@ async fn a_change_has_its_values_and_no_secret() {
         [
             "User hacluster changed the configuration with 'node attribute n1 rack=7 password=****' from 127.0.0.1.",
             "User hacluster ran 'node attribute absent rack=... pasword=...' from 127.0.0.1, which failed.",
-            "User hacluster changed the configuration with 'cluster cib push' from 127.0.0.1: \
+            "User hacluster changed the configuration with 'cluster cib-push' from 127.0.0.1: \
              rack=8 set on node 1, password=**** set on node 1.",
         ]
     );
