@@ -57,7 +57,7 @@ fn the_tutorial_works_as_printed_and_monitoring_follows_the_cluster() {
     );
     assert!(out.contains("Move vip ( n2 -> ") && out.contains("event: failover"), "{out}");
     c.shows("n1", "rhapsody log", &["User token:tutorial changed the configuration"]);
-    c.shows("n3", "rhapsody token list", &["tutorial: write, created by root"]);
+    c.shows("n3", "rhapsody token list", &["tutorial: write, created by hacluster"]);
 
     let api =
         Api { cluster: &c, token: c.ok("n3", "rhapsody token create test scope=full").trim().to_owned() };
