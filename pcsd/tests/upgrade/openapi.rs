@@ -100,13 +100,7 @@ impl<'a> Comparison<'a> {
 
 fn breaks(old: &Value, new: &Value) -> BTreeSet<String> {
     let mut comparison = Comparison { old, new, seen: BTreeSet::new(), breaks: BTreeSet::new() };
-    // Earlier documents listed the internal commands. Their routes are still served.
-    let is_internal = |path: &str| {
-        path.strip_prefix("/v1/commands/")
-            .and_then(rhapsody_rest::declaration)
-            .is_some_and(|command| command.internal)
-    };
-    for (path, methods) in fields(&old["paths"]).filter(|(path, _)| !is_internal(path)) {
+    for (path, methods) in fields(&old["paths"]) {
         for (method, operation) in fields(methods) {
             comparison.operation(&format!("{method} {path}"), operation, &new["paths"][path][method]);
         }
@@ -114,10 +108,12 @@ fn breaks(old: &Value, new: &Value) -> BTreeSet<String> {
     comparison.breaks
 }
 
-#[test]
-fn the_document_offers_all_that_each_release_did() {
+#[tokio::test]
+async fn the_document_offers_all_that_each_release_did() {
     let of_release = |name| super::read_json(super::fixture(name).join("openapi.json"));
-    let mut new: Value = serde_json::from_str(include_str!("../../../docs/openapi.json")).unwrap();
+    let pcsd = crate::common::Pcsd::start();
+    let served = crate::common::client().get(pcsd.url("/openapi.json")).send().await.unwrap();
+    let mut new: Value = serde_json::from_str(&served.text().await.unwrap()).unwrap();
     for name in ["c8ab2d3", "0.2.0", "0.3.0"] {
         assert_eq!(breaks(&of_release(name), &new), BTreeSet::new(), "{name}");
     }

@@ -22,7 +22,7 @@ async fn every_route_refuses_expired_revoked_and_under_scoped_tokens() {
         assert!(Instant::now() < deadline, "the token does not expire");
         tokio::time::sleep(Duration::from_millis(50)).await;
     }
-    let (document, mut public) = (admin.call("GET /openapi.json").await.1, Vec::new());
+    let (document, mut public) = (admin.call("GET /v1/openapi.json").await.1, Vec::new());
     for (path, methods) in document["paths"].as_object().unwrap() {
         for (method, operation) in methods.as_object().unwrap() {
             let lowest_scope = match operation["x-permission"].as_str() {
@@ -50,7 +50,15 @@ async fn every_route_refuses_expired_revoked_and_under_scoped_tokens() {
     }
     assert_eq!(
         public,
-        ["/v1/login", "/health", "/v1/resources/{id}/health", "/openapi.json", "/docs", "/remote/auth"]
+        [
+            "/v1/login",
+            "/health",
+            "/v1/resources/{id}/health",
+            "/v1/openapi.json",
+            "/openapi.json",
+            "/docs",
+            "/remote/auth"
+        ]
     );
     assert_eq!(scoped[2].send("POST /v1/commands/rhapsody.token.sync", json!({"records": []})).await.0, 403);
     for (api, status) in [(&expired, 401), (&revoked, 401), (&scoped[1], 403)] {
@@ -76,7 +84,7 @@ async fn a_login_gives_a_token_only_for_the_right_password() {
 async fn internal_commands_are_served_but_not_described() {
     let pcsd = Pcsd::start();
     let admin = Api::superuser(&pcsd).await;
-    let document = admin.call("GET /openapi.json").await.1;
+    let document = admin.call("GET /v1/openapi.json").await.1;
     let internal = rhapsody_rest::COMMANDS.iter().map(|row| row.signature).chain(rhapsody_ops::signatures());
     for command in internal.filter(|command| rhapsody_rest::declaration(command.name).unwrap().internal) {
         let path = format!("/v1/commands/{}", command.name);

@@ -139,7 +139,7 @@ fn quoted_after<'a>(source: &'a str, marker: &str) -> Vec<&'a str> {
 async fn every_route_is_refused_unless_it_shows_the_status_or_operates_the_resource() {
     let Site { limited, admin, core: _core, _pcsd } = site().await;
     let mut routes = Vec::new();
-    for (path, methods) in admin.call("GET /openapi.json").await.1["paths"].as_object().unwrap() {
+    for (path, methods) in admin.call("GET /v1/openapi.json").await.1["paths"].as_object().unwrap() {
         let protected = methods.as_object().unwrap().iter().filter(|(_, it)| it["security"] != json!([]));
         routes.extend(protected.map(|(method, _)| format!("{} {path}", method.to_uppercase())));
     }

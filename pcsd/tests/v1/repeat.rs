@@ -30,7 +30,7 @@ fn is_instance_of(template: &str, path: &str) -> bool {
 #[tokio::test]
 async fn every_change_is_tested_or_says_that_it_needs_a_key() {
     let pcsd = Pcsd::start();
-    let document = Api::superuser(&pcsd).await.call("GET /openapi.json").await.1;
+    let document = Api::superuser(&pcsd).await.call("GET /v1/openapi.json").await.1;
     let mut untested = Vec::new();
     for (template, methods) in document["paths"].as_object().unwrap() {
         for (method, operation) in methods.as_object().unwrap().iter().filter(|(method, _)| *method != "get")

@@ -71,7 +71,7 @@ fn render_page(document: &Value) -> Markup {
                 nav {
                     @for tag in by_tag.keys() { a href={ "#" (tag) } { (tag) } }
                     a href="#schemas" { "schemas" }
-                    a href="/openapi.json" { "openapi.json" }
+                    a href="/v1/openapi.json" { "openapi.json" }
                 }
                 @for (tag, operations) in &by_tag {
                     h2 id=(tag) { (tag) }

@@ -21,6 +21,12 @@ pub async fn serve(call: Call) -> HandlerResult {
     Ok(call.reply(200, JSON, TEXT.as_str().into()))
 }
 
+/// Released clients were generated from this address, so it keeps the internal commands, and marks them.
+pub async fn serve_with_internal(call: Call) -> HandlerResult {
+    static TEXT: LazyLock<String> = LazyLock::new(|| format_json(&describe(|_| true), 0) + "\n");
+    Ok(call.reply(200, JSON, TEXT.as_str().into()))
+}
+
 /// The document with one line for each operation and schema, which keeps it short and its diffs local.
 fn text() -> String {
     format_json(&document(), 0) + "\n"
@@ -40,9 +46,13 @@ fn format_json(value: &Value, depth: usize) -> String {
 }
 
 pub fn document() -> Value {
+    describe(|route| !route.is_internal)
+}
+
+fn describe(is_listed: fn(&Route) -> bool) -> Value {
     let generator = &mut schema::generator();
     let mut paths = json!({});
-    for route in table::ROUTES.iter().filter(|route| !route.is_internal) {
+    for route in table::ROUTES.iter().filter(|route| is_listed(route)) {
         paths[&route.path][route.method.as_str().to_lowercase()] = operation(route, generator);
     }
     paths["/remote/auth"] = json!({"post": pcs_login()});
@@ -102,6 +112,9 @@ fn operation(route: &Route, generator: &mut SchemaGenerator) -> Value {
     let tag = route.path.strip_prefix("/v1/").and_then(|path| path.split('/').next()).unwrap_or("service");
     let mut operation =
         json!({"operationId": route.name, "summary": route.summary, "tags": [tag], "parameters": parameters});
+    if route.is_internal {
+        (operation["x-internal"], operation["tags"]) = (true.into(), json!(["internal"]));
+    }
     match route.access {
         Access::Needs(permission) => {
             operation["x-permission"] = json!(format!("{permission:?}").to_lowercase())
@@ -283,6 +296,7 @@ fn only_values_whose_type_depends_on_another_field_are_any_json() {
     let mut found = Vec::new();
     find_untyped(&document(), "", false, &mut found);
     let expected = [
+        "/paths//v1/openapi.json/get/responses/200/content/application/json/schema/additionalProperties",
         "/paths//openapi.json/get/responses/200/content/application/json/schema/additionalProperties",
         "/paths//v1/commands/rhapsody.preview/post/requestBody/content/application/json/schema/properties/params\
          /additionalProperties",

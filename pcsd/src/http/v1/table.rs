@@ -288,8 +288,10 @@ fn other_routes() -> Vec<Route> {
             serve!(health::resource, JSON, health::HealthCheck), public(), with(query::ROLE);
         GET "/metrics" get_metrics "Metrics for Prometheus":
             serve!(metrics::serve, metrics::CONTENT_TYPE, String);
-        GET "/openapi.json" get_openapi "The OpenAPI document":
+        GET "/v1/openapi.json" get_v1_openapi "The OpenAPI document":
             serve!(openapi::serve, JSON, Map<String, Value>), public();
+        GET "/openapi.json" get_openapi "The OpenAPI document with the nodes' internal commands":
+            serve!(openapi::serve_with_internal, JSON, Map<String, Value>), public();
         GET "/docs" get_docs "The OpenAPI document as a page":
             serve!(docs_page::serve, HTML, String), public();
     }
