@@ -5,7 +5,7 @@ use super::runner::index;
 use super::site::{Site, sleep, until, with};
 use super::{checks, steps};
 use futures_util::future::join_all;
-use rhapsody_procedures::{Claim, records};
+use rhapsody_procedures::{Claim, View, records};
 
 /// The time for everything that needs no administrator. It includes the timeouts of a rolling reboot's steps.
 const SETTLE_MS: u64 = 400_000;
@@ -84,6 +84,14 @@ fn start_all(site: &mut Site) -> bool {
 fn advice(site: &mut Site) -> Option<Line> {
     let members = checks::members(site);
     if let Some(record) = members.iter().find_map(|m| site.hosts[*m].entry.record.clone()) {
+        // The status names both commands. A refusal that blames a drain tells which of them comes first.
+        let refusal = site.reports.last().filter(|report| report.is_error());
+        if refusal.is_some_and(|report| report.message.message.ends_with(" is drained"))
+            && let Some(line) =
+                members.iter().find_map(|m| site.view(*m)).and_then(|view| end_of_drain(&view))
+        {
+            return Some(line);
+        }
         return Some(Line::Begin(record.kind, record.nodes.first().map_or(0, |node| index(node))));
     }
     let view = members.iter().find_map(|m| site.view(*m))?;
@@ -94,6 +102,10 @@ fn advice(site: &mut Site) -> Option<Line> {
             Line::CancelReboot
         });
     }
+    end_of_drain(&view)
+}
+
+fn end_of_drain(view: &View) -> Option<Line> {
     let drained =
         records::warnings(&view.cib).into_iter().find(|warning| warning.text.contains("node return"))?;
     Some(Line::Return(index(drained.text.split(' ').next()?)))

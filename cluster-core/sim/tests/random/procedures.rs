@@ -66,6 +66,13 @@ fn procedures_survive_a_fault_at_any_step() {
     }
 }
 
+/// A drain begins beside an interrupted addition, which may then be finished only after the node's return.
+#[test]
+fn an_addition_that_a_drain_holds_up_can_be_finished() {
+    let report = run(8_800_142, None, false);
+    assert!(report.violations.is_empty(), "{:?}", report.violations);
+}
+
 #[test]
 fn a_seed_gives_one_run() {
     for seed in 1..=4 {
