@@ -100,9 +100,8 @@ def outdated_preview(page: Page, lab: Lab) -> None:
     press(page.locator("#problems"), "End standby")
     confirm(page, "End standby")
     page.goto("/ui/changes")
-    # Pacemaker's log names no users.
-    users = "User hacluster .*User root [^.]*" if ENGINE == "embedded" else ""
-    expect(page.locator(".log")).to_contain_text(re.compile(f"{users}location-vip"))
+    changes = "User hacluster .*'node standby n2'.*User root [^.]*'constraint location vip"
+    expect(page.locator(".log")).to_contain_text(re.compile(changes))
     audit(page)
 
 
