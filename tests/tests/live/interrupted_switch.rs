@@ -101,12 +101,16 @@ fn changes_and_leased_tickets_do_not_meet_a_switch() {
 fn lose_a_node(c: &Cluster, step: usize, engine: &str, final_engine: &str) {
     interrupt(c, engine, step);
     c.must(&["crash", "n2"]);
-    // Until the node has left the membership, it does not count as dead. If the kill came after the end of maintenance
-    // mode, the new engine fences the node itself.
+    // Until the node has left the membership, it does not count as dead. If the kill came before or after maintenance
+    // mode, the running engine fences the node itself.
     until("n2 counts as dead, or is back", Duration::from_secs(60), || {
         let plan = c.on("n1", &format!("{SWITCH} {final_engine} --dry-run")).all();
         let is_back = || c.on("n1", "rhapsody pcsd status").all().contains("n2: Online");
-        if plan.contains("will be fenced") || (step == LAST_STEP && is_back()) { Ok(()) } else { Err(plan) }
+        if plan.contains("will be fenced") || ([1, LAST_STEP].contains(&step) && is_back()) {
+            Ok(())
+        } else {
+            Err(plan)
+        }
     });
     c.ok("n1", &format!("{SWITCH} {final_engine}"));
     c.see("n1", "the service is back", 120, |v| v.running("app").len() == 1);
