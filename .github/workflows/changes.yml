@@ -24,11 +24,11 @@ jobs:
     timeout-minutes: 60
     container:
       # The tests need root on Debian 12. Rust is pinned, because each release of clippy adds warnings.
-      image: rust:1.95-bookworm
+      image: rust:1.95.0-bookworm
       # Labs create namespaces and cgroups, leave orphans for init to reap, and mount overlays below /var/tmp.
       options: --privileged --init --volume /var/tmp
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
           persist-credentials: false
       # The checkout belongs to the runner's user, and git refuses another user's repository.
@@ -36,7 +36,7 @@ jobs:
       - run: rustup component add clippy rustfmt
       # The Makefile and tests/book pin the versions of cargo-deny and mdBook.
       - if: matrix.target != 'test'
-        uses: actions/cache@v4
+        uses: actions/cache@5a3ec84eff668545956fd18022155c47e93e2684 # v4.2.3
         with:
           path: target/tools
           key: tools-${{ matrix.target }}-${{ hashFiles('Makefile', 'tests/book') }}

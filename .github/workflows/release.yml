@@ -14,12 +14,12 @@ jobs:
   build:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
-    container: rust:1.95-bookworm
+    container: rust:1.95.0-bookworm
     defaults:
       run:
         shell: bash
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
           persist-credentials: false
       # The checkout belongs to the runner's user, and the packages take their date from git.
@@ -34,7 +34,7 @@ jobs:
       - run: make dist
         env:
           MAINTAINER: ${{ vars.MAINTAINER }}
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
         with:
           name: dist
           path: target/dist
@@ -48,7 +48,7 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@d3f86a106a0bac45b974a628896c90dbdf5c8093 # v4
         with:
           name: dist
       - run: sha256sum --check SHA256SUMS
