@@ -16,7 +16,8 @@ use rhapsody_ops::plan::{self, Plan, Wanted};
 use rhapsody_ops::work::NodeNames;
 use serde_json::Value;
 use std::cell::OnceCell;
-use std::io::{self, ErrorKind};
+use std::fs::File;
+use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
 /// A CIB in this process, which may belong to a file.
@@ -185,9 +186,10 @@ impl FileTarget {
     /// Returns the file's text if it has changed since it was read. Anything but a regular file, such as a pipe, counts
     /// as unchanged.
     fn text_if_changed(&self) -> Result<Option<String>, Failure> {
-        if !self.path.is_file() {
+        if !self.path.is_file() || self.last_text.as_ref().is_some_and(|text| has_content(&self.path, text)) {
             return Ok(None);
         }
+        // Other bytes can still be the same text, in another encoding.
         let current = text_file::read(&self.path).map_err(|error| read_failure(&self.path, &error))?;
         Ok(Some(current).filter(|current| Some(current) != self.last_text.as_ref()))
     }
@@ -197,6 +199,19 @@ impl FileTarget {
             Failure::Message(format!("unable to write the CIB file '{}': {error}", self.path.display()))
         })
     }
+}
+
+/// Returns whether the file can be read and has exactly the bytes of `text`. It is read in pieces, because the page
+/// faults for another copy of a large CIB cost more than the comparison.
+fn has_content(path: &Path, text: &str) -> bool {
+    const PIECE_BYTES: usize = 32 << 10;
+    let Ok(mut file) = File::open(path) else { return false };
+    let mut buffer = vec![0; text.len().min(PIECE_BYTES)];
+    let begins_with_text = text.as_bytes().chunks(PIECE_BYTES).all(|expected| {
+        let piece = &mut buffer[..expected.len()];
+        file.read_exact(piece).is_ok() && piece == expected
+    });
+    begins_with_text && matches!(file.read(&mut [0]), Ok(0))
 }
 
 /// Returns whether `path` names a file in an existing directory.
@@ -235,5 +250,20 @@ fn corosync_nodes() -> Vec<NodeNames> {
     match target_conf::of_this_host() {
         Ok(Some(conf)) => target_conf::node_names(&conf),
         Ok(None) | Err(_) => Vec::new(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_change_at_the_end_of_a_large_file_is_noticed() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let start = "x".repeat(100_000);
+        std::fs::write(&file, format!("{start}a")).unwrap();
+        for (end, is_same) in [("a", true), ("b", false), ("", false), ("ab", false)] {
+            assert_eq!(has_content(file.path(), &format!("{start}{end}")), is_same, "{end}");
+        }
     }
 }
