@@ -35,6 +35,7 @@ class Recipe:
         for first_line, script in blocks:
             check(first_line.startswith("# on "), f"a block of '{title}' does not name its nodes")
             script = script.replace("-u hacluster", "-u hacluster -p rhapsody").replace("YOUR-DISK", "virtio-data")
+            script = script.replace("YOUR-LUN", "wwn-0x60014050000000000000000000000001")
             self.site.run_on([self.site.guests[name] for name in first_line.split()[2:]], script)
         self.skipped.discard(title)
 
