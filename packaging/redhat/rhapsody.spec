@@ -42,6 +42,9 @@ cp -a %{stage}/files/. %{buildroot}
 
 %post
 /usr/lib/rhapsody/adapt '' /usr
+if [ -e /usr/local/lib/systemd/system/rhapsody-core.service ]; then
+  echo "An installation without a package takes precedence over this one. See /usr/share/doc/rhapsody/docs/install.md."
+fi
 if [ "$1" = 1 ]; then
   /usr/lib/rhapsody/settle /usr || :
 elif [ -d /run/systemd/system ]; then
