@@ -107,6 +107,10 @@ impl Context {
     /// Returns whether the copy differs from the original in more than its version.
     pub fn has_changed(&self) -> bool {
         self.held().is_some_and(|(before, after)| {
+            // Most changes add or remove elements, and counting those needs no copy.
+            if before.descendants(before.root()).count() != after.descendants(after.root()).count() {
+                return true;
+            }
             let mut after = after.clone();
             after.set_version(before.version());
             after.to_xml() != before.to_xml()

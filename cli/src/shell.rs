@@ -74,6 +74,7 @@ impl<'a> Reader<'a> {
             '$' if self.text[offset..].starts_with("$'") => self.read_dollar_quoted(offset)?,
             '\'' | '"' => self.read_quoted(ch).ok_or_else(|| self.unclosed_quote_message(offset, ch))?,
             _ if ch.is_whitespace() => self.end_word(),
+            _ if ch.is_ascii() => self.current_word().push(ch),
             _ => self.push_unquoted(offset, ch)?,
         }
         Ok(())

@@ -133,6 +133,7 @@ fn split_words(command: &str, mut warn: impl FnMut(Problem)) -> Result<Vec<Word>
                 text.push_str(&quoted);
             }
             '\\' => text.extend(chars.next().map(|(_, escaped)| escaped)),
+            _ if c.is_ascii() => text.push(c),
             _ => {
                 match typography::in_word(text, c) {
                     Some(Finding::Error(message)) => return Err(Problem { offset, message }),
