@@ -141,9 +141,10 @@ test-console: programs
 screenshots: programs
 	@tests/console/run screenshots $(BIN) target/screenshots
 
-bench: build
-	$(CARGO) build --release --workspace --bin bench
-	@tests/bench $(RELEASE) '$(SHARED)'
+# Measures the programs of `make dist`, or those in PROGRAMS=DIR. The harness needs no link-time optimisation.
+bench:
+	CARGO_PROFILE_RELEASE_LTO=off $(CARGO) build --release --target-dir target/bench -p rhapsody-tests --bin bench
+	@programs=$(or $(PROGRAMS),$$(packaging/portable-build)) && tests/bench target/bench/release/bench "$$programs" '$(SHARED)'
 
 conformance: programs
 	@tests/conformance $(BIN) '$(SHARED)'

@@ -20,11 +20,17 @@ pub struct Site<'a> {
 impl<'a> Site<'a> {
     /// Configures, enables and starts the installed stack on all nodes, without waiting for them to form a cluster.
     pub fn start(lab: &'a Cluster, token_ms: u32) -> Site<'a> {
+        // Corosync would add 650 ms to the token for the third node.
+        Site::start_with_totem(lab, &format!("token: {token_ms}\ntoken_coefficient: 0\n"))
+    }
+
+    /// Like `start`, with these lines in the `totem` section instead of a token timeout.
+    pub fn start_with_totem(lab: &'a Cluster, totem: &str) -> Site<'a> {
         let key = lab.ok("n1", "head -c 192 /dev/urandom | base64 -w0");
         lab.on_each(|node| {
             lab.ok(node, "install -D -m 400 /dev/null /etc/corosync/authkey");
             lab.write(node, "/etc/corosync/authkey", &key);
-            lab.write(node, "/etc/corosync/corosync.conf", corosync_conf(lab, token_ms));
+            lab.write(node, "/etc/corosync/corosync.conf", corosync_conf(lab, totem));
             lab.ok(node, "systemctl enable --now corosync pacemaker");
         });
         Site { lab }
@@ -68,11 +74,28 @@ impl<'a> Site<'a> {
     /// `connect_timeout` overrides that of the client.
     pub fn in_turn(&self, connect_timeout: Option<Duration>, step: impl Fn(&str)) -> Outage {
         let visitor = self.start_visitor(connect_timeout.unwrap_or(CONNECT_TIMEOUT));
+        self.step_through_nodes(step);
+        visitor.finish()
+    }
+
+    /// Like `in_turn`, in maintenance mode. The outage includes entering and leaving that mode.
+    pub fn in_turn_under_maintenance(&self, step: impl Fn(&str)) -> Outage {
+        let set_maintenance = |is_on: bool| {
+            self.lab.ok("n1", &format!("crm_attribute --name maintenance-mode --update {is_on}"));
+            self.settled();
+        };
+        let visitor = self.start_visitor(CONNECT_TIMEOUT);
+        set_maintenance(true);
+        self.step_through_nodes(step);
+        set_maintenance(false);
+        visitor.finish()
+    }
+
+    fn step_through_nodes(&self, step: impl Fn(&str)) {
         for node in self.lab.nodes() {
             step(node);
             self.settled();
         }
-        visitor.finish()
     }
 
     /// Whether any node's history has a fencing, even a failed one.
@@ -125,7 +148,8 @@ impl<'a> Site<'a> {
     fn checked_view(&self, node: &str, check: &impl Fn(&View) -> bool) -> Result<View, String> {
         let output = self.lab.on(node, "timeout 10 crm_mon -1 --output-as=xml");
         // Rhapsody shows a node that is detached for an upgrade as in maintenance.
-        let is_complete = output.code == 0 && !output.stdout.contains(" maintenance=\"true\"");
+        let is_detached = |tag: &str| tag.starts_with("node ") && tag.contains(" maintenance=\"true\"");
+        let is_complete = output.code == 0 && !output.stdout.split('<').any(is_detached);
         match View::read(&output.stdout) {
             Ok(view) if is_complete && check(&view) => Ok(view),
             _ => Err(output.all()),
@@ -133,15 +157,14 @@ impl<'a> Site<'a> {
     }
 }
 
-/// Builds corosync.conf. Without `token_coefficient: 0`, Corosync would add 650 ms to the token for the third node.
-fn corosync_conf(lab: &Cluster, token_ms: u32) -> String {
+fn corosync_conf(lab: &Cluster, totem: &str) -> String {
     let node_section = |(name, id): (&String, u32)| {
         format!("node {{\nring0_addr: {}\nname: {name}\nnodeid: {id}\n}}\n", lab.address(name))
     };
     let nodes: String = lab.nodes().iter().zip(1..).map(node_section).collect();
     format!(
         "totem {{\nversion: 2\ncluster_name: web\ntransport: knet\n\
-         crypto_cipher: aes256\ncrypto_hash: sha256\ntoken: {token_ms}\ntoken_coefficient: 0\n}}\n\
+         crypto_cipher: aes256\ncrypto_hash: sha256\n{totem}}}\n\
          nodelist {{\n{nodes}}}\n\
          quorum {{\nprovider: corosync_votequorum\n}}\nlogging {{\nto_syslog: yes\n}}\n"
     )

@@ -1,5 +1,6 @@
 //! Compares the API with the original pcsd. wrk loads n1 of a three-node cluster from the lab's client, over TLS.
 
+use crate::options::wants_peer;
 use crate::table::Table;
 use rhapsody_tests::{Cluster, bin_dir, has, tree};
 use std::path::{Path, PathBuf};
@@ -27,7 +28,11 @@ pub fn measure(table: &mut Table, runs: usize) {
     if !has("wrk") {
         return;
     }
-    let peer = if Path::new("/usr/sbin/pcsd").exists() { measure_peer(runs) } else { PeerRates::default() };
+    let peer = if wants_peer() && Path::new("/usr/sbin/pcsd").exists() {
+        measure_peer(runs)
+    } else {
+        PeerRates::default()
+    };
     let ours = Server::start_ours(&bin_dir().join("rhapsody"));
     add_rates(table, runs, &ours, peer);
     add_latencies(table, runs, &ours);
@@ -84,8 +89,9 @@ fn add_rates(table: &mut Table, runs: usize, ours: &Server, peer: PeerRates) {
 
 fn add_latencies(table: &mut Table, runs: usize, ours: &Server) {
     // The first requests are slow, because they wait while the other connections are set up. In a short run they are
-    // numerous enough to determine the 99th percentile, so only the long run has a target.
-    for (seconds, target) in [(30, "< 10 ms"), (3, "")] {
+    // numerous enough to determine the 99th percentile, so only the long run has a target. It has so many
+    // requests that it is not repeated.
+    for (seconds, runs, target) in [(30, 1, "< 10 ms"), (3, runs, "")] {
         let load = Load { seconds, ..HEAVY_LOAD };
         let p99_ms = (0..runs).map(|_| ours.run_wrk("/v1/cluster", load).p99_ms).collect();
         let label =
@@ -137,7 +143,7 @@ impl Server {
     fn start_ours(program: &Path) -> Server {
         let lab = Cluster::boot_from(program, "api-bench", 3, &[]);
         lab.authenticate();
-        lab.set_up("linuxha", &["totem", "token=10000"]);
+        lab.ok("n1", &format!("rhapsody cluster setup bench {}", lab.hosts()));
         lab.ok("n1", "rhapsody cluster start --all --wait=60");
         add_resources(&lab);
         let token = lab.ok("n1", "rhapsody token create bench");
@@ -154,10 +160,7 @@ impl Server {
         }
         let hosts = lab.hosts();
         lab.ok("n1", &format!("pcs host auth {hosts} -u hacluster -p rhapsody"));
-        lab.ok(
-            "n1",
-            &format!("pcs cluster setup bench {hosts} totem token=10000 --force --start --wait=300"),
-        );
+        lab.ok("n1", &format!("pcs cluster setup bench {hosts} --force --start --wait=300"));
         add_resources(&lab);
         let token =
             lab.ok("n1", &format!("curl -sk {URL}/remote/auth -d username=hacluster -d password=rhapsody"));

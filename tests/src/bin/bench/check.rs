@@ -1,9 +1,10 @@
 //! Measures `cluster check`: on a file beside `crm_simulate` and `pcs status`, and as pcsd's background task.
 
 use crate::clusters::{self, History, Size};
+use crate::options::wants_peer;
 use crate::process::{PCS, processor_ms, wall_ms};
 use crate::table::Table;
-use crate::temp;
+use crate::{FILE_RUNS_FACTOR, temp};
 use rhapsody_tests::{Cluster, bin_dir};
 use std::path::Path;
 use std::process::Command;
@@ -28,7 +29,8 @@ fn compare_with_crm_simulate(table: &mut Table, runs: usize, file: &Path) {
     write_running_cluster(file, Size { nodes: 16, primitives: 1000 });
     let ours = check_processor_ms(file, runs);
     let path: &str = &file.to_string_lossy();
-    let peer = processor_ms(Path::new("crm_simulate"), &["-S", "-x", path, "--node-fail", "node01"]);
+    let simulate = || processor_ms(Path::new("crm_simulate"), &["-S", "-x", path, "--node-fail", "node01"]);
+    let peer = wants_peer().then(simulate).flatten();
     let label = "cluster check, each of 16 nodes with 1000 resources; crm_simulate, one node";
     table.add(label, "ms", "ratio 1", ours, Vec::from_iter(peer));
 }
@@ -38,14 +40,15 @@ fn compare_with_pcs_status(table: &mut Table, runs: usize, file: &Path) {
     write_running_cluster(file, Size { nodes: 3, primitives: 30 });
     let mut check = Command::new(bin_dir().join("rhapsody"));
     check.arg("-f").arg(file).args(["cluster", "check"]);
-    let ours = (0..runs).filter_map(|_| wall_ms(&mut check)).collect();
+    let ours = (0..runs * FILE_RUNS_FACTOR).filter_map(|_| wall_ms(&mut check)).collect();
 
     // pcs refuses a CIB file without a corosync.conf.
     let conf = file.with_extension("conf");
     temp::write(&conf, "totem {\n  cluster_name: bench\n}\n");
     let mut status = Command::new(PCS);
     status.arg("-f").arg(file).arg("--corosync_conf").arg(&conf).arg("status");
-    let peer = (0..runs).filter_map(|_| wall_ms(&mut status)).collect();
+    let peer_runs = if wants_peer() { runs } else { 0 };
+    let peer = (0..peer_runs).filter_map(|_| wall_ms(&mut status)).collect();
     let _ = std::fs::remove_file(&conf);
 
     let label = "cluster check, all failures of 3 nodes with 30 resources; pcs status";

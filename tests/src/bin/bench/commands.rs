@@ -1,5 +1,6 @@
 //! Compares commands on a file with 300 resources with pcs. Each time covers the whole process, from exec to exit.
 
+use crate::options::wants_peer;
 use crate::process::{PCS, wall_ms};
 use crate::table::Table;
 use crate::temp;
@@ -44,11 +45,17 @@ pub fn measure(table: &mut Table, runs: usize) {
     let (rhapsody, pcs) = (bin_dir().join("rhapsody"), Path::new(PCS));
     let cib = cib();
     // pcs is much slower, so it gets fewer runs.
-    let peer_runs = (runs / 20).max(2);
+    let peer_runs = (runs / 20).max(1);
     for line in COMMANDS {
+        // The first run fills caches and is not counted. Those of pcs are filled by the commands on the empty file.
+        times_ms(&rhapsody, &file, &cib, line, 1);
         let ours = times_ms(&rhapsody, &file, &cib, line, runs);
         assert!(!ours.is_empty(), "{line}");
-        let peer = if pcs.exists() { times_ms(pcs, &file, &cib, line, peer_runs) } else { Vec::new() };
+        let peer = if wants_peer() && pcs.exists() {
+            times_ms(pcs, &file, &cib, line, peer_runs)
+        } else {
+            Vec::new()
+        };
         table.add(&format!("-f FILE {line}, {RESOURCES} resources"), "ms", "10 ms, 0.025", ours, peer);
     }
     let _ = std::fs::remove_file(file);
@@ -59,15 +66,12 @@ fn times_ms(program: &Path, file: &Path, cib: &str, line: &str, runs: usize) -> 
     let mut command = Command::new(program);
     command.arg("-f").arg(file).args(line.split(' ')).stdin(Stdio::null());
     let mut times = Vec::new();
-    for run in 0..=runs {
+    for _ in 0..runs {
         temp::write(file, cib);
         let Some(ms) = wall_ms(&mut command) else {
             return Vec::new();
         };
-        // The first run fills caches and is not counted.
-        if run > 0 {
-            times.push(ms);
-        }
+        times.push(ms);
     }
     times
 }

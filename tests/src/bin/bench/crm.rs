@@ -1,6 +1,7 @@
 //! Compares `crm` with crmsh on the same file (`CIB_file`). Each time covers the whole process, from exec to exit.
 
 use crate::clusters::{self, History, Size};
+use crate::options::wants_peer;
 use crate::table::Table;
 use crate::temp;
 use rhapsody_tests::bin_dir;
@@ -23,7 +24,11 @@ pub fn measure(table: &mut Table, runs: usize) {
         temp::write(&file, &clusters::cib(Size { nodes: 3, primitives }, History::Probed));
         for line in COMMANDS {
             let ours = times_ms(Command::new(&rhapsody).arg("crm").args(line.split(' ')), &file, runs);
-            let peer = times_ms(Command::new(&crmsh).args(line.split(' ')), &file, peer_runs);
+            let peer = if wants_peer() {
+                times_ms(Command::new(&crmsh).args(line.split(' ')), &file, peer_runs)
+            } else {
+                Vec::new()
+            };
             assert!(!ours.is_empty(), "crm {line}");
             table.add(&format!("crm {line}, {primitives} resources"), "ms", "0.025", ours, peer);
         }

@@ -1,6 +1,7 @@
 //! Measures how both engines, with fencing and their default settings, handle a node that loses power, hangs or pauses.
 
 use crate::dummy_service::{self, Failover, has_power};
+use crate::options::wants_peer;
 use crate::table::Table;
 use rhapsody_tests::{Cluster, has};
 use std::thread::sleep;
@@ -10,6 +11,7 @@ use std::time::Duration;
 const PAUSE_MS_MAX: u64 = 12_000;
 /// The number of bisection steps in the search for the longest pause, which gives a resolution of 188 ms.
 const BISECTIONS: usize = 6;
+const RESOLUTION_MS: u64 = PAUSE_MS_MAX.div_ceil(1 << BISECTIONS);
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// The time that the cluster gets to become idle before a fault, and to react after a pause.
 const GRACE_PERIOD: Duration = Duration::from_secs(3);
@@ -34,14 +36,21 @@ pub fn measure_failovers(table: &mut Table, runs: usize) {
 }
 
 pub fn measure_pauses(table: &mut Table, runs: usize) {
-    let (ours, peer) = on_both_engines(|lab| (0..runs).map(|_| lab.longest_pause_ms() as f64).collect());
+    let (ours, peer) = on_both_engines(|lab| {
+        let first_ms = lab.longest_pause_ms();
+        let further_ms = (1..runs).map(|_| lab.longest_pause_near_ms(first_ms));
+        [first_ms].into_iter().chain(further_ms).map(|ms| ms as f64).collect()
+    });
     table.add("longest pause that fences nobody", "ms", "at least 1", ours, peer);
 }
 
 /// Returns the results of the embedded engine and of Pacemaker. The latter is the default if it is not installed.
 fn on_both_engines<T: Default>(measure: impl Fn(&Lab) -> T) -> (T, T) {
     let ours = measure(&Lab::start("embedded", ""));
-    (ours, if has("pacemakerd") { measure(&Lab::start("pacemaker", "")) } else { T::default() })
+    (
+        ours,
+        if wants_peer() && has("pacemakerd") { measure(&Lab::start("pacemaker", "")) } else { T::default() },
+    )
 }
 
 /// Three nodes. The service runs on n3, which gets the faults, and fails over to n2.
@@ -99,6 +108,14 @@ impl Lab {
             }
         }
         survived_ms
+    }
+
+    /// Finds the same limit in single steps from an earlier result, which takes fewer pauses than a bisection.
+    fn longest_pause_near_ms(&self, earlier_ms: u64) -> u64 {
+        let longer = (earlier_ms..PAUSE_MS_MAX).step_by(RESOLUTION_MS as usize);
+        let mut shorter = (0..=earlier_ms).rev().step_by(RESOLUTION_MS as usize).skip(1);
+        let survives = |pause_ms: &u64| self.survives_pause(*pause_ms);
+        longer.take_while(survives).last().or_else(|| shorter.find(survives)).unwrap_or(0)
     }
 
     fn survives_pause(&self, pause_ms: u64) -> bool {

@@ -1,5 +1,6 @@
 //! Compares commands on an empty CIB file with pcs. Each time covers the whole process, from exec to exit.
 
+use crate::options::wants_peer;
 use crate::process::{PCS, wall_ms};
 use crate::table::Table;
 use crate::temp;
@@ -22,7 +23,8 @@ pub fn measure(table: &mut Table, runs: usize) {
     let peer_runs = (runs / 10).max(3);
     for line in COMMANDS {
         let ours = times_ms(&bin_dir().join("rhapsody"), &file, line, runs);
-        let peer = if pcs.exists() { times_ms(pcs, &file, line, peer_runs) } else { Vec::new() };
+        let peer =
+            if wants_peer() && pcs.exists() { times_ms(pcs, &file, line, peer_runs) } else { Vec::new() };
         table.add(&format!("-f FILE {line}"), "ms", "10 ms", ours, peer);
     }
     let _ = std::fs::remove_file(file);

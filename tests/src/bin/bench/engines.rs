@@ -1,5 +1,6 @@
 //! Compares our commands with pcs, on one live Pacemaker cluster.
 
+use crate::options::wants_peer;
 use crate::process::PCS;
 use crate::table::Table;
 use rhapsody_tests::{Cluster, has};
@@ -40,7 +41,7 @@ pub fn measure(table: &mut Table, runs: usize) {
 
 fn start_cluster() -> Cluster {
     // One node, because Pacemaker takes minutes to probe a thousand resources on each.
-    let lab = Cluster::boot_with("bench-engines", 1, &["--systemd"]);
+    let lab = Cluster::boot_with_defaults("bench-engines", 1, &["--systemd"]);
     lab.authenticate();
     lab.set_up("bench", &["--engine pacemaker --start --wait=180"]);
     lab.ok("n1", "rhapsody property set stonith-enabled=false load-threshold=10000% node-action-limit=8");
@@ -62,7 +63,8 @@ fn add_resources(lab: &Cluster, numbers: Range<usize>) {
 
 /// Measures pcs once, and our commands without and with our pcsd, which is left running.
 fn measure_commands(table: &mut Table, runs: usize, lab: &Cluster, stage: &Stage) {
-    let peer = COMMANDS.map(|(_, args)| times_ms(lab, &format!("{PCS} {args}"), runs));
+    let peer_runs = if wants_peer() { runs } else { 0 };
+    let peer = COMMANDS.map(|(_, args)| times_ms(lab, &format!("{PCS} {args}"), peer_runs));
     for (verb, mode) in [("stop", "without pcsd"), ("start", "with pcsd")] {
         lab.ok("n1", &format!("systemctl {verb} rhapsody-pcsd"));
         for ((name, args), peer) in COMMANDS.iter().zip(&peer) {

@@ -11,9 +11,8 @@ use std::time::{Duration, Instant};
 
 /// A second address, which our own agent manages.
 const NATIVE_VIP: &str = "10.77.0.101";
-/// How long the address is probed for a planned move, and for a crash.
+/// How long the address is probed for a planned move.
 const MOVE_PROBE_SECONDS: u32 = 4;
-const CRASH_PROBE_SECONDS: u32 = 8;
 const STATUS_SAMPLES_PER_RUN: usize = 5;
 
 /// Selects the stacks to measure.
@@ -25,7 +24,6 @@ pub struct Stacks {
 /// The figures of one stack.
 #[derive(Default)]
 struct Figures {
-    crash_ms: Vec<f64>,
     move_ms: Vec<f64>,
     start_ms: Vec<f64>,
     status_ms: Vec<f64>,
@@ -46,8 +44,6 @@ pub fn measure(table: &mut Table, runs: usize, stacks: Stacks) {
         Some(stack) => measure_stack(&stack, runs),
         None => Figures::default(),
     };
-    let label = "crash of the holder, 3 nodes, token 1000: outage";
-    table.add(label, "ms", "token + 200 ms", ours.crash_ms, peer.crash_ms);
     table.add("planned move (standby): outage", "ms", "50 ms", ours.move_ms, peer.move_ms);
     let label = "the same with the native agent (ocf:rhapsody:IPaddr2)";
     table.add_without_peer(label, "ms", "50 ms", native_move_ms);
@@ -64,8 +60,6 @@ fn measure_stack(stack: &dyn Stack, runs: usize) -> Figures {
     for _ in 0..runs {
         stack.settle();
         figures.move_ms.extend(move_outage_ms(stack, &stack.holder(), &VIP.to_string()));
-        stack.settle();
-        figures.crash_ms.extend(crash_outage_ms(stack));
         stack.settle();
         stack.stop();
         figures.start_ms.push(start_ms(stack));
@@ -98,15 +92,6 @@ fn move_outage_ms(stack: &dyn Stack, holder: &str, address: &str) -> Option<f64>
     let outage = parse_longest_outage(&probe.finish().stdout);
     stack.unstandby(holder);
     outage
-}
-
-/// Cuts the power of the node that holds the address, and returns the longest outage. Boots the node afterwards.
-fn crash_outage_ms(stack: &dyn Stack) -> Option<f64> {
-    let holder = stack.holder();
-    let (address, seconds) = (VIP.to_string(), CRASH_PROBE_SECONDS.to_string());
-    let probe = stack.lab().must(&["probe", &address, "--duration", &seconds, "--crash", &holder]);
-    stack.boot(&holder);
-    parse_longest_outage(&probe.stdout)
 }
 
 /// Parses `longest outage N ms` from a probe's output. N is 0 if no gap exceeded the probe's threshold of 25 ms.

@@ -1,19 +1,22 @@
 //! Measures the outage of nginx during a reboot, an upgrade and a power cut, on three systemd machines. The original
-//! stack runs first, with its own units. Our packages then replace it on the same machines.
+//! stack runs first, with its own units. Our packages then replace it on the same machines. Each stack has the
+//! timeouts that its own `cluster setup` gives.
 
+use crate::options::wants_peer;
 use crate::table::Table;
 use rhapsody_tests::{Cluster, LENT_PROGRAMS, Outage, Site, has};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-const TOKEN_MS: u32 = 1000;
+/// What our `cluster setup` writes. pcs writes no timeouts.
+const OUR_TOTEM: &str = "token: 2150\ntoken_coefficient: 450\n";
 /// Two revisions of our packages, which contain the same programs.
 const OLD_REVISION: usize = 1;
 const NEW_REVISION: usize = 2;
 
 /// The maintainer scripts that dpkg runs for an upgrade of both packages, in dpkg's order. Pacemaker is stopped before
 /// its files are unpacked, and Corosync is restarted afterwards. No files are replaced, because the lab has no other
-/// version; the service would be on another node during that time anyway.
+/// version; in maintenance mode the service keeps running during that time anyway.
 const PEER_UPGRADE: &str = r#"set -e
 run() {
   script=/var/lib/dpkg/info/$1.$2 version=$(dpkg-query -W -f '${Version}' $1)
@@ -36,15 +39,14 @@ struct Figures {
 pub fn measure(table: &mut Table, runs: usize) {
     let Some(lab) = boot() else { return };
     // Pacemaker waits 20 s for an existing DC, so the packages are built in the meantime.
-    let peer_site = start_peer(&lab);
+    let peer_site = wants_peer().then(|| start_peer(&lab)).flatten();
     lab.give_packages(OLD_REVISION);
     lab.give_packages(NEW_REVISION);
     let peer = peer_site.map_or_else(Figures::default, |site| measure_peer(&lab, &site, runs));
     let ours = measure_ours(&lab, runs);
     add_reboot_rows(table, &ours.reboots, &peer.reboots);
     add_rows(table, "upgrade of all three in turn", "0 ms", &ours.upgrades, &peer.upgrades);
-    let label = format!("power cut of the holder, token {TOKEN_MS}, with its fencing");
-    add_rows(table, &label, "-", &ours.power_cuts, &peer.power_cuts);
+    add_rows(table, "power cut of the holder, with its fencing", "-", &ours.power_cuts, &peer.power_cuts);
 }
 
 /// Measures only our planned reboots, to allow many runs.
@@ -58,7 +60,9 @@ pub fn measure_reboots(table: &mut Table, runs: usize) {
 /// Measures the original stack, and then stops and disables it.
 fn measure_peer(lab: &Cluster, site: &Site, runs: usize) -> Figures {
     site.configure();
-    let figures = run_scenarios("the peer", site, runs, |node, _| drop(lab.ok(node, PEER_UPGRADE)));
+    let figures = run_scenarios("the peer", site, runs, |_| {
+        site.in_turn_under_maintenance(|node| drop(lab.ok(node, PEER_UPGRADE)))
+    });
     lab.on_each(|node| drop(lab.ok(node, "systemctl disable --now pacemaker corosync")));
     figures
 }
@@ -66,7 +70,8 @@ fn measure_peer(lab: &Cluster, site: &Site, runs: usize) -> Figures {
 fn measure_ours(lab: &Cluster, runs: usize) -> Figures {
     // Alternate between upgrade and downgrade, which do the same work.
     let revision = |run: usize| [NEW_REVISION, OLD_REVISION][run % 2];
-    run_scenarios("ours", &start_ours(lab), runs, |node, run| lab.upgrade(node, revision(run)))
+    let site = start_ours(lab);
+    run_scenarios("ours", &site, runs, |run| site.in_turn(None, |node| lab.upgrade(node, revision(run))))
 }
 
 /// Returns `None` if a program that the scenarios need is not installed.
@@ -87,22 +92,22 @@ fn start_peer(lab: &Cluster) -> Option<Site<'_>> {
     }
     let link_agent = format!("ln -sf {LENT_PROGRAMS}/rhapsody-agent /usr/sbin/fence_rhapsody_lab");
     lab.on_each(|node| drop(lab.ok(node, &link_agent)));
-    Some(Site::start(lab, TOKEN_MS))
+    Some(Site::start_with_totem(lab, ""))
 }
 
 fn start_ours(lab: &Cluster) -> Site<'_> {
     lab.on_each(|node| lab.install(node, OLD_REVISION));
-    let site = Site::start(lab, TOKEN_MS);
+    let site = Site::start_with_totem(lab, OUR_TOTEM);
     site.configure();
     site
 }
 
-/// `upgrade` receives a node and the number of the run. Power cuts come last, because the earlier steps assert that the
+/// `upgrade` receives the number of the run. Power cuts come last, because the earlier steps assert that the
 /// fencing history is empty.
-fn run_scenarios(stack: &str, site: &Site, runs: usize, upgrade: impl Fn(&str, usize)) -> Figures {
+fn run_scenarios(stack: &str, site: &Site, runs: usize, upgrade: impl Fn(usize) -> Outage) -> Figures {
     let reboots = run_reboots(stack, site, runs);
     let upgrades = repeat(&format!("{stack}, upgrade"), runs, |run| {
-        let outage = site.in_turn(None, |node| upgrade(node, run));
+        let outage = upgrade(run);
         assert!(!site.has_fenced(), "{stack}: a node was fenced for an upgrade");
         outage
     });

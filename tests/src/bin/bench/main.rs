@@ -9,6 +9,7 @@
 //! `--older PROGRAM,...` compares the part `files`, `api`, `start` or `scheduler` with older builds of `rhapsody`
 //! instead of the peer; without `--only`, the part is `scheduler`.
 //! `--sizes NODESxRESOURCES,...` sets the clusters of `start`.
+//! `PEER=no` in the environment measures Rhapsody alone.
 
 mod api;
 mod check;
@@ -27,6 +28,7 @@ mod live;
 mod machines;
 mod older;
 mod options;
+mod probed;
 mod process;
 mod recovery;
 mod rolling;
@@ -49,7 +51,11 @@ const USAGE_ERROR: u8 = 2;
 fn main() -> ExitCode {
     match Options::parse(std::env::args().skip(1)).and_then(|options| measure(&options)) {
         Ok(table) => {
-            println!("{table}");
+            println!(
+                "Processor: {}\nPrograms: {}\n\n{table}",
+                processor(),
+                rhapsody_tests::bin_dir().display()
+            );
             ExitCode::SUCCESS
         }
         Err(error) => {
@@ -57,6 +63,23 @@ fn main() -> ExitCode {
             ExitCode::from(USAGE_ERROR)
         }
     }
+}
+
+/// The processor's name, and the number of cores that this process may use.
+fn processor() -> String {
+    let info = std::fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
+    let field = |name: &str| {
+        let mut fields = info.lines().filter_map(|line| line.split_once(": "));
+        fields.find(|(key, _)| key.trim_end() == name).map_or("unknown", |(_, value)| value)
+    };
+    let cores = std::thread::available_parallelism().map_or(1, usize::from);
+    // A virtual machine may give only the brand as the name.
+    format!(
+        "{} (family {}, model {}), {cores} cores",
+        field("model name"),
+        field("cpu family"),
+        field("model")
+    )
 }
 
 /// Measures the selected parts. If no lab can run here, those that need one are skipped with a message.
@@ -88,13 +111,16 @@ fn measure_beside_older(table: &mut Table, options: &Options) -> Result<(), Stri
     Ok(())
 }
 
-/// Measures the parts that work without a lab. `check` has one more row if a lab can run.
+/// Measures the parts that work without a lab.
 fn measure_offline(table: &mut Table, options: &Options) {
     let runs = options.runs;
     if options.selects(Part::Files) {
         empty_cib::measure(table, runs * FILE_RUNS_FACTOR);
         crm::measure(table, runs * FILE_RUNS_FACTOR);
         commands::measure(table, runs * FILE_RUNS_FACTOR);
+    }
+    if options.selects(Part::Probed) {
+        probed::measure(table, runs);
     }
     if options.selects(Part::Input) {
         large_input::measure(table, runs);
@@ -104,9 +130,6 @@ fn measure_offline(table: &mut Table, options: &Options) {
     }
     if options.selects(Part::Check) {
         check::measure(table, runs);
-        if rhapsody_tests::can_run_live() {
-            check::measure_round(table);
-        }
     }
     if options.selects(Part::Http) {
         http_check::measure(table, runs);
@@ -116,8 +139,14 @@ fn measure_offline(table: &mut Table, options: &Options) {
 /// Measures the parts that need a lab.
 fn measure_live(table: &mut Table, options: &Options) {
     let runs = options.runs;
-    let stacks = live::Stacks { ours: options.selects(Part::Ours), peer: options.selects(Part::Peer) };
+    let stacks = live::Stacks {
+        ours: options.selects(Part::Ours),
+        peer: options.selects(Part::Peer) && options::wants_peer(),
+    };
     live::measure(table, runs, stacks);
+    if options.selects(Part::Round) {
+        check::measure_round(table);
+    }
     if options.selects(Part::Engines) {
         engines::measure(table, runs);
     }

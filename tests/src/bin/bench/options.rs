@@ -10,9 +10,11 @@ const DEFAULT_RUNS: usize = 5;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Part {
     Files,
+    Probed,
     Input,
     Scheduler,
     Check,
+    Round,
     Http,
     Ours,
     Peer,
@@ -31,11 +33,13 @@ pub enum Part {
     Reboots,
 }
 
-const PART_NAMES: [(&str, Part); 20] = [
+const PART_NAMES: [(&str, Part); 22] = [
     ("files", Part::Files),
+    ("probed", Part::Probed),
     ("input", Part::Input),
     ("scheduler", Part::Scheduler),
     ("check", Part::Check),
+    ("round", Part::Round),
     ("http", Part::Http),
     ("ours", Part::Ours),
     ("peer", Part::Peer),
@@ -67,8 +71,13 @@ impl Part {
 
     /// Whether the part can measure nothing without live nodes.
     pub fn needs_lab(self) -> bool {
-        !matches!(self, Part::Files | Part::Input | Part::Scheduler | Part::Check | Part::Http)
+        !matches!(self, Part::Files | Part::Probed | Part::Input | Part::Scheduler | Part::Check | Part::Http)
     }
+}
+
+/// `PEER=no` leaves the original stack out, which takes most of the time of a benchmark.
+pub fn wants_peer() -> bool {
+    std::env::var_os("PEER").is_none_or(|value| value != "no")
 }
 
 pub struct Options {

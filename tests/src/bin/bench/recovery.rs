@@ -1,5 +1,6 @@
 //! Measures the recovery of a killed service under both engines, with the same agents and a monitor interval of 10 s.
 
+use crate::options::wants_peer;
 use crate::table::Table;
 use rhapsody_tests::{Cluster, has};
 use std::hash::{BuildHasher, RandomState};
@@ -40,7 +41,11 @@ pub fn measure(table: &mut Table, runs: usize) {
     }
     let phases_ms = random_phases_ms(runs);
     let ours = measure_engine("embedded", &phases_ms);
-    let peer = if has("pacemakerd") { measure_engine("pacemaker", &phases_ms) } else { Default::default() };
+    let peer = if wants_peer() && has("pacemakerd") {
+        measure_engine("pacemaker", &phases_ms)
+    } else {
+        Default::default()
+    };
     for (index, Service { name, .. }) in SERVICES.iter().enumerate() {
         let mut add_row = |event: &str, target: &'static str, select: fn(&Recovery) -> f64| {
             let column = |samples: &[Recovery]| samples.iter().map(select).collect();
@@ -65,9 +70,12 @@ fn random_phases_ms(count: usize) -> Vec<u64> {
 
 /// Returns one sample for each phase, for each of `SERVICES`.
 fn measure_engine(engine: &str, phases_ms: &[u64]) -> [Vec<Recovery>; SERVICES.len()] {
-    let lab = Cluster::boot_with("bench-recovery", 1, &["--systemd"]);
+    let lab = Cluster::boot_with_defaults("bench-recovery", 1, &["--systemd"]);
     lab.authenticate();
-    lab.set_up("bench", &["--engine", engine, "--start --wait=180"]);
+    lab.ok(
+        "n1",
+        &format!("rhapsody cluster setup bench {} --engine {engine} --start --wait=180", lab.hosts()),
+    );
     lab.ok("n1", "rhapsody property set stonith-enabled=false");
     lab.write("n1", "/tmp/agent", AGENT);
     lab.write("n1", "/tmp/kill-service", include_str!("kill-service"));

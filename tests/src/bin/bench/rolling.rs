@@ -56,8 +56,11 @@ fn move_twice(lab: &Cluster) {
 fn reboot_all_nodes(lab: &Cluster) {
     // A reboot empties /run, so the marker shows that a node has not rebooted yet.
     lab.on_each(|node| drop(lab.ok(node, "touch /run/same-boot")));
+    // Older programs have no watch.
+    let has_watch = lab.ok("n1", "rhapsody cluster reboot --help").contains("--watch");
+    let watch = if has_watch { "--watch 5s" } else { "" };
     // The reboot of n1 kills the command, so its exit code is ignored.
-    lab.on("n1", "rhapsody cluster reboot --yes --watch 5s");
+    lab.on("n1", &format!("rhapsody cluster reboot --yes {watch}"));
     until("all nodes have rebooted", Duration::from_secs(600), || {
         std::thread::sleep(Duration::from_secs(1));
         let status = lab.on("n1", "test ! -e /run/same-boot && rhapsody cluster reboot status").all();

@@ -2,6 +2,7 @@
 //! the growth of that time, and the median over small cases.
 
 use crate::clusters::{self, History, Size};
+use crate::options::wants_peer;
 use crate::process::{Usage, processor_ms, usage};
 use crate::table::{Table, median};
 use crate::temp;
@@ -48,7 +49,7 @@ struct Programs {
 
 /// `shared` is the directory that may contain the recorded cases.
 pub fn measure(table: &mut Table, runs: usize, shared: Option<&Path>) {
-    let peer = has("crm_simulate").then_some(Path::new("crm_simulate"));
+    let peer = (wants_peer() && has("crm_simulate")).then_some(Path::new("crm_simulate"));
     let programs = Programs { ours: bin_dir().join("rhapsody"), peer };
     for mode in [Mode::Run, Mode::Simulate] {
         for history in HISTORIES {
@@ -188,7 +189,9 @@ fn compare_with_older(table: &mut Table, runs: usize, older: &Path, name: &str, 
     table.add(&label, "ms", "ratio 1", times_ms(&our_runs), times_ms(&older_runs));
     let label = format!("{label}: peak memory");
     table.add(&label, "MiB", "ratio 1", peaks_mib(&our_runs), peaks_mib(&older_runs));
-    if let Some(peer) = usage(Path::new("crm_simulate"), &["-R", "-x", path]) {
+    if wants_peer()
+        && let Some(peer) = usage(Path::new("crm_simulate"), &["-R", "-x", path])
+    {
         let label = format!("{name}, beside crm_simulate");
         table.add(&label, "ms", "", times_ms(&our_runs), vec![peer.processor_ms]);
         if peer.was_killed {

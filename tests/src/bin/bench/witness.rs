@@ -2,6 +2,7 @@
 //! up both stacks.
 
 use crate::dummy_service::{self, Failover, STATE_FILE};
+use crate::options::wants_peer;
 use crate::table::Table;
 use rhapsody_tests::{Cluster, has};
 use std::time::Duration;
@@ -107,7 +108,8 @@ fn isolate_with_watchdog(stack: &Settings) -> WatchdogSample {
 
 /// Returns our samples and the peer's. The peer has none if it is not installed.
 fn on_both_stacks<T>(runs: usize, scenario: impl Fn(&Settings) -> T) -> (Vec<T>, Vec<T>) {
-    let has_peer = ["pacemakerd", "corosync-qdevice", "corosync-qnetd", "sbd"].into_iter().all(has);
+    let has_peer =
+        wants_peer() && ["pacemakerd", "corosync-qdevice", "corosync-qnetd", "sbd"].into_iter().all(has);
     let samples = |stack: &Settings| (0..runs).map(|_| scenario(stack)).collect::<Vec<T>>();
     (samples(&OURS), if has_peer { samples(&PEER) } else { Vec::new() })
 }

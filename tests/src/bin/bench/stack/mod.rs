@@ -37,9 +37,6 @@ pub trait Stack {
 
     fn unstandby(&self, node: &str);
 
-    /// Boots a node that has lost power, and starts the cluster on it.
-    fn boot(&self, node: &str);
-
     /// The command line that shows the cluster's status.
     fn status_command(&self) -> &'static str;
 

@@ -10,10 +10,9 @@ pub struct Ours {
 impl Ours {
     /// Boots the nodes and sets up a cluster, without starting it.
     pub fn set_up() -> Ours {
-        let lab = Cluster::boot("bench", NODES);
+        let lab = Cluster::boot_with_defaults("bench", NODES, &[]);
         lab.authenticate();
-        // Use the default `consensus` of `cluster setup`, which `Cluster::set_up` would otherwise shorten.
-        lab.set_up("bench", &["totem consensus=1200"]);
+        lab.ok("n1", &format!("rhapsody cluster setup bench {}", lab.hosts()));
         Ours { lab }
     }
 }
@@ -53,11 +52,6 @@ impl Stack for Ours {
 
     fn unstandby(&self, node: &str) {
         self.lab.ok("n1", &format!("rhapsody node unstandby {node}"));
-    }
-
-    fn boot(&self, node: &str) {
-        self.lab.must(&["boot", node]);
-        self.lab.ok(node, "rhapsody cluster start");
     }
 
     fn status_command(&self) -> &'static str {

@@ -137,11 +137,6 @@ impl Stack for Peer {
         self.lab.ok("n1", &format!("crm_attribute -N {node} -n standby -v off"));
     }
 
-    fn boot(&self, node: &str) {
-        self.lab.must(&["boot", node]);
-        self.lab.ok(node, START_DAEMONS);
-    }
-
     fn status_command(&self) -> &'static str {
         if Path::new(PCS).exists() { "pcs status" } else { "crm_mon -1" }
     }
@@ -160,7 +155,7 @@ impl Stack for Peer {
     }
 }
 
-/// Builds corosync.conf with the token timeout of our lab.
+/// Builds corosync.conf with Corosync's default timeouts.
 fn corosync_conf(lab: &Cluster) -> String {
     let node_section = |(name, id): (&String, u32)| {
         let address = lab.address(name);
@@ -175,8 +170,6 @@ totem {{
   transport: knet
   crypto_cipher: aes256
   crypto_hash: sha256
-  token: 1000
-  token_coefficient: 0
 }}
 nodelist {{
 {nodes}}}
