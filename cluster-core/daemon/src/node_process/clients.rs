@@ -43,9 +43,9 @@ pub enum Outgoing {
 }
 
 impl Outgoing {
-    pub fn write_to(&self, mut stream: &UnixStream) -> Result<(), FrameError> {
+    pub fn write_to(&self, stream: &mut impl Write) -> Result<(), FrameError> {
         match self {
-            Outgoing::Frame(frame) => frame::write(&mut stream, frame),
+            Outgoing::Frame(frame) => frame::write(stream, frame),
             // The same bytes as for a `ResponseFrame`, written in pieces to avoid a copy for each client.
             Outgoing::Serialized { id, response } => {
                 let (head, tail) = (format!("{{\"id\":{id},\"response\":"), "}");

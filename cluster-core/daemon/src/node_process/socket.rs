@@ -11,6 +11,7 @@ use anyhow::{Context, anyhow, bail};
 use rhapsody_client::frame;
 use rhapsody_protocol::{CoreError, Hello, PROTOCOL, Request, RequestFrame, Response, ResponseFrame};
 use std::fs;
+use std::io::{BufWriter, Write};
 use std::net::Shutdown;
 use std::os::unix::fs::PermissionsExt;
 use std::os::unix::net::{UnixListener, UnixStream};
@@ -29,6 +30,8 @@ const WRITE_TIMEOUT: Duration = Duration::from_secs(10);
 const ACCEPT_RETRY_INTERVAL: Duration = Duration::from_millis(10);
 /// How soon a stream of events notices that its client is gone.
 const EVENT_WAIT: Duration = Duration::from_secs(1);
+/// The pause between deliveries during a burst of events.
+const BURST_PAUSE: Duration = Duration::from_millis(100);
 /// Only requests with a patch are large.
 const REQUEST_BYTES_MAX: usize = 64 << 20;
 const STACK_BYTES: usize = 256 << 10;
@@ -211,6 +214,7 @@ impl Connection {
                     return;
                 }
             }
+            self.shared.recent_events.wait_during_burst(since, BURST_PAUSE);
         }
     }
 
@@ -224,8 +228,10 @@ impl Connection {
 }
 
 fn write_messages(stream: &UnixStream, outgoing: Receiver<Outgoing>) {
-    for message in outgoing {
-        if message.write_to(stream).is_err() {
+    let mut out = BufWriter::new(stream);
+    for first in &outgoing {
+        let mut queued = std::iter::once(first).chain(outgoing.try_iter());
+        if queued.any(|message| message.write_to(&mut out).is_err()) || out.flush().is_err() {
             break;
         }
     }

@@ -21,6 +21,8 @@ const ROTATED_FILES: u32 = 3;
 const RECENT_MAX: usize = 1024;
 /// The limit of events that one call returns to a subscriber.
 const BATCH_MAX: usize = 256;
+/// This many events of operations, without a failure or any other event between them, are a burst.
+const BURST_MIN: u64 = 64;
 /// How much of the file's end is read to find the last number. The first size is usually enough.
 const TAIL_BYTES: [u64; 2] = [4 << 10, 256 << 10];
 
@@ -30,12 +32,15 @@ pub struct RecentEvents {
     path: PathBuf,
     buffer: Mutex<Buffer>,
     event_added: Condvar,
+    burst_ended: Condvar,
     /// Held while old events are read, so that only one subscriber at a time uses the disk.
     reading: Mutex<()>,
 }
 
 struct Buffer {
     next_number: u64,
+    /// The number of the last event that cannot be part of a burst.
+    last_urgent: u64,
     events: VecDeque<Arc<Event>>,
 }
 
@@ -57,8 +62,13 @@ impl RecentEvents {
             last_number_in(path).or_else(|| last_number_in(&rotated_path(path, 1))).unwrap_or(0);
         RecentEvents {
             path: path.to_owned(),
-            buffer: Mutex::new(Buffer { next_number: last_number + 1, events: VecDeque::new() }),
+            buffer: Mutex::new(Buffer {
+                next_number: last_number + 1,
+                last_urgent: last_number,
+                events: VecDeque::new(),
+            }),
             event_added: Condvar::new(),
+            burst_ended: Condvar::new(),
             reading: Mutex::new(()),
         }
     }
@@ -68,6 +78,10 @@ impl RecentEvents {
         let mut buffer = self.buffer();
         event.number = buffer.next_number;
         buffer.next_number += 1;
+        if event.code != "operation" || event.fields["failed"] == true {
+            buffer.last_urgent = event.number;
+            self.burst_ended.notify_all();
+        }
         if buffer.events.len() == RECENT_MAX {
             buffer.events.pop_front();
         }
@@ -100,6 +114,15 @@ impl RecentEvents {
             return self.wait_while(timeout, |buffer| buffer.events.is_empty()).batch_from(0);
         }
         from_files.into_iter().map(Arc::new).collect()
+    }
+
+    /// During a burst, lets further events gather after number `since`, because each delivery wakes several threads.
+    /// A subscriber that is behind does not wait.
+    pub fn wait_during_burst(&self, since: u64, timeout: Duration) {
+        let should_wait = |buffer: &mut Buffer| {
+            since >= buffer.last_urgent + BURST_MIN && buffer.next_number.saturating_sub(since) <= BURST_MIN
+        };
+        drop(self.burst_ended.wait_timeout_while(self.buffer(), timeout, should_wait));
     }
 
     fn buffer(&self) -> MutexGuard<'_, Buffer> {
@@ -193,6 +216,34 @@ mod tests {
         let recent = open_and_add(&temp.path().join("journal.jsonl"), EVENTS);
         assert_eq!(numbers_after(&recent, EVENTS - 2), [EVENTS - 1, EVENTS]);
         assert_eq!(numbers_after(&recent, 0), (1..=EVENTS).collect::<Vec<_>>());
+    }
+
+    #[test]
+    fn only_a_burst_of_operations_holds_a_subscriber_up() {
+        let temp = tempfile::tempdir().unwrap();
+        let recent = Arc::new(RecentEvents::open(&temp.path().join("journal.jsonl")));
+        let add = |code: &str, failed: bool| {
+            let (code, fields) = (code.to_owned(), serde_json::json!({"failed": failed}));
+            recent.add(Event { number: 0, wall_ms: 1, mono_ms: 2, code, text: String::new(), fields }).number
+        };
+        let subscriber = |since| {
+            let (recent, (sender, has_returned)) = (recent.clone(), std::sync::mpsc::channel());
+            std::thread::spawn(move || {
+                recent.wait_during_burst(since, Duration::from_secs(600));
+                sender.send(())
+            });
+            move |ms| has_returned.recv_timeout(Duration::from_millis(ms)).is_ok()
+        };
+        for (code, failed) in [("operation", true), ("quorum", false)] {
+            assert!(subscriber(add("operation", false))(30_000));
+            (0..2 * BURST_MIN).for_each(|_| _ = add("operation", false));
+            assert!(subscriber(recent.last_number() - BURST_MIN)(30_000), "it is behind");
+            let returns_within = subscriber(recent.last_number());
+            add("operation", false);
+            assert!(!returns_within(20));
+            add(code, failed);
+            assert!(returns_within(30_000), "{code}");
+        }
     }
 
     #[test]
