@@ -1,4 +1,4 @@
-//! Batches the entries that the DC sends to each member.
+//! Batches the entries that the DC sends to each member, and those that a member submits to the DC.
 //!
 //! Every resource is probed on every node, and every member gets each probe's intent and outcome. Sent one by one, their
 //! datagrams, acknowledgements and wake-ups cost more than the agents. A batch is a MessagePack array of messages.

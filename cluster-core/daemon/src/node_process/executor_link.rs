@@ -36,7 +36,9 @@ pub struct ExecutorLink {
     /// The executor at the other end of the connection.
     process: Option<Process>,
     /// The queue of the writing thread. `None` while there is no executor.
-    writer: Option<Sender<ToExecutor>>,
+    writer: Option<Sender<Vec<ToExecutor>>>,
+    /// The messages that wait for [`end_batch`](Self::end_batch). Without a batch, each is sent at once.
+    batch: Option<Vec<ToExecutor>>,
     /// The number of the current connection, so that the end of an earlier one can be ignored.
     connection: u64,
     /// Runs without a result. They are sent again to a successor that does not know them.
@@ -64,6 +66,7 @@ impl ExecutorLink {
             to_loop,
             process: None,
             writer: None,
+            batch: None,
             connection: 0,
             pending: BTreeMap::new(),
             values: BTreeMap::new(),
@@ -106,9 +109,27 @@ impl ExecutorLink {
         thread::sleep(LEAVE_GRACE);
     }
 
-    fn send(&self, message: ToExecutor) {
+    /// Collects the following messages, because an operation takes about eight, and each write wakes the executor.
+    pub fn begin_batch(&mut self) {
+        self.batch.get_or_insert_default();
+    }
+
+    pub fn end_batch(&mut self) {
+        if let Some(messages) = self.batch.take().filter(|messages| !messages.is_empty()) {
+            self.write(messages);
+        }
+    }
+
+    fn send(&mut self, message: ToExecutor) {
+        match &mut self.batch {
+            Some(batch) => add_to_batch(batch, message),
+            None => self.write(vec![message]),
+        }
+    }
+
+    fn write(&self, messages: Vec<ToExecutor>) {
         if let Some(writer) = &self.writer {
-            let _ = writer.send(message);
+            let _ = writer.send(messages);
         }
     }
 
@@ -153,20 +174,24 @@ impl ExecutorLink {
     /// Connects to a successor, and repeats the values and runs that it may have missed. Returns the operations that
     /// it already knows.
     pub fn on_reconnected(&mut self, stream: UnixStream, greeting: Greeting) -> Vec<KnownOperation> {
+        // The batch was meant for the old connection, and what it holds is repeated below.
+        self.end_batch();
         if let Err(error) = self.attach(stream) {
             log::error(format!("cannot talk to the executor: {error:#}"));
             super::abort(super::EXIT_FAILURE);
         }
+        let mut messages = Vec::new();
         for (key, value) in &self.values {
-            self.send(ToExecutor::Remember { key: key.clone(), value: Some(value.clone()) });
+            messages.push(ToExecutor::Remember { key: key.clone(), value: Some(value.clone()) });
         }
         for key in greeting.remembered.keys().filter(|key| !self.values.contains_key(*key)) {
-            self.send(ToExecutor::Remember { key: key.clone(), value: None });
+            messages.push(ToExecutor::Remember { key: key.clone(), value: None });
         }
         let adopted_ids: Vec<u64> = greeting.operations.iter().map(|operation| operation.id).collect();
         for run in self.pending.values().filter(|run| !adopted_ids.contains(&run.id)) {
-            self.send(ToExecutor::Run(Box::new(run.clone())));
+            messages.push(ToExecutor::Run(Box::new(run.clone())));
         }
+        self.write(messages);
         greeting.operations
     }
 }
@@ -210,11 +235,19 @@ impl Launcher {
     }
 }
 
-/// Writes the queued messages in batches, because an operation takes about eight and each write wakes the executor.
-fn write_messages(stream: UnixStream, queue: &Receiver<ToExecutor>) {
+/// A value replaces only one that directly precedes it. The executor may get any prefix of a batch, and recovery depends
+/// on the order of different keys.
+fn add_to_batch(batch: &mut Vec<ToExecutor>, message: ToExecutor) {
+    if let ToExecutor::Remember { key, .. } = &message {
+        batch.pop_if(|last| matches!(last, ToExecutor::Remember { key: earlier, .. } if earlier == key));
+    }
+    batch.push(message);
+}
+
+fn write_messages(stream: UnixStream, queue: &Receiver<Vec<ToExecutor>>) {
     let mut out = BufWriter::new(stream);
     for first in queue {
-        for message in std::iter::once(first).chain(queue.try_iter()) {
+        for message in std::iter::once(first).chain(queue.try_iter()).flatten() {
             if frame::write(&mut out, &message).is_err() {
                 return;
             }
@@ -256,4 +289,20 @@ fn handshake(socket: &Path) -> anyhow::Result<(UnixStream, Greeting)> {
     };
     stream.set_read_timeout(None)?;
     Ok((stream, Greeting { remembered, operations }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_batch_drops_only_a_value_that_is_replaced_at_once() {
+        let set =
+            |key: &str, value: &str| ToExecutor::Remember { key: key.into(), value: Some(value.into()) };
+        let kept =
+            || [set("a", "2"), set("b", "1"), set("a", "3"), ToExecutor::Cancel { id: 1 }, set("a", "4")];
+        let mut batch = vec![set("a", "1")];
+        kept().into_iter().for_each(|message| add_to_batch(&mut batch, message));
+        assert_eq!(serde_json::to_value(batch).unwrap(), serde_json::to_value(kept()).unwrap());
+    }
 }

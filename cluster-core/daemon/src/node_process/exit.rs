@@ -63,6 +63,7 @@ impl Shell {
     }
 
     fn prepare_exit(&mut self, exit: Exit) {
+        self.executor.end_batch();
         self.permits.revoke_all();
         self.links.stop();
         if exit != Exit::Restart {

@@ -142,6 +142,7 @@ impl Shell {
                 0 => Err(RecvTimeoutError::Timeout),
                 timeout_ms => self.inbox.recv_timeout(Duration::from_millis(timeout_ms)),
             };
+            self.begin_round();
             let exit_code = match received {
                 Ok(event) => self
                     .handle_event(event)
@@ -153,10 +154,22 @@ impl Shell {
                 }
                 Err(RecvTimeoutError::Disconnected) => anyhow::bail!("all threads have ended"),
             };
-            if let Some(code) = exit_code {
+            if let Some(code) = exit_code.or_else(|| self.end_round()) {
                 return Ok(code);
             }
         }
+    }
+
+    /// The events of a round share their datagrams, and one wake-up of the executor.
+    fn begin_round(&mut self) {
+        self.driver.begin_round(now());
+        self.executor.begin_batch();
+    }
+
+    fn end_round(&mut self) -> Option<i32> {
+        self.executor.end_batch();
+        self.driver.end_round();
+        self.carry_out_effects()
     }
 
     /// Starts alerts, checks the links and reads the load, as far as each is due.
@@ -186,6 +199,12 @@ impl Shell {
     /// Handles up to `limit` events, without waiting for any.
     fn handle_queued_events(&mut self, limit: usize) -> Option<i32> {
         for _ in 0..limit {
+            if self.driver.is_round_over(now()) {
+                if let Some(code) = self.end_round() {
+                    return Some(code);
+                }
+                self.begin_round();
+            }
             let Ok(event) = self.inbox.try_recv() else { break };
             if let Some(code) = self.handle_event(event) {
                 return Some(code);

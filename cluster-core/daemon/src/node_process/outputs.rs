@@ -20,6 +20,10 @@ impl Shell {
 
     pub(super) fn carry_out_effects(&mut self) -> Option<i32> {
         while let Some(effect) = self.driver.next_effect() {
+            // Any other effect, such as a reply or an exit, may rely on a value that was saved before it.
+            if !matches!(effect, Effect::Remember(..) | Effect::Execute(_) | Effect::Event(_)) {
+                self.executor.end_batch();
+            }
             if let Some(code) = self.carry_out(effect) {
                 return Some(code);
             }

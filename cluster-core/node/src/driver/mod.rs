@@ -139,6 +139,22 @@ impl Driver {
         self.inputs.push_back(input);
     }
 
+    /// Begins a round: the inputs that are waiting already. Their messages and acknowledgements share datagrams. The
+    /// caller must [end](Self::end_round) the round before it waits for anything, so a lone input is not delayed.
+    pub fn begin_round(&mut self, now: Now) {
+        self.node.begin_round(now.mono_ms);
+    }
+
+    /// Whether the round must end, even if further inputs are waiting.
+    pub fn is_round_over(&self, now: Now) -> bool {
+        self.node.is_round_over(now.mono_ms)
+    }
+
+    /// Ends the round. The datagrams that it has held back become effects.
+    pub fn end_round(&mut self) {
+        self.node.end_round();
+    }
+
     /// Runs the timers of the node and of the driver.
     pub fn on_timer(&mut self, now: Now) {
         self.on_input(now, Input::Timer);

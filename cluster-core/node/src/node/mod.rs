@@ -67,6 +67,8 @@ pub struct Node {
     clients: Clients,
     transport: Transport,
     outbox: Outbox,
+    /// When the current [round](Self::begin_round) began, on the monotonic clock.
+    round_began: Option<u64>,
     log: Log,
     capacities: Capacities,
     outputs: VecDeque<Output>,
@@ -102,6 +104,7 @@ impl Node {
             clients: Clients::default(),
             transport,
             outbox: Outbox::default(),
+            round_began: None,
             log: Log::default(),
             capacities: Capacities::default(),
             outputs: VecDeque::new(),
@@ -129,9 +132,8 @@ impl Node {
         if self.lifecycle == Lifecycle::Running {
             self.tick();
         }
-        if self.lifecycle != Lifecycle::Exited {
-            self.send_batches(now.mono_ms);
-            self.transport.poll(now.mono_ms, &mut self.outputs);
+        if self.round_began.is_none() {
+            self.transmit();
         }
         self.replica.free_next_batch();
     }

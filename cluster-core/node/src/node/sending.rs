@@ -1,20 +1,47 @@
 //! Sends messages to other nodes, and gives entries their sequence numbers when this node is the DC.
 
-use super::Node;
+use super::{Lifecycle, Node};
 use crate::membership::view::View;
 use crate::outbox::{BATCH_VERSION, linger_ms};
 use crate::replica::entry::Entry;
 use crate::wire::{Message, Submission};
 use crate::{NodeId, format};
 
+/// A round holds acknowledgements back, so it must be much shorter than any retransmission timeout.
+const ROUND_MS: u64 = 5;
+
 impl Node {
+    /// See [`Driver::begin_round`](crate::driver::Driver::begin_round).
+    pub(crate) fn begin_round(&mut self, now_ms: u64) {
+        self.round_began.get_or_insert(now_ms);
+    }
+
+    pub(crate) fn is_round_over(&self, now_ms: u64) -> bool {
+        self.round_began.is_none_or(|began| now_ms >= began + ROUND_MS)
+    }
+
+    pub(crate) fn end_round(&mut self) {
+        self.round_began = None;
+        self.transmit();
+    }
+
+    /// Outputs the datagrams that were due at the last input.
+    pub(super) fn transmit(&mut self) {
+        if self.lifecycle != Lifecycle::Exited {
+            let now_ms = self.env.now.mono_ms;
+            self.send_batches(now_ms);
+            self.transport.poll(now_ms, &mut self.outputs);
+        }
+    }
+
     /// Asks the DC to sequence the entry. Without a view, the entry is dropped.
     pub(super) fn submit(&mut self, entry: Entry) {
-        let Some(&View { id: view, dc, .. }) = self.membership.view() else { return };
+        let Some(&View { id: view, dc, version, .. }) = self.membership.view() else { return };
         if dc == self.env.me() {
             self.controller(|c, cx| c.handle_submitted(cx, entry));
         } else {
-            self.send(dc, &Message::Submit { view, submission: Submission::Entry(entry) });
+            let message = Message::Submit { view, submission: Submission::Entry(entry) };
+            self.add_to_batch(dc, version, &format::write(&message), 0);
         }
     }
 
@@ -26,14 +53,18 @@ impl Node {
         // Moves the entry back out of the message, to avoid a copy.
         let Message::Ordered { entry, .. } = message else { return };
         for member in self.cluster().other_members().collect::<Vec<_>>() {
-            self.messages_sent += 1;
-            let due_at = self.env.now.mono_ms + linger_ms(&entry, member);
-            let is_full = self.outbox.push(member, &bytes, due_at);
-            if is_full || version < BATCH_VERSION {
-                self.send_batch(member);
-            }
+            self.add_to_batch(member, version, &bytes, linger_ms(&entry, member));
         }
         self.log.append(entry);
+    }
+
+    /// Queues an encoded message for a member of a view with this protocol version.
+    fn add_to_batch(&mut self, to: NodeId, version: u16, bytes: &[u8], linger_ms: u64) {
+        self.messages_sent += 1;
+        let is_full = self.outbox.push(to, bytes, self.env.now.mono_ms + linger_ms);
+        if is_full || version < BATCH_VERSION {
+            self.send_batch(to);
+        }
     }
 
     /// Sequences an entry that the running transition causes, and that must therefore not abort it.
@@ -59,7 +90,7 @@ impl Node {
     }
 
     /// Sends the batches of entries that are due by this time on the monotonic clock.
-    pub(super) fn send_batches(&mut self, due_by: u64) {
+    fn send_batches(&mut self, due_by: u64) {
         for to in self.outbox.due_by(due_by) {
             self.send_batch(to);
         }

@@ -1,4 +1,4 @@
-//! Runs the [`Driver`](rhapsody_node::driver::Driver) of a node process, one step at a time and by its own clock.
+//! Runs the [`Driver`] of a node process, one step at a time and by its own clock.
 
 use super::links::ALL_LINKS;
 use super::{Event, World};
@@ -6,7 +6,7 @@ use crate::checks::Checks;
 use crate::disk::Version;
 use crate::machine::Process;
 use rhapsody_node::config::CorosyncConf;
-use rhapsody_node::driver::Effect;
+use rhapsody_node::driver::{Driver, Effect};
 use rhapsody_node::{Agent, Executed, Input, Node, Now, Start};
 use rustix::time::{ClockId, clock_gettime};
 use std::time::Duration;
@@ -195,15 +195,24 @@ impl World {
         let now = self.clock(m);
         let machine = &mut self.machines[m];
         let is_fenced = machine.watchdog.has_read_pill();
+        let has_queued_steps = machine.busy_until > Some(self.now) && !matches!(step, Step::Start(_));
         let mut effects = Vec::new();
         let Some(process) = &mut machine.process else { return effects };
         let began = self.longest_step.map(|_| processor_time());
-        step.apply(now, process, machine.disk.missed);
-        while let Some(effect) = process.driver.next_effect() {
-            match effect {
-                Effect::ReadFeeder => process.driver.on_feeder_state(now, is_fenced),
-                other => effects.push(other),
+        let mut take_effects = |driver: &mut Driver| {
+            while let Some(effect) = driver.next_effect() {
+                match effect {
+                    Effect::ReadFeeder => driver.on_feeder_state(now, is_fenced),
+                    other => effects.push(other),
+                }
             }
+        };
+        process.driver.begin_round(now);
+        step.apply(now, process, machine.disk.missed);
+        take_effects(&mut process.driver);
+        if !has_queued_steps || process.driver.is_round_over(now) {
+            process.driver.end_round();
+            take_effects(&mut process.driver);
         }
         process.deadline = process.driver.deadline().unwrap_or(u64::MAX);
         self.longest_step = self.longest_step.max(began.map(|began| processor_time() - began));

@@ -140,3 +140,20 @@ fn a_fence_race_has_one_winner_with_consensus_and_beside_an_older_node() {
             .unwrap_or_else(|why| panic!("seed {seed}: {why}"));
     }
 }
+
+#[test]
+fn results_that_arrive_together_share_datagrams() {
+    let datagrams = |step_ms| {
+        let (listener, sent) = std::sync::mpsc::channel();
+        let mut plan = Plan { listener: Some(listener), ..healthy(3) };
+        plan.resources = (1..=100).map(|number| format!("r{number}")).collect();
+        plan.inject(1, "processors", move |world| {
+            world.machines.iter_mut().for_each(|machine| machine.step_ms = step_ms)
+        });
+        passes(plan);
+        sent.try_iter().filter(|sent| !sent.beat).count()
+    };
+    // Inputs queue up only where a step takes time.
+    let (alone, together) = (datagrams(0), datagrams(1));
+    assert!(4 * together < 3 * alone, "{together} datagrams, against {alone}");
+}
