@@ -50,7 +50,7 @@ fn age_tokens(path: PathBuf) {
 
 #[tokio::test]
 async fn files_of_every_release_are_opened() {
-    for name in ["format-0", "format-1", "0.2.0", "0.3.0"] {
+    for name in ["format-0", "format-1", "0.2.0", "0.3.0", "0.4.0"] {
         let (root, port) = install(name);
         let own = root.path().join("var/lib/rhapsody/pcsd");
         if name == "format-0" {
@@ -88,7 +88,7 @@ async fn files_of_every_release_are_opened() {
 
 #[tokio::test]
 async fn api_tokens_of_every_release_stay_valid_or_revoked() {
-    for name in ["c8ab2d3", "0.3.0-witness"] {
+    for name in ["c8ab2d3", "0.3.0-witness", "0.4.0-witness"] {
         check_api_tokens(&fixture(name)).await;
     }
 }
@@ -96,13 +96,18 @@ async fn api_tokens_of_every_release_stay_valid_or_revoked() {
 async fn check_api_tokens(fixture: &Path) {
     let (root, port) = install("format-1");
     let mut tokens = read_json(fixture.join("var/lib/rhapsody/api-tokens.json"));
-    // They would expire as the fixture ages.
+    // They would expire as the fixture ages. A record that is edited cannot keep its checksum.
+    let in_an_hour = rhapsody_host::unix_seconds() + 3600;
     for record in tokens["records"].as_array_mut().unwrap() {
-        record["token"]["expires_at"] = json!(rhapsody_host::unix_seconds() + 3600);
+        if record["token"]["expires_at"].as_u64().unwrap() < in_an_hour {
+            record["token"]["expires_at"] = json!(in_an_hour);
+            record.as_object_mut().unwrap().remove("checksum");
+        }
     }
     fs::write(root.path().join("var/lib/rhapsody/api-tokens.json"), tokens.to_string()).unwrap();
     let pcsd = Pcsd::run(root, port);
-    for (name, status) in [("valid", 200), ("revoked", 401)] {
+    let limited = fixture.join("limited.token").exists().then_some(("limited", 403));
+    for (name, status) in [("valid", 200), ("revoked", 401)].into_iter().chain(limited) {
         let token = fs::read_to_string(fixture.join(format!("{name}.token"))).unwrap();
         let response = client().get(pcsd.url("/v1/tokens")).bearer_auth(token.trim()).send().await.unwrap();
         assert_eq!(response.status(), status, "{name}");
@@ -145,4 +150,13 @@ async fn newer_formats_are_refused_and_left_untouched() {
         assert!(answer["reports"].to_string().contains("has format 9"), "{name}: {answer}");
         assert_eq!(fs::read_to_string(state.join(name)).unwrap(), text);
     }
+}
+
+#[tokio::test]
+async fn the_logged_commands_of_a_release_are_read() {
+    let (root, port) = install("0.4.0");
+    let pcsd = Pcsd::run(root, port);
+    let token = fs::read_to_string(fixture("0.4.0").join("joe.token")).unwrap();
+    let events = pcsd.run_command(&token, "rhapsody.log_part", json!({"from": 0, "to": u32::MAX})).await;
+    assert!(events["result"].to_string().contains("/etc/site.conf"), "{events}");
 }

@@ -103,40 +103,45 @@ fn a_change_that_brings_a_timer_back_is_disarmed_at_once() {
     assert!(!has_timer(&in_next_epoch(before.cib)));
 }
 
-/// The CIB of version 0.3.0 in the middle of this work, in which web moves from n1 to n2.
-fn unfinished(work: &str) -> Cib {
-    let path = format!("{}/../../tests/fixtures/0.3.0/unfinished/{work}.xml", env!("CARGO_MANIFEST_DIR"));
+const RELEASES: [&str; 2] = ["0.3.0", "0.4.0"];
+
+/// The CIB of a release in the middle of this work, in which web moves from n1 to n2.
+fn unfinished(release: &str, work: &str) -> Cib {
+    let path = format!("{}/../../tests/fixtures/{release}/unfinished/{work}.xml", env!("CARGO_MANIFEST_DIR"));
     Cib::parse(&std::fs::read_to_string(path).unwrap()).unwrap()
 }
 
 #[test]
-fn the_unfinished_work_of_the_last_release_goes_on() {
-    for (work, is_for_reboot) in [("drain", false), ("reboot", true)] {
-        let cib = unfinished(work);
-        let record = drain::active_drain(&cib, "n1").unwrap();
-        assert!(drain::is_under_way(&cib, "n1", &record) && Seen::default().restored(&cib).is_empty());
-        assert_eq!(records::claim(&cib, "n1").is_none(), is_for_reboot);
-        assert_eq!(records::unfinished_reboot(&cib).is_some(), is_for_reboot);
-        assert!(
-            matches!(drain::progress(&View::new(cib, NOW), "n1"), Progress::Stuck(_)),
-            "web is still starting"
-        );
+fn the_unfinished_work_of_each_release_goes_on() {
+    for release in RELEASES {
+        for (work, is_for_reboot) in [("drain", false), ("reboot", true)] {
+            let cib = unfinished(release, work);
+            let record = drain::active_drain(&cib, "n1").unwrap();
+            assert!(drain::is_under_way(&cib, "n1", &record) && Seen::default().restored(&cib).is_empty());
+            assert_eq!(records::claim(&cib, "n1").is_none(), is_for_reboot);
+            assert_eq!(records::unfinished_reboot(&cib).is_some(), is_for_reboot);
+            assert!(
+                matches!(drain::progress(&View::new(cib, NOW), "n1"), Progress::Stuck(_)),
+                "web is still starting"
+            );
+        }
+        let cib = unfinished(release, "rehearsal");
+        let (owner, record) = records::rehearsal(&cib).unwrap();
+        assert_eq!((owner.as_str(), record.node.as_str(), record.homes.len()), ("n3", "n2", 1));
+        assert_eq!(preferences::find(&cib, preferences::OF_REHEARSAL).len(), record.constraints.len());
     }
-    let cib = unfinished("rehearsal");
-    let (owner, record) = records::rehearsal(&cib).unwrap();
-    assert_eq!((owner.as_str(), record.node.as_str(), record.homes.len()), ("n3", "n2", 1));
-    assert_eq!(preferences::find(&cib, preferences::OF_REHEARSAL).len(), record.constraints.len());
 }
 
 #[test]
-fn the_restored_work_of_the_last_release_is_inert() {
+fn the_restored_work_of_each_release_is_inert() {
     for work in ["drain", "reboot", "rehearsal"] {
-        let mut cib = unfinished(work);
-        let later = Seen::new(cib.version().epoch + 10, None, i64::MAX / 2);
-        later.restored(&cib).iter().for_each(|record| record.make_inert(&mut cib));
-        assert!(records::read::<Drain>(&cib, "n1", DRAIN).is_none_or(|record| record.complete), "{work}");
-        assert!(records::unfinished_reboot(&cib).is_none_or(|run| run.stopped.is_some()), "{work}");
-        assert!(records::rehearsal(&cib).is_none() && !cib.to_xml().contains("for-now"), "{work}");
+        for mut cib in RELEASES.map(|release| unfinished(release, work)) {
+            let later = Seen::new(cib.version().epoch + 10, None, i64::MAX / 2);
+            later.restored(&cib).iter().for_each(|record| record.make_inert(&mut cib));
+            assert!(records::read::<Drain>(&cib, "n1", DRAIN).is_none_or(|record| record.complete), "{work}");
+            assert!(records::unfinished_reboot(&cib).is_none_or(|run| run.stopped.is_some()), "{work}");
+            assert!(records::rehearsal(&cib).is_none() && !cib.to_xml().contains("for-now"), "{work}");
+        }
     }
 }
 

@@ -171,13 +171,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_unfinished_switch_of_the_last_release_is_read_whole() {
-        let path = Path::new(env!("CARGO_MANIFEST_DIR"))
-            .join("../tests/fixtures/0.3.0/unfinished/engine-switch.json");
-        let state: State = read(&path).unwrap().unwrap();
-        assert_eq!((state.from, state.to), (EngineKind::Embedded, EngineKind::Pacemaker));
-        let stored: serde_json::Value = read(&path).unwrap().unwrap();
-        let written = serde_json::json!(state);
-        assert!(stored.as_object().unwrap().iter().all(|(field, value)| written[field] == *value));
+    fn the_unfinished_switch_of_each_release_is_read_whole() {
+        for release in ["0.3.0", "0.4.0"] {
+            let path = Path::new(env!("CARGO_MANIFEST_DIR"))
+                .join(format!("../tests/fixtures/{release}/unfinished/engine-switch.json"));
+            let state: State = read(&path).unwrap().unwrap();
+            assert_eq!((state.from, state.to), (EngineKind::Embedded, EngineKind::Pacemaker));
+            let stored: serde_json::Value = read(&path).unwrap().unwrap();
+            let written = serde_json::json!(state);
+            assert!(stored.as_object().unwrap().iter().all(|(field, value)| written[field] == *value));
+        }
     }
 }
