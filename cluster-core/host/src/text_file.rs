@@ -21,7 +21,8 @@ pub fn read_settings(path: impl AsRef<Path>) -> Result<String> {
 }
 
 /// Writes a temporary file and renames it, so that no reader sees a partial text. A file that cannot be replaced this
-/// way, because of permissions or hard links, is written in place.
+/// way, because of permissions or hard links, is written in place. So is an empty file: it has nothing to lose, and a
+/// program such as pcs creates one for our output, and reads that through the descriptor that it has kept.
 pub fn replace(path: &Path, text: &str) -> Result<()> {
     replace_with(path, text.as_bytes(), Content::Ordinary)
 }
@@ -53,7 +54,7 @@ fn replace_with(path: &Path, bytes: &[u8], content: Content) -> Result<()> {
     }
     let target = resolve_links(path);
     let old = fs::metadata(&target).ok();
-    if old.as_ref().is_some_and(|old| !old.is_file() || old.nlink() > 1) {
+    if old.as_ref().is_some_and(|old| !old.is_file() || old.nlink() > 1 || old.len() == 0) {
         return write_in_place(&target, bytes, content);
     }
     let temporary = temporary_path(&target);
@@ -166,6 +167,13 @@ mod tests {
         replace(&file, "newer").unwrap();
         assert_eq!(fs::read_to_string(&other).unwrap(), "newer");
         assert_eq!(fs::read_dir(directory).unwrap().count(), 3, "nothing is left over");
+    }
+
+    #[test]
+    fn the_creator_of_an_empty_file_reads_the_text_through_its_descriptor() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        replace(file.path(), "new").unwrap();
+        assert_eq!(std::io::read_to_string(file.as_file()).unwrap(), "new");
     }
 
     #[test]
