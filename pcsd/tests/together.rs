@@ -96,7 +96,7 @@ async fn a_lock_timeout_names_the_holder_and_changes_nothing() {
     let answer = hosts[2].run_command(&tokens[2], "rhapsody.cluster.turn", lease(json!(other))).await;
     assert_eq!((&answer["task_finish_type"], &answer["result"]), (&json!("SUCCESS"), &Value::Null));
     let conf = read(&hosts[0], CONF);
-    let update = json!({
+    let mut update = json!({
         "command_name": "rhapsody.quorum.update",
         "params": {"quorum_options": {"wait_for_all": "1"}},
         "options": {"request_timeout": 1},
@@ -106,6 +106,8 @@ async fn a_lock_timeout_names_the_holder_and_changes_nothing() {
     assert!(refused["reports"][0]["message"]["message"].as_str().unwrap().contains(other), "{refused}");
     assert!(hosts.iter().all(|host| read(host, CONF) == conf));
     hosts[2].run_command(&tokens[2], "rhapsody.cluster.turn", lease(Value::Null)).await;
+    // The short timeout also applies to the nodes' answers, which take longer on a busy machine.
+    update["options"] = json!({});
     let done = hosts[0].post_json(&tokens[0], "/api/v2/task/run", &update.to_string()).await.1;
     assert_eq!(done["task_finish_type"], "SUCCESS", "{done}");
 }

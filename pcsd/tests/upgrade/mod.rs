@@ -155,8 +155,11 @@ async fn newer_formats_are_refused_and_left_untouched() {
 #[tokio::test]
 async fn the_logged_commands_of_a_release_are_read() {
     let (root, port) = install("0.4.0");
+    let hosts = read_json(root.path().join("var/lib/rhapsody/pcsd/known-hosts"));
+    let token = hosts["known_hosts"]["n1"]["token"].as_str().unwrap();
+    // The journal has some commands too.
+    fs::remove_file(root.path().join("var/log/rhapsody/journal.jsonl")).unwrap();
     let pcsd = Pcsd::run(root, port);
-    let token = fs::read_to_string(fixture("0.4.0").join("joe.token")).unwrap();
-    let events = pcsd.run_command(&token, "rhapsody.log_part", json!({"from": 0, "to": u32::MAX})).await;
+    let events = pcsd.run_command(token, "rhapsody.log_part", json!({"from": 0, "to": u32::MAX})).await;
     assert!(events["result"].to_string().contains("/etc/site.conf"), "{events}");
 }
