@@ -4,12 +4,13 @@ use super::tools::Tool;
 use crate::{EngineError, Result};
 use rhapsody_api::core::{CoreError, Quorum, QuorumMember};
 use std::collections::BTreeMap;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// The node id in the quorum device's own row of `corosync-quorumtool`.
 const QDEVICE_ID: u32 = 0;
 /// The prefix of the statistics of links. It is followed by `ID.linkNUMBER.COUNTER`.
 const LINK_KEY_PREFIX: &str = "stats.knet.node";
+const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The reason why Corosync refuses corosync.conf, if it does. It is stricter about the file than the embedded core.
 pub async fn conf_problem() -> Result<Option<String>> {
@@ -22,11 +23,23 @@ pub async fn conf_problem() -> Result<Option<String>> {
 
 /// Makes all members load corosync.conf again.
 pub async fn reload(timeout: Duration) -> Result<()> {
-    let output = Tool::new("corosync-cfgtool", &["-R"]).timeout(timeout).output().await?;
-    if output.is_success() {
-        Ok(())
-    } else {
-        Err(EngineError::Core(CoreError::Refused { text: output.reason() }))
+    retry_while_busy(|| Tool::new("corosync-cfgtool", &["-R"]), timeout).await
+}
+
+/// Corosync takes no request during a change of membership, which lasts until a quorum device has voted.
+async fn retry_while_busy(tool: impl Fn() -> Tool, timeout: Duration) -> Result<()> {
+    let began = Instant::now();
+    loop {
+        let output = tool().timeout(timeout.saturating_sub(began.elapsed())).output().await?;
+        if output.is_success() {
+            return Ok(());
+        }
+        let text = output.reason();
+        // The refusal must reach the caller before its own timeout, or the result would count as unknown.
+        if !text.contains("CS_ERR_TRY_AGAIN") || began.elapsed() >= timeout / 3 * 2 {
+            return Err(EngineError::Core(CoreError::Refused { text }));
+        }
+        tokio::time::sleep(RETRY_INTERVAL).await;
     }
 }
 
@@ -123,6 +136,19 @@ mod tests {
         " 1      2     A,NV,NMW n1 (local)\n",
         " 0      0              Qdevice (votes 1)\n",
     );
+
+    #[tokio::test]
+    async fn only_a_busy_corosync_is_asked_again() {
+        for (error, succeeds) in [("CS_ERR_TRY_AGAIN", true), ("CS_ERR_INVALID_PARAM", false)] {
+            let calls = std::cell::Cell::new(0);
+            let fails_twice = || {
+                let call = calls.replace(calls.get() + 1);
+                Tool::new("/bin/sh", &["-c", &format!("echo {error} >&2; test {call} = 2")])
+            };
+            let result = retry_while_busy(fails_twice, Duration::from_secs(60)).await;
+            assert_eq!(result.is_ok(), succeeds, "{error}");
+        }
+    }
 
     #[test]
     fn quorum_is_read_without_the_row_of_its_device() {
