@@ -62,6 +62,8 @@ fn watches_follow_probes_restarts_and_maintenance() {
     create(&c, "web ocf:heartbeat:nginx");
     recovers_from_a_kill(&c, "web", "nginx");
 
+    // A new node process would take the monitor after the restart for the regular one, which begins a new interval.
+    c.shows("n1", "sleep 1; pgrep -f 'heartbeat/[n]ginx' || echo idle", &["idle"]);
     c.ok("n1", "kill -KILL $(pgrep -f 'rhapsody-core [n]ode')");
     c.shows("n1", "rhapsody log", &["ran early", "The cluster starts on this node", "is the DC"]);
     c.ok("n1", "rhapsody status wait 60");
