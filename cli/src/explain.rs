@@ -64,6 +64,7 @@ mod tests {
         "AGREE_",
         "CARGO_",
         "CRM_",
+        "CS_ERR_",
         "EXIT_",
         "JOB_",
         "NO_PROXY",
