@@ -59,6 +59,9 @@ pub(crate) struct Recurring {
     /// Before this time, no result is recorded only for its exit reason.
     #[serde(skip)]
     next_reason_at: u64,
+    /// Whether the next regular run is the one that confirms a unit's start; see [`RECHECK_MS`].
+    #[serde(skip)]
+    pub confirms_start: bool,
 }
 
 #[derive(Debug, Clone)]
@@ -89,6 +92,7 @@ impl LocalOperations {
             early_run: None,
             crash: replaced.and_then(|replaced| replaced.crash),
             next_reason_at: 0,
+            confirms_start: false,
         };
         self.recurring.insert(key.clone(), recurring);
         self.remember_recurring(cx, &key);
@@ -124,6 +128,7 @@ impl LocalOperations {
         if let Some(recurring) = self.recurring.get_mut(&key) {
             recurring.last = Some((outcome.record.status, outcome.record.rc));
             recurring.due = Some(now.saturating_add(interval_ms));
+            recurring.confirms_start = intent.resource.class == "systemd" && interval_ms <= RECHECK_MS;
             self.remember_recurring(cx, &key);
         }
     }
@@ -181,6 +186,7 @@ impl LocalOperations {
         if early_run.is_some() {
             return self.report_change(cx, job, executed, early_run);
         }
+        recurring.confirms_start = false;
         if recurring.crash.is_some() && is_running(executed) {
             self.count_crash(cx, &key);
         } else if recurring.crash.take().is_some() {

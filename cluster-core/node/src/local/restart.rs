@@ -141,6 +141,9 @@ impl LocalOperations {
         let Some(element) = primitive(cib, id) else { return Some("it is not configured") };
         if self.recurring_of(id).any(|monitor| monitor.crash.is_some()) {
             Some("it was restarted in this interval already")
+        } else if self.recurring_of(id).any(|monitor| monitor.confirms_start) {
+            // That monitor would see the new process, and pass a unit that never stays up.
+            Some("it has only just started")
         } else if has_roles_or_notifications(cx, id, element) {
             Some("its clone has roles or notifications")
         } else if !self.started.contains_key(id) || !self.may_activate(cx, id) || !self.was_healthy(id) {

@@ -267,6 +267,33 @@ fn a_unit_that_its_recovery_has_watched_is_not_checked_again_in_that_interval() 
 }
 
 #[test]
+fn a_unit_is_restarted_in_place_only_after_the_monitor_that_confirms_its_start() {
+    for is_confirmed in [false, true] {
+        let mut single = running(PLAIN, &[]);
+        for task in ["start", "monitor 20000"] {
+            let mut action = action(1, task, "a", "");
+            action.resource.as_mut().unwrap().class = "systemd".to_owned();
+            single.run_transition(vec![action]);
+            single.finish_last(SUCCESS);
+        }
+        if is_confirmed {
+            single.advance(2000);
+            single.finish_last(SUCCESS);
+        }
+        single.advance(1000);
+        crash(&mut single, NOT_RUNNING);
+        if is_confirmed {
+            restart(&mut single);
+        } else {
+            assert!(single.executing.is_empty());
+            single.advance(1000);
+            single.finish_last(NOT_RUNNING);
+            assert_eq!(fail_count(&single), Some("1"));
+        }
+    }
+}
+
+#[test]
 fn an_ordered_stop_prevents_the_start() {
     let mut single = after_crash(PLAIN, NOT_RUNNING);
     single.run_transition(vec![action(1, "stop", "a", "")]);
