@@ -180,13 +180,23 @@ fn planned_moves(view: &View, site: &Site) -> Vec<String> {
         let reason = planned.reason.map(|reason| format!(", skipped: {reason}")).unwrap_or_default();
         format!("{} to {}{others}{reason}", planned.resource, planned.to)
     };
-    plan::all_moves(view, site, &[]).into_iter().map(|planned| describe(planned.report)).collect()
+    plan::all_moves(view, site, &[], UNFORCED).into_iter().map(|planned| describe(planned.report)).collect()
 }
 
 #[test]
 fn a_rehearsal_moves_colocated_resources_once() {
     let view = cluster(&format!("{DB}{WEB}"), WEB_WITH_DB);
     assert_eq!(planned_moves(&view, &site()), ["db-clone to n2, with web", "db-clone to n3, with web"]);
+}
+
+#[test]
+fn only_a_forced_rehearsal_demotes_a_primary_that_cannot_become_a_replica() {
+    let pgsql = DB.replace("'pacemaker' type='Stateful'", "'heartbeat' type='pgsql'");
+    let view = cluster(&format!("{pgsql}{WEB}"), WEB_WITH_DB);
+    let reason = |id, force| plan::single_move(&view, &site(), &[], id, "n2", force).unwrap().report.reason;
+    assert!(reason("db-clone", UNFORCED).unwrap().starts_with("db would stay stopped on n1"));
+    assert!(reason("web", UNFORCED).is_some(), "its move would take the primary along");
+    assert_eq!(reason("db-clone", FORCED), None);
 }
 
 #[test]
@@ -203,7 +213,7 @@ fn a_rehearsal_promotes_no_lagging_replica_even_if_the_lag_is_acknowledged() {
     let view = cluster(&format!("{DB}{WEB}"), WEB_WITH_DB);
     let mut finding = rhapsody_readiness::warning("replica-behind@db@n2", "it lags", "");
     finding.acknowledged = Some("known".to_owned());
-    let planned = plan::single_move(&view, &site(), &[finding], "db-clone", "n2").unwrap();
+    let planned = plan::single_move(&view, &site(), &[finding], "db-clone", "n2", UNFORCED).unwrap();
     assert_eq!(planned.report.reason.as_deref(), Some("it lags"));
 }
 

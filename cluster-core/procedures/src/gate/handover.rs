@@ -122,6 +122,13 @@ impl Handover {
         Some(Handover { id, from, to, need, agent, remote: remote.map(str::to_owned) })
     }
 
+    /// The reason, if the old primary cannot become a replica. The agent `pgsql` stops it, and leaves a lock file.
+    pub(crate) fn why_irreversible(&self) -> Option<String> {
+        let Handover { id, from, agent, .. } = self;
+        (agent.provider.as_deref() == Some("heartbeat") && agent.name == "pgsql")
+            .then(|| format!("{id} would stay stopped on {from} until you copy its data there again"))
+    }
+
     /// The reason, if the two instances cannot be asked.
     fn unsupported(&self, ctx: &Ctx) -> Option<String> {
         ctx.cannot_compare(&self.agent)

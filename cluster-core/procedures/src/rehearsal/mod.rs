@@ -22,14 +22,15 @@ pub async fn list(ctx: &Ctx, request: RehearsalRequest) -> Done<Vec<RehearsedMov
         recover(ctx, None).await?;
     }
     let view = ctx.view().await?;
-    admit(ctx, &view, request.force_flags.force())?;
+    let force = request.force_flags.force();
+    admit(ctx, &view, force)?;
     let resources =
         request.resources.iter().map(|id| movable_resource(ctx, &view, id)).collect::<Done<Vec<_>>>()?;
     // Probe the nodes, so that the plan skips the starts that would fail.
     let findings = ctx.check().await?;
-    let site = site_for_plan(ctx.site().await, request.force_flags.force());
+    let site = site_for_plan(ctx.site().await, force);
     let plan = move || {
-        let mut moves = plan::all_moves(&view, &site, &resources);
+        let mut moves = plan::all_moves(&view, &site, &resources, force);
         moves
             .iter_mut()
             .for_each(|planned| planned.report.risks = plan::risks(&view, &findings, &planned.report));

@@ -199,7 +199,7 @@ async fn plan_move(
     let hopeful = site_for_plan(site.clone(), force);
     let (view, id, spare) = (view.clone(), resource.to_owned(), node.to_owned());
     let compute = move || {
-        let planned = plan::single_move(&view, &hopeful, &findings(&view.cib, &site), &id, &spare)?;
+        let planned = plan::single_move(&view, &hopeful, &findings(&view.cib, &site), &id, &spare, force)?;
         let mut moved = view.cib.clone();
         preferences::add(&mut moved, &planned.preferences, &Terms { work: OF_REHEARSAL, ..Terms::default() });
         Some((planned, Known::of(&view, &site, Some(&moved))))

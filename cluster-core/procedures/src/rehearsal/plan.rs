@@ -48,7 +48,7 @@ enum Verdict {
 }
 
 /// Plans the moves of `resources`, or of all if it is empty. A move is left out if an earlier one includes it.
-pub fn all_moves(view: &View, site: &Site, resources: &[String]) -> Vec<PlannedMove> {
+pub fn all_moves(view: &View, site: &Site, resources: &[String], force: bool) -> Vec<PlannedMove> {
     let settled = View::new(outlook(&view.cib, site).cib, view.now);
     let findings = findings(&view.cib, site);
     let mut homes: Vec<Placement> = settled.placements().into_iter().collect();
@@ -64,7 +64,7 @@ pub fn all_moves(view: &View, site: &Site, resources: &[String]) -> Vec<PlannedM
             if covered.contains(&Placement { node: node.to_owned(), ..home.clone() }) {
                 continue;
             }
-            if let Some(planned) = single_move(&settled, site, &findings, &home.resource, node) {
+            if let Some(planned) = single_move(&settled, site, &findings, &home.resource, node, force) {
                 covered.extend(planned.arrivals.iter().filter(|arrival| arrival.node == node).cloned());
                 moves.push(planned);
             }
@@ -80,6 +80,7 @@ pub fn single_move(
     findings: &[Finding],
     resource: &str,
     node: &str,
+    force: bool,
 ) -> Option<PlannedMove> {
     let placements = view.placements();
     let home = placements.iter().find(|placement| placement.resource == resource)?;
@@ -107,12 +108,15 @@ pub fn single_move(
     report.from = home.node.clone();
     report.to = node.to_owned();
     report.with = other_affected_resources(&prediction.after, &recoveries, resource);
+    let handovers = handover::between(view, &prediction.after);
     (report.result, report.reason) = match prediction.verdict(findings) {
-        Verdict::Possible => (MoveResult::Planned, None),
+        Verdict::Possible => match handovers.iter().find_map(Handover::why_irreversible) {
+            Some(reason) if !force => (MoveResult::Skipped, Some(reason)),
+            _ => (MoveResult::Planned, None),
+        },
         Verdict::Skipped(reason) => (MoveResult::Skipped, Some(reason)),
         Verdict::NotASpare => return None,
     };
-    let handovers = handover::between(view, &prediction.after);
     Some(PlannedMove { report, preferences, homes, arrivals: prediction.arrivals, handovers })
 }
 
