@@ -68,7 +68,8 @@ fn watches_follow_probes_restarts_and_maintenance() {
     c.shows("n1", "rhapsody log", &["ran early", "The cluster starts on this node", "is the DC"]);
     c.ok("n1", "rhapsody status wait 60");
     // The new node process watches the service too, and knows of the earlier restart in this interval.
-    c.ok("n1", "pid=$(pgrep -ox nginx) && kill -KILL $pid $(pgrep -P $pid)");
+    // The workers end first. One that outlived its master would be watched next, and cause another monitor.
+    c.ok("n1", "pid=$(pgrep -ox nginx) && kill -STOP $pid && pkill -9 -P $pid && sleep 1 && kill -9 $pid");
     c.shows("n1", "rhapsody log", &["it was restarted in this interval already"]);
     // The unit's name is an alias.
     recovers(&c, "db", "systemctl daemon-reexec && systemctl kill -s KILL redis", "redis.service changed");
