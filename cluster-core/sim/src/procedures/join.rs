@@ -77,6 +77,11 @@ async fn work(past: Past) {
         check_result(site, past, target, boot);
         site.world.network.heal();
     });
+    if past == Past::Firewalled {
+        // A member that has rebooted waits for the host, and can reach it only now.
+        sleep(2 * commands::TOKEN_MS).await;
+        settle().await;
+    }
     if matches!(past, Past::Stopped | Past::Running | Past::CutOff) {
         finish_replacement(target).await;
     }

@@ -26,6 +26,13 @@ fn joins_survive_a_fault_at_any_step() {
     assert!(hits >= count / 3);
 }
 
+#[test]
+fn services_return_after_the_only_member_loses_power_during_a_join() {
+    for seed in [2686, 2763] {
+        assert_eq!(run_join(seed, None, false).violations, [""; 0], "seed {seed}");
+    }
+}
+
 #[cfg(debug_assertions)]
 #[test]
 fn replacing_a_running_node_is_noticed() {
