@@ -81,11 +81,7 @@ fn parse_dampening(args: &Args) -> Result<Option<u64>, Problem> {
             .ok_or_else(|| Problem::usage(format!("'{text}' is not a valid delay, use for example 5s")))
     };
     let delay_ms = args.value("delay").map(parse).transpose()?;
-    if args.has("private") {
-        return Ok(Some(PRIVATE));
-    }
-    // `--update-both` writes its value at once.
-    Ok(if args.has("update-both") { None } else { delay_ms })
+    Ok(if args.has("private") { Some(PRIVATE) } else { delay_ms })
 }
 
 /// Runs one of the commands that change the attribute.
@@ -150,4 +146,23 @@ fn print_xml(attributes: &[AttributeValue], words: &[String]) {
     }
     add(&mut doc, root, "status", &[("code", "0"), ("message", "OK")]);
     say!("{}", doc.to_xml().trim_end());
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// `ocf:pacemaker:ping` sets its first value with `-B`. Without the delay, the fastest node would get the services.
+    #[test]
+    fn every_kind_of_update_keeps_its_delay() {
+        let delay_of = |line: &str| {
+            let words: Vec<String> = line.split(' ').map(str::to_owned).collect();
+            Args::parse(OPTIONS, &words).and_then(|args| parse_dampening(&args)).ok()
+        };
+        for update in ["-U", "-v", "-B"] {
+            assert_eq!(delay_of(&format!("-n pingd {update} 1 -d 3s")), Some(Some(3000)));
+            assert_eq!(delay_of(&format!("-n pingd {update} 1 -d 3s -p")), Some(Some(PRIVATE)));
+            assert_eq!(delay_of(&format!("-n pingd {update} 1")), Some(None));
+        }
+    }
 }
