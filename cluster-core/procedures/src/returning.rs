@@ -7,13 +7,16 @@ use crate::records::{self, DRAIN, Drain, Instances, STANDBY_REASON};
 use crate::view::{Instance, Placement, View};
 use crate::{Ctx, Done, update_cib};
 use rhapsody_api::messages;
-use rhapsody_cib::{Cib, Role};
+use rhapsody_cib::{Cib, Role, duration, ids, nvpair};
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 /// The transient attribute that the core sets together with `standby`, for `PCMK_node_start_state`.
 pub const START_STATE: &str = "#start-state";
 const STANDBY_AGAIN: &str = "it was put in standby again";
+/// The default of the parameter `dampen` in the agents `ping` and `ifspeed`.
+const DEFAULT_DAMPEN_MS: u64 = 5000;
+const DAMPEN_MARGIN_MS: u64 = 1000;
 
 /// Returns a node on which the cluster runs or is starting. `force` only ends the standby and removes the record of the
 /// drain.
@@ -236,8 +239,22 @@ fn progress_of_instances(view: &View, node: &str, record: &Drain) -> Progress {
             }
             hold = hold.max(view.score_refresh_time(primitive));
         }
+        hold = hold.max(dampening_time(&view.cib, id).unwrap_or_default());
     }
     Progress::Reached(hold)
+}
+
+/// The time from the start of a connectivity monitor until its attribute is in the CIB. Until then a rule may ban the
+/// services from the node, and the next drain would be refused.
+fn dampening_time(cib: &Cib, id: &str) -> Option<Duration> {
+    let primitive = ids::find(cib, id)?;
+    if !matches!(cib.attr(primitive, "type"), Some("ping" | "ifspeed")) {
+        return None;
+    }
+    let dampen =
+        cib.children_named(primitive, "instance_attributes").find_map(|set| nvpair::get(cib, set, "dampen"));
+    let ms = dampen.and_then(duration::parse_ms).unwrap_or(DEFAULT_DAMPEN_MS);
+    Some(Duration::from_millis(ms.min(u32::MAX.into()) + DAMPEN_MARGIN_MS))
 }
 
 /// Whether the node's replica is promotable, or as many replicas as before the drain are. Some agents give only one

@@ -114,6 +114,19 @@ fn a_return_waits_for_the_instance_and_then_for_a_fresh_score() {
 }
 
 #[test]
+fn a_return_waits_for_the_dampened_attribute_of_a_ping() {
+    let dampen = "<nvpair id='d' name='dampen' value='40'/>";
+    for (agent, pair, seconds) in [("ping", "", 6), ("ping", dampen, 41), ("Dummy", dampen, 0)] {
+        let clone = format!(
+            "<clone id='gateways'><primitive id='gateway' class='ocf' provider='pacemaker' type='{agent}'>\
+             <instance_attributes id='p'>{pair}</instance_attributes></primitive></clone>"
+        );
+        let back = with_attribute(&drained(&cluster(&clone, ""), "n3", UNFORCED), "n3", "standby", "");
+        assert_eq!(returning::progress(&back, "n3"), Progress::Reached(Duration::from_secs(seconds)));
+    }
+}
+
+#[test]
 fn a_replica_that_had_no_score_needs_none_to_return() {
     let asynchronous = with_attribute(&cluster(DB, ""), "n3", "master-db", "-INFINITY");
     let back = with_attribute(&drained(&asynchronous, "n3", UNFORCED), "n3", "standby", "");
