@@ -8,6 +8,7 @@
 use std::fs::{self, File};
 use std::io::Read;
 use std::path::Path;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
 use rhapsody_host::Process;
@@ -95,9 +96,27 @@ pub(super) fn kill_all(marks: &[Mark]) -> Result<()> {
             return Ok(());
         }
         processes.iter().for_each(|process| process.signal(Signal::KILL));
-        if let Some(process) = processes.iter().find(|process| !process.wait_dead(KILL_TIMEOUT)) {
+        if let Some(process) = processes.iter().find(|process| !wait_gone(**process)) {
             bail!("process {} still runs {} s after it was killed", process.pid, KILL_TIMEOUT.as_secs());
         }
     }
     bail!("processes start faster than they can be killed")
+}
+
+/// A process counts as dead once its first thread is a zombie, but its sockets stay open until the last thread has gone.
+fn wait_gone(process: Process) -> bool {
+    let deadline = Instant::now() + KILL_TIMEOUT;
+    let has_threads =
+        || fs::read_dir(format!("/proc/{}/task", process.pid)).is_ok_and(|tasks| tasks.count() > 1);
+    if !process.wait_dead(KILL_TIMEOUT) {
+        return false;
+    }
+    // A live process with this pid is a new one.
+    while Process::of(process.pid).is_none() && has_threads() {
+        if Instant::now() >= deadline {
+            return false;
+        }
+        std::thread::sleep(Duration::from_millis(1));
+    }
+    true
 }
