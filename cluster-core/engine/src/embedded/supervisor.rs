@@ -12,7 +12,7 @@ use rustix::event::{PollFd, PollFlags, poll};
 use std::fs::{File, OpenOptions};
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 use tokio::sync::Notify;
 
@@ -40,7 +40,8 @@ pub struct Supervisor {
     paths: Paths,
     core: CoreProcess,
     /// How the most recently started core exited; `None` while it runs.
-    last_exit: Arc<Mutex<Option<String>>>,
+    /// Each core gets its own cell, because the previous one may be reaped after the next has started.
+    last_exit: Arc<Mutex<Arc<OnceLock<String>>>>,
     /// Serialises concurrent starts.
     starting: Mutex<()>,
     /// Wakes [`Self::supervise`].
@@ -119,7 +120,7 @@ impl Supervisor {
     fn spawn_core(&self) -> anyhow::Result<Child> {
         let program = programs::find(PROGRAM)?;
         let log = self.open_log()?;
-        *lock(&self.last_exit) = None;
+        *lock(&self.last_exit) = Arc::default();
         // The core creates its own session, and inherits only the environment.
         let child = Command::new(&program)
             .stdin(Stdio::null())
@@ -134,21 +135,21 @@ impl Supervisor {
 
     /// Waits for the core in a thread, so that it does not remain a zombie, and records how it exited.
     fn reap_in_background(&self, mut child: Child) -> std::io::Result<()> {
-        let last_exit = self.last_exit.clone();
+        let last_exit = lock(&self.last_exit).clone();
         std::thread::Builder::new().name("core-wait".to_owned()).spawn(move || {
             let text = match child.wait() {
                 Ok(status) => format!("the core ended: {status}"),
                 Err(error) => format!("lost track of the core process: {error}"),
             };
             tracing::warn!("{text}");
-            *lock(&last_exit) = Some(text);
+            last_exit.get_or_init(|| text);
         })?;
         Ok(())
     }
 
     /// If the most recently started core has exited, returns its exit status and the reason from its log.
     pub fn exit_reason(&self) -> Option<String> {
-        let exit_status = lock(&self.last_exit).clone()?;
+        let exit_status = lock(&self.last_exit).get().cloned()?;
         if self.core.is_running() {
             return None;
         }
