@@ -39,7 +39,7 @@ pub enum TargetState {
 pub struct Supervisor {
     paths: Paths,
     core: CoreProcess,
-    /// How the most recently started core exited; `None` while it runs.
+    /// How the most recently started core exited. The cell is empty while it runs.
     /// Each core gets its own cell, because the previous one may be reaped after the next has started.
     last_exit: Arc<Mutex<Arc<OnceLock<String>>>>,
     /// Serialises concurrent starts.
@@ -120,7 +120,6 @@ impl Supervisor {
     fn spawn_core(&self) -> anyhow::Result<Child> {
         let program = programs::find(PROGRAM)?;
         let log = self.open_log()?;
-        *lock(&self.last_exit) = Arc::default();
         // The core creates its own session, and inherits only the environment.
         let child = Command::new(&program)
             .stdin(Stdio::null())
@@ -135,7 +134,8 @@ impl Supervisor {
 
     /// Waits for the core in a thread, so that it does not remain a zombie, and records how it exited.
     fn reap_in_background(&self, mut child: Child) -> std::io::Result<()> {
-        let last_exit = lock(&self.last_exit).clone();
+        let last_exit = Arc::new(OnceLock::new());
+        *lock(&self.last_exit) = last_exit.clone();
         std::thread::Builder::new().name("core-wait".to_owned()).spawn(move || {
             let text = match child.wait() {
                 Ok(status) => format!("the core ended: {status}"),
@@ -246,6 +246,29 @@ mod tests {
         let temp = tempfile::tempdir().unwrap();
         let error = format!("{:#}", Supervisor::new(&Paths::below(temp.path())).start().unwrap_err());
         assert!(error.contains("cluster setup"), "{error}");
+    }
+
+    #[test]
+    fn a_late_exit_of_the_previous_core_is_not_reported_for_the_next() {
+        let temp = tempfile::tempdir().unwrap();
+        let supervisor = Supervisor::new(&Paths::below(temp.path()));
+        // Returns a function that ends the process and waits until it is reaped.
+        let spawn = |script: &str| {
+            let mut child = Command::new("sh").args(["-c", script]).stdin(Stdio::piped()).spawn().unwrap();
+            let stdin = child.stdin.take();
+            supervisor.reap_in_background(child).unwrap();
+            let exit = lock(&supervisor.last_exit).clone();
+            move || {
+                drop(stdin);
+                exit.wait();
+            }
+        };
+        let (end_previous, end_next) = (spawn("cat; exit 3"), spawn("cat; exit 4"));
+        end_previous();
+        assert_eq!(supervisor.exit_reason(), None);
+        end_next();
+        let reason = supervisor.exit_reason().unwrap();
+        assert!(reason.contains("exit status: 4"), "{reason}");
     }
 
     #[test]
