@@ -162,7 +162,7 @@ impl Context {
         self.run(call, request)
     }
 
-    /// Converts `--force`, `--skip-offline` and `--no-stop` to the flags that pcs's API uses.
+    /// Converts `--force`, `--skip-offline`, `--no-stop` and the narrower consents to the flags of the API.
     pub fn force_flags(&self) -> ForceFlags {
         let mut flags = Vec::new();
         if self.options.force() {
@@ -173,6 +173,12 @@ impl Context {
         }
         if self.options.has("--no-stop") {
             flags.push("NO_STOP");
+        }
+        if self.options.has("--accept-standby") {
+            flags.push(rhapsody_rest::rolling::ACCEPT_STANDBY);
+        }
+        if self.options.has("--accept-unchecked-replicas") {
+            flags.push(rhapsody_rest::rolling::ACCEPT_UNCHECKED_REPLICAS);
         }
         flags.into()
     }

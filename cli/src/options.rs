@@ -35,6 +35,8 @@ pub const OPTIONS: &[(&str, Takes)] = &[
     ("--full", Nothing),
     ("--all", Nothing),
     ("--dry-run", Nothing),
+    ("--accept-standby", Nothing),
+    ("--accept-unchecked-replicas", Nothing),
     ("--after", Value),
     ("--agent-validation", Nothing),
     ("--autodelete", Nothing),

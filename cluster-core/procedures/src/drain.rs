@@ -9,6 +9,7 @@ pub(super) use completion::{is_under_way, progress};
 pub(super) use prediction::{check, describe_start};
 
 use crate::admission::{self, Claims, Objection};
+use crate::consent::Consent;
 use crate::follow::Pace;
 use crate::gate::{self, Change, Kind, Known, Refusal, Step};
 use crate::records::{self, DRAIN, Drain, Reason, STANDBY_REASON};
@@ -24,6 +25,7 @@ pub struct Request {
     pub node: String,
     pub reason: Reason,
     pub force: bool,
+    pub consent: Consent,
     /// Replaces the default time of the watch.
     pub watch_s: Option<u64>,
     pub is_for_reboot: bool,
@@ -41,6 +43,7 @@ impl Request {
             node,
             reason: validate_reason(ctx, params.reason, None)?,
             force: params.force_flags.force(),
+            consent: Consent::from_flags(&params.force_flags.0),
             watch_s: validate_watch(ctx, params.watch_s)?,
             ..Request::default()
         })
@@ -62,7 +65,7 @@ impl Request {
         let refusal = admission::refusal(self.objections(ctx, view, has_begun), self.force);
         refusal
             .map(|refusal| refusal.reason)
-            .or_else(|| view.other_node_out(&self.node, self.force || has_begun))
+            .or_else(|| view.other_node_out(&self.node, self.force || has_begun, self.consent))
     }
 
     /// What the gate requires before the node is taken out.
@@ -74,6 +77,7 @@ impl Request {
             rebooted: node.clone().filter(|_| self.is_for_reboot),
             leaving: node,
             force: self.force,
+            consent: self.consent,
             ..Step::default()
         }
     }

@@ -8,6 +8,7 @@
 //! attributes. Each of their steps passes a gate, and the [`Watch`] of any node carries them on.
 
 pub mod admission;
+mod consent;
 pub mod copy;
 mod drain;
 pub mod files;

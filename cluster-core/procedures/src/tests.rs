@@ -4,6 +4,7 @@ pub mod clusters;
 mod gate;
 mod ownership;
 
+use super::consent::Consent;
 use super::follow::Progress;
 use super::reboot::{order, supervisor};
 use super::records::{self, DRAIN, STANDBY_REASON};
@@ -93,10 +94,16 @@ fn the_return_of_a_node_in_maintenance_fails() {
 }
 
 #[test]
-fn another_node_in_standby_blocks_a_drain_unless_it_is_forced() {
+fn another_node_in_standby_blocks_a_drain_unless_it_is_accepted() {
     let plain = with_attribute(&cluster(WEB, ""), "n3", "standby", "on");
-    assert_eq!(plain.other_node_out("n1", UNFORCED).unwrap(), "n3 is in standby");
-    assert_eq!(plain.other_node_out("n1", FORCED), None);
+    let (none, standby) = (Consent::default(), Consent { standby: true, ..Consent::default() });
+    let blocker = plain.other_node_out("n1", UNFORCED, none).unwrap();
+    assert_eq!(blocker, "n3 is in standby (--accept-standby accepts that)");
+    assert_eq!(plain.other_node_out("n1", FORCED, none), None);
+    assert_eq!(plain.other_node_out("n1", UNFORCED, standby), None);
+    for other in [offline(&plain, "n3"), with_attribute(&plain, "n2", "maintenance", "on")] {
+        assert!(other.other_node_out("n1", UNFORCED, standby).is_some(), "the flag accepts nothing else");
+    }
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! A snapshot of the cluster, with the queries that planned work needs.
 
+use crate::consent::Consent;
 use crate::{Ctx, Done};
 use rhapsody_api::messages;
 use rhapsody_cib::{Cib, Role, Score};
@@ -139,23 +140,18 @@ impl View {
             .map(|name| format!("{name} is offline"))
     }
 
-    /// Describes a node other than `except` that is offline, in standby or in maintenance, unless `force` accepts that.
-    pub(crate) fn other_node_out(&self, except: &str, force: bool) -> Option<String> {
+    /// Describes a node other than `except` that is offline, in maintenance or in standby, unless the user accepts that.
+    pub(crate) fn other_node_out(&self, except: &str, force: bool, consent: Consent) -> Option<String> {
         if force {
             return None;
         }
-        let mut others = self.members().filter(|name| *name != except);
-        self.other_node_offline(except).or_else(|| others.find_map(|name| self.maintenance_or_standby(name)))
-    }
-
-    /// Returns a text such as `n2 is in standby` if the node is in one of these two modes.
-    fn maintenance_or_standby(&self, name: &str) -> Option<String> {
-        let state = self.node(name)?;
-        if state.maintenance {
-            Some(format!("{name} is in maintenance"))
-        } else {
-            state.standby.then(|| format!("{name} is in standby"))
-        }
+        let find = |is_out: fn(&NodeState) -> bool| {
+            self.members().find(|name| *name != except && self.node(name).is_some_and(is_out))
+        };
+        let maintenance = find(|state| state.maintenance).map(|name| format!("{name} is in maintenance"));
+        let standby = find(|state| state.standby).filter(|_| !consent.standby);
+        let standby = standby.map(|name| format!("{name} is in standby (--accept-standby accepts that)"));
+        self.other_node_offline(except).or(maintenance).or(standby)
     }
 
     /// The configured primitives and their instances, without fence devices.

@@ -9,6 +9,12 @@ use std::collections::BTreeSet;
 pub const TIMEOUT_S: u64 = 30 * 60;
 /// The longest watch over moved services, in seconds.
 pub const WATCH_MAX_S: u64 = 24 * 60 * 60;
+/// The force flag that lets planned work go on while another node is in standby.
+#[doc(hidden)]
+pub const ACCEPT_STANDBY: &str = "ACCEPT_STANDBY";
+/// The force flag that lets planned work promote a replica whose query has failed.
+#[doc(hidden)]
+pub const ACCEPT_UNCHECKED_REPLICAS: &str = "ACCEPT_UNCHECKED_REPLICAS";
 
 /// The request of `rhapsody.node.standby` and `rhapsody.node.maintenance`, optionally with a reason and a time limit.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
@@ -159,6 +165,10 @@ pub struct RollingReboot {
     /// The problems that the cluster had at the start. Any other stops the rolling reboot.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub known_problems: Option<BTreeSet<String>>,
+    /// The force flags of the request other than `FORCE`.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub accepts: Vec<String>,
 }
 
 impl RollingReboot {

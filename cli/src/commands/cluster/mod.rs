@@ -162,7 +162,16 @@ pub const NOUN: Noun = Noun {
         Verb { words: "check unacknowledge", options: &["-f", "--dry-run"], run: check::unacknowledge },
         Verb {
             words: "reboot",
-            options: &["--dry-run", "--force", "--run", "--wait", "--watch", "--yes"],
+            options: &[
+                "--accept-standby",
+                "--accept-unchecked-replicas",
+                "--dry-run",
+                "--force",
+                "--run",
+                "--wait",
+                "--watch",
+                "--yes",
+            ],
             run: reboot::start,
         },
         Verb { words: "reboot status", options: &["--output-format"], run: reboot::status },
@@ -170,7 +179,15 @@ pub const NOUN: Noun = Noun {
         Verb { words: "reboot cancel", options: &[], run: reboot::cancel },
         Verb {
             words: "rehearse",
-            options: &["--dry-run", "--force", "--output-format", "--wait", "--watch", "--yes"],
+            options: &[
+                "--accept-unchecked-replicas",
+                "--dry-run",
+                "--force",
+                "--output-format",
+                "--wait",
+                "--watch",
+                "--yes",
+            ],
             run: rehearse::run,
         },
         Verb {

@@ -50,7 +50,16 @@ pub const NOUN: Noun = Noun {
         },
         Verb {
             words: "drain",
-            options: &["--dry-run", "--force", "--reason", "--wait", "--watch", "--yes"],
+            options: &[
+                "--accept-standby",
+                "--accept-unchecked-replicas",
+                "--dry-run",
+                "--force",
+                "--reason",
+                "--wait",
+                "--watch",
+                "--yes",
+            ],
             run: drain::drain,
         },
         Verb { words: "return", options: &["--force", "--wait"], run: drain::bring_back },

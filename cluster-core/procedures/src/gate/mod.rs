@@ -13,6 +13,7 @@ pub use passing::{pass, patience, preview};
 pub use readiness::Known;
 pub use stability::Watch;
 
+use super::consent::Consent;
 use super::records;
 use super::runner::Inhibitors;
 use super::view::View;
@@ -37,6 +38,7 @@ pub struct Step {
     /// The node that a rolling reboot works on. No administrator may have taken it out.
     pub rebooted: Option<String>,
     pub force: bool,
+    pub consent: Consent,
 }
 
 /// The state of the cluster at one moment.

@@ -8,6 +8,7 @@ pub(super) use steps::take_step;
 pub(super) use supervisor::Supervisor;
 
 use crate::admission::{self, Claims};
+use crate::consent::Consent;
 use crate::gate::{Known, Refusal};
 use crate::records::{self, REBOOT};
 use crate::returning::Hold;
@@ -25,7 +26,8 @@ pub async fn start(ctx: &Ctx, request: RebootRequest) -> Done<Vec<NodeReboot>> {
     let view = ctx.view().await?;
     require_no_reboot(ctx, &view.cib)?;
     let force = request.force_flags.force();
-    let nodes = select_nodes(ctx, &view, &request.nodes, force)?;
+    let consent = Consent::from_flags(&request.force_flags.0);
+    let nodes = select_nodes(ctx, &view, &request.nodes, force, consent)?;
     if let Some((node, obstacle)) = ctx.reboot_obstacle(&nodes).await {
         return Err(refuse(ctx, format!("{node} cannot reboot itself: {obstacle}")));
     }
@@ -50,6 +52,7 @@ pub async fn start(ctx: &Ctx, request: RebootRequest) -> Done<Vec<NodeReboot>> {
     run.by = ctx.user();
     run.since = ctx.now();
     run.force = force;
+    run.accepts = consent.to_flags();
     run.nodes = plan.iter().map(|step| step.node.clone()).collect();
     run.runs_command = request.runs_command;
     run.timeout_s = timeout(request.wait_timeout).as_secs();
@@ -121,7 +124,13 @@ fn require_no_reboot(ctx: &Ctx, cib: &Cib) -> Done {
 }
 
 /// Returns the requested nodes, or all cluster nodes if none is requested. Fails if a node is out of service.
-fn select_nodes(ctx: &Ctx, view: &View, requested: &[String], force: bool) -> Done<Vec<String>> {
+fn select_nodes(
+    ctx: &Ctx,
+    view: &View,
+    requested: &[String],
+    force: bool,
+    consent: Consent,
+) -> Done<Vec<String>> {
     requested.iter().try_for_each(|node| view.require_member(ctx, node))?;
     if view.members().count() < 2 {
         return Err(refuse(ctx, "a rolling reboot needs at least two nodes"));
@@ -138,10 +147,19 @@ fn select_nodes(ctx: &Ctx, view: &View, requested: &[String], force: bool) -> Do
 
     // Even with `force`, no selected node may be out: its return would end a standby that an administrator has set.
     let is_out = |node: &&String| !view.is_online(node) || view.node(node).is_some_and(|state| state.standby);
-    let selected_node_out = nodes.iter().find(is_out).map(|node| format!("{node} is out"));
-    if let Some(reason) = view.other_node_out(NO_NODE, force).or(selected_node_out) {
-        let reason = format!("{reason}; return it first, or name the other nodes and use --force");
-        return Err(refuse(ctx, reason));
+    if let Some(node) = nodes.iter().find(is_out) {
+        let (state, flag) =
+            if view.is_online(node) { ("in standby", "--accept-standby") } else { ("offline", "--force") };
+        return Err(refuse(
+            ctx,
+            format!("{node} is {state}; return it first, or name the other nodes and use {flag}"),
+        ));
+    }
+    if let Some(reason) = view.other_node_out(NO_NODE, force, consent) {
+        let is_standby = view.other_node_out(NO_NODE, force, Consent { standby: true, ..consent }).is_none();
+        let advice =
+            if is_standby { "" } else { "; return it first, or name the other nodes and use --force" };
+        return Err(refuse(ctx, format!("{reason}{advice}")));
     }
     Ok(nodes)
 }

@@ -1,6 +1,7 @@
 //! The steps that a node takes when it is the current node of a rolling reboot.
 
 use super::{edit_if_unchanged, end_standby_of_reboot};
+use crate::consent::Consent;
 use crate::follow::Pace;
 use crate::gate::{self, Kind, Known, Refusal, Step, Watch};
 use crate::records::{self, REBOOT_REASON, Reason};
@@ -36,6 +37,7 @@ fn drain_request(run: &RollingReboot, node: &str) -> drain::Request {
         node: node.to_owned(),
         reason: Reason { by: run.by.clone(), reason: Some(REBOOT_REASON.to_owned()), ..Reason::default() },
         force: run.force,
+        consent: Consent::from_flags(&run.accepts),
         watch_s: run.watch_s,
         is_for_reboot: true,
         known: run.known_problems.clone().map(Known),

@@ -10,6 +10,7 @@ pub(super) mod plan;
 pub(super) use moving::recover;
 
 use crate::admission::{self, Claims};
+use crate::consent::Consent;
 use crate::{Claim, Ctx, Done, Stop, View, gate, timeout, validate_watch};
 use rhapsody_api::{Report, messages};
 use rhapsody_readiness::{ResourceProblem, Site, marks};
@@ -54,6 +55,7 @@ pub async fn run(ctx: &Ctx, request: Rehearse) -> Done<Vec<RehearsedMove>> {
         timeout: timeout(request.wait_timeout),
         watch_s: validate_watch(ctx, request.watch_s)?,
         force: request.force_flags.force(),
+        consent: Consent::from_flags(&request.force_flags.0),
     };
     moving::there_and_back(ctx, &resource, &request.node, options).await
 }

@@ -2,6 +2,7 @@
 
 use super::clients::{self, Clients};
 use super::{plan, refuse};
+use crate::consent::Consent;
 use crate::follow::{Pace, Progress, follow};
 use crate::gate::stability::WATCH_MIN_S;
 use crate::gate::{self, Change, Known, Step, Watch};
@@ -33,6 +34,7 @@ pub struct Options {
     /// Replaces the default time of each watch.
     pub watch_s: Option<u64>,
     pub force: bool,
+    pub consent: Consent,
 }
 
 /// The rehearsal that this process carries out.
@@ -327,7 +329,8 @@ impl<'a> Mover<'a> {
         }
         self.activate(preferences).await;
         let change = Some(Change::Prefer(preferences.to_vec()));
-        let step = Step { change, force: self.options.force, ..Step::default() };
+        let Options { force, consent, .. } = self.options;
+        let step = Step { change, force, consent, ..Step::default() };
         Ok(gate::pass(self.ctx, &step, Some(pace.deadline), |_| None)
             .await?
             .err()

@@ -124,7 +124,7 @@ async fn begin(
     resource: &str,
     node: &str,
 ) -> Done<(Arc<View>, PlannedMove)> {
-    let Options { timeout, watch_s, force } = mover.options;
+    let Options { timeout, watch_s, force, consent } = mover.options;
     let pace = Pace::within(ctx, timeout);
     ctx.probe().await;
     let requested_at = ctx.instant();
@@ -154,8 +154,12 @@ async fn begin(
         let Some(_lock) = ctx.lock_briefly("the beginning of a rehearsal").await else { continue };
         admit(ctx, &*ctx.view().await?, force)?;
         mover.activate(&planned.preferences).await;
-        let step =
-            Step { change: Some(Change::Prefer(planned.preferences.clone())), force, ..Step::default() };
+        let step = Step {
+            change: Some(Change::Prefer(planned.preferences.clone())),
+            force,
+            consent,
+            ..Step::default()
+        };
         let cancellation = |_: &View| ctx.is_abandoned().then(|| "the command was cancelled".to_owned());
         let verdict = gate::pass(ctx, &step, None, cancellation).await?;
         if verdict.is_ok()
