@@ -70,7 +70,7 @@ pub async fn settle() {
 }
 
 /// `cluster start --all` on any member, whose list may be outdated. Returns whether a node starts.
-fn start_all(site: &mut Site) -> bool {
+pub fn start_all(site: &mut Site) -> bool {
     let members = checks::members(site);
     let m = *site.rng.pick(&members);
     let listed = site.conf(m).as_ref().map(commands::names).unwrap_or_default();
@@ -81,7 +81,7 @@ fn start_all(site: &mut Site) -> bool {
 }
 
 /// The command that the status names for an unfinished procedure.
-fn advice(site: &mut Site) -> Option<Line> {
+pub fn advice(site: &mut Site) -> Option<Line> {
     let members = checks::members(site);
     if let Some(record) = members.iter().find_map(|m| site.hosts[*m].entry.record.clone()) {
         // The status names both commands. A refusal that blames a drain tells which of them comes first.

@@ -21,7 +21,9 @@ pub fn listed(site: &Site) -> Vec<usize> {
 
 /// P6: once the fault is over, all work ends or waits for an administrator.
 pub fn is_at_rest(site: &mut Site) -> Result<(), String> {
-    if site.world.now < site.faults.ends_at || (0..site.hosts.len()).any(|m| !site.responds(m)) {
+    if site.world.now < site.faults.ends_at.max(site.crashes.found_by)
+        || (0..site.hosts.len()).any(|m| !site.responds(m))
+    {
         return Err("a fault lasts".to_owned());
     }
     if site.commands.iter().any(|token| token.strong_count() > 0) {

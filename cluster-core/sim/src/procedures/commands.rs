@@ -4,6 +4,7 @@ use super::runner::{Pcsd, index, request};
 use super::site::{Site, with};
 use super::steps;
 use crate::machine::node_name;
+use crate::topics::arrangements::PROMOTABLE;
 use rhapsody_conf::Conf;
 use rhapsody_node::config::CorosyncConf;
 use rhapsody_procedures::admission::{self, Claims};
@@ -17,7 +18,9 @@ use std::time::Duration;
 
 pub const TOKEN_MS: u64 = 1000;
 const TIMEOUT_S: u64 = 30;
-const WATCH_S: Option<u64> = Some(1);
+const WATCH_S: u64 = 1;
+/// Two monitor intervals of the database.
+const DATABASE_WATCH_S: u64 = 10;
 
 /// A command line. The number is the machine that it names, if it names one.
 #[derive(Debug, Clone, Copy)]
@@ -84,15 +87,17 @@ async fn run(pcsd: &Pcsd, line: Line) -> Done {
         Line::ResumeReboot => return procedures::resume_reboot(pcsd).await,
         Line::CancelReboot => return procedures::cancel_reboot(pcsd).await,
     };
+    let has_database = with(|site| site.database.is_some());
+    let watch_s = Some(if has_database { DATABASE_WATCH_S } else { WATCH_S });
     match kind {
         Claim::Drain => {
             let mut request = NodeDrain::default();
-            (request.node, request.wait_timeout, request.watch_s) = (Some(target), TIMEOUT_S, WATCH_S);
+            (request.node, request.wait_timeout, request.watch_s) = (Some(target), TIMEOUT_S, watch_s);
             procedures::drain_node(pcsd, request).await
         }
         Claim::Reboot => {
             let mut request = RebootRequest::default();
-            (request.wait_timeout, request.watch_s) = (TIMEOUT_S, WATCH_S);
+            (request.wait_timeout, request.watch_s) = (TIMEOUT_S, watch_s);
             procedures::start_reboot(pcsd, request).await.map(drop)
         }
         Claim::Rehearsal => {
@@ -103,7 +108,10 @@ async fn run(pcsd: &Pcsd, line: Line) -> Done {
                 .find(is_elsewhere)
                 .cloned()
                 .unwrap_or_default();
-            (request.node, request.wait_timeout, request.watch_s) = (target, TIMEOUT_S, WATCH_S);
+            if has_database {
+                request.resource = PROMOTABLE.to_owned();
+            }
+            (request.node, request.wait_timeout, request.watch_s) = (target, TIMEOUT_S, watch_s);
             procedures::rehearse(pcsd, request).await.map(drop)
         }
         Claim::Stop | Claim::FenceTest => {

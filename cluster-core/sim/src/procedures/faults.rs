@@ -1,6 +1,7 @@
 //! The fault of a run, which hits one effect of a procedure.
 
 use super::commands;
+use super::crashes::Crashes;
 use super::runner::Pcsd;
 use super::site::{LEASE_MS, Site, sleep, with};
 use rhapsody_procedures::Claim;
@@ -86,6 +87,7 @@ impl Pcsd {
         lost: impl FnOnce() -> T,
     ) -> T {
         let fault = with(|site| {
+            Crashes::at_effect(site, step);
             let fault = site.faults.next(step);
             site.world.log_line(self.m, || {
                 format!("pcsd: {step} {}", fault.map_or(String::new(), |fault| format!("FAULT {fault:?}")))

@@ -7,6 +7,8 @@ mod administrator;
 mod checks;
 mod commands;
 mod copy;
+mod crashes;
+mod database;
 mod faults;
 mod join;
 mod runner;
@@ -14,6 +16,8 @@ mod site;
 mod steps;
 
 pub use copy::run_copy;
+#[doc(hidden)]
+pub use crashes::run as run_with_database;
 pub use faults::Fault;
 pub use join::run as run_join;
 
@@ -78,9 +82,8 @@ impl Report {
     }
 }
 
-fn plan(seed: u64, procedure: Claim, rng: &mut Rng) -> Plan {
-    let nodes = *rng.pick(&[2, 2, 3, 3, 4]);
-    let mut plan = Plan {
+fn bare_plan(seed: u64, nodes: usize) -> Plan {
+    Plan {
         nodes,
         fencing: true,
         policy: "stop",
@@ -91,7 +94,12 @@ fn plan(seed: u64, procedure: Claim, rng: &mut Rng) -> Plan {
         clients: Vec::new(),
         encodes_heartbeats: false,
         ..Plan::basic(seed)
-    };
+    }
+}
+
+fn plan(seed: u64, procedure: Claim, rng: &mut Rng) -> Plan {
+    let nodes = *rng.pick(&[2, 2, 3, 3, 4]);
+    let mut plan = bare_plan(seed, nodes);
     if rng.percent(20) {
         plan.add_resource(PINNED, ("priority", "0"), "n1");
         for node in 2..=nodes {

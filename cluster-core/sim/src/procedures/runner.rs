@@ -260,6 +260,7 @@ impl Cluster for Pcsd {
 
     fn apply<'a>(&'a self, old: &'a Cib, mut new: Cib, may_retry: bool) -> Pending<'a, Done<bool>> {
         restored::disarm(old, &mut new);
+        with(|site| site.database.iter_mut().for_each(|database| database.before_change(old, &new)));
         Box::pin(async move {
             match self.effect("a change of the CIB", || submit(self.m, old, &new), || None).await {
                 Some(Response::Applied { .. } | Response::Done) => Ok(true),
@@ -302,7 +303,7 @@ impl Cluster for Pcsd {
     }
 }
 
-/// The simulated nodes have nothing to probe, no replicas that can be asked, and no ports.
+/// The simulated nodes have nothing to probe, and no ports.
 impl Survey for Pcsd {
     fn site(&self) -> Pending<'_, rhapsody_readiness::Site> {
         Box::pin(ready(rhapsody_readiness::Site::new(self.now(), with(|site| site.conf(self.m)).as_ref())))
@@ -321,11 +322,17 @@ impl Survey for Pcsd {
     }
 
     fn cannot_compare(&self, _: &Agent) -> Option<String> {
-        Some("the agent is simulated".to_owned())
+        with(|site| site.database.is_none()).then(|| "the agent has no data".to_owned())
     }
 
-    fn compare<'a>(&'a self, _: &'a str, _: &'a str, _: &'a str) -> Pending<'a, Comparison> {
-        unreachable!("no agent can be compared")
+    fn compare<'a>(&'a self, _: &'a str, primary: &'a str, replica: &'a str) -> Pending<'a, Comparison> {
+        Box::pin(async {
+            sleep(ROUND_TRIP_MS).await;
+            with(|site| {
+                let database = site.database.as_mut().expect("only a database is compared");
+                database.compare(&site.world, index(primary), index(replica))
+            })
+        })
     }
 
     fn clocks<'a>(&'a self, nodes: &'a [String]) -> Pending<'a, Vec<i64>> {

@@ -3,6 +3,8 @@
 //! The tasks are futures that must be `Send`, and the world is not. So they reach it through the thread, with [`with`].
 
 use super::commands;
+use super::crashes::Crashes;
+use super::database::Database;
 use super::faults::{Fault, Faults};
 use super::runner::Pcsd;
 use crate::checks::Checks;
@@ -31,6 +33,9 @@ pub struct Site {
     pub rng: Rng,
     pub hosts: Vec<Host>,
     pub faults: Faults,
+    /// Only the runs with [`Crashes`] have one.
+    pub database: Option<Database>,
+    pub crashes: Crashes,
     pub bug: Option<&'static str>,
     /// The command that has the cluster lock, and when that expires.
     pub lock: Option<Lease>,
@@ -136,7 +141,21 @@ impl Site {
         let hosts = world.machines.iter().map(|_| Host::default()).collect();
         let (commands, reports, spawned) = (Vec::new(), Vec::new(), Vec::new());
         let (faults, origin) = (Faults::new(fault), Instant::now());
-        Site { world, rng, hosts, faults, bug, lock: None, commands, reports, origin, spawned, wake_at: 0 }
+        Site {
+            world,
+            rng,
+            hosts,
+            faults,
+            database: None,
+            crashes: Crashes::default(),
+            bug,
+            lock: None,
+            commands,
+            reports,
+            origin,
+            spawned,
+            wake_at: 0,
+        }
     }
 
     pub fn spawn(&mut self, m: usize, future: Pending<'static, ()>) {
@@ -182,6 +201,8 @@ pub fn run(site: Site, administrator: impl Future<Output = ()> + Send + 'static)
     while tasks.first().is_some_and(|task| task.process.is_none()) {
         let is_over = with(|site| {
             site.world.step();
+            Crashes::advance(site);
+            Database::advance(site);
             site.supervise();
             tasks.append(&mut site.spawned);
             if site.world.now > LAST_MS {

@@ -3,21 +3,53 @@
 //! The variables of the other random runs apply here too. `RHAPSODY_BUG=NAME` plants a bug in a replayed seed.
 
 use super::from_env;
-use rhapsody_sim::procedures::{Fault, PROCEDURES, Report, run};
+use rhapsody_sim::procedures::{Fault, PROCEDURES, Report, run, run_with_database};
 use std::collections::BTreeSet;
 use std::ops::Range;
 
 /// Runs the seeds on all cores.
-fn run_all(seeds: Range<u64>, bug: Option<&'static str>) -> Vec<(u64, Report)> {
+fn run_all<T: Send>(seeds: Range<u64>, run: fn(u64, Option<&'static str>, bool) -> T) -> Vec<(u64, T)> {
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
     std::thread::scope(|scope| {
         let share = |core| {
             let seeds = seeds.clone().skip(core).step_by(cores);
-            scope.spawn(move || seeds.map(|seed| (seed, run(seed, bug, false))).collect::<Vec<_>>())
+            scope.spawn(move || seeds.map(|seed| (seed, run(seed, None, false))).collect::<Vec<_>>())
         };
         let threads: Vec<_> = (0..cores).map(share).collect();
         threads.into_iter().flat_map(|thread| thread.join().unwrap()).collect()
     })
+}
+
+fn assert_no_violation<'a>(reports: impl Iterator<Item = (u64, &'a Report)>) {
+    let failed: Vec<String> = reports
+        .filter(|(_, report)| !report.violations.is_empty())
+        .map(|(seed, report)| {
+            format!("{seed} {:?} {:?}: {}", report.procedure, report.hit, report.violations[0])
+        })
+        .collect();
+    assert!(
+        failed.is_empty(),
+        "{} seeds failed; replay one with RHAPSODY_SEED:\n{}",
+        failed.len(),
+        failed.join("\n")
+    );
+}
+
+#[test]
+fn planned_work_loses_no_write_of_a_database_that_crashes() {
+    if let Some(seed) = from_env("RHAPSODY_SEED") {
+        let (report, _) = run_with_database(seed, None, true);
+        println!("{}", report.log.join("\n"));
+        return assert_eq!(report.violations, [""; 0]);
+    }
+    // These runs are longer than the others.
+    let (first, count) =
+        (from_env("RHAPSODY_FIRST_SEED").unwrap_or(1), from_env("RHAPSODY_SEEDS").unwrap_or(300).div_ceil(4));
+    let reports = run_all(first..first + count, run_with_database);
+    assert_no_violation(reports.iter().map(|(seed, (report, _))| (*seed, report)));
+    let crashes = reports.iter().filter(|(_, (_, step))| step.is_some()).count();
+    println!("{count} runs with a database; {crashes} had a crash");
+    assert!(crashes as u64 > count / 3);
 }
 
 #[test]
@@ -29,19 +61,8 @@ fn procedures_survive_a_fault_at_any_step() {
     }
     let (first, count) =
         (from_env("RHAPSODY_FIRST_SEED").unwrap_or(1), from_env("RHAPSODY_SEEDS").unwrap_or(300));
-    let reports = run_all(first..first + count, None);
-    let failed = reports.iter().filter(|(_, report)| !report.violations.is_empty());
-    let failed: Vec<String> = failed
-        .map(|(seed, report)| {
-            format!("{seed} {:?} {:?}: {}", report.procedure, report.hit, report.violations[0])
-        })
-        .collect();
-    assert!(
-        failed.is_empty(),
-        "{} seeds failed; replay one with RHAPSODY_SEED:\n{}",
-        failed.len(),
-        failed.join("\n")
-    );
+    let reports = run_all(first..first + count, run);
+    assert_no_violation(reports.iter().map(|(seed, report)| (*seed, report)));
 
     let hits = reports.iter().filter_map(|(_, report)| Some((report.procedure, report.hit.clone()?)));
     let hits: BTreeSet<_> = hits.map(|(procedure, (fault, step))| (procedure, step, fault)).collect();

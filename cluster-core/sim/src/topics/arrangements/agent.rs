@@ -1,9 +1,9 @@
 //! Models the agent of the promotable clone.
 
-use super::{PROMOTABLE, PROMOTED, PROMOTION_SCORE, checks};
+use super::{CRASHED, PROMOTABLE, PROMOTED, PROMOTION_SCORE, checks};
 use crate::checks::Checks;
 use crate::machine::Machine;
-use crate::world::World;
+use crate::world::{GENERIC_ERROR, World};
 use rhapsody_node::Operation;
 use rhapsody_protocol::Request;
 use rhapsody_scheduler::observe::rc;
@@ -17,7 +17,8 @@ const SCORE_RETRY_MS: u64 = 1000;
 pub fn before_operation(world: &mut World, m: usize, operation: &Operation) {
     checks::keeps_order_of_group(world, m, operation);
     checks::keeps_order_constraints(world, m, operation);
-    if operation.resource.id == PROMOTABLE && operation.task == "promote" {
+    let has_crashed = world.machines[m].active.contains(CRASHED);
+    if operation.resource.id == PROMOTABLE && operation.task == "promote" && !has_crashed {
         if !world.machines[m].active.contains(PROMOTABLE) {
             Checks::fail(
                 world,
@@ -35,10 +36,18 @@ pub fn apply_success(machine: &mut Machine, operation: &Operation) -> Option<i32
         return None;
     }
     match operation.task.as_str() {
-        "demote" | "stop" => {
+        "demote" => {
             machine.active.remove(PROMOTED);
             None
         }
+        "start" | "stop" => {
+            machine.active.remove(CRASHED);
+            if operation.task == "stop" {
+                machine.active.remove(PROMOTED);
+            }
+            None
+        }
+        "promote" if machine.active.contains(CRASHED) => Some(GENERIC_ERROR),
         "monitor" if machine.active.contains(PROMOTED) => Some(rc::PROMOTED),
         _ => None,
     }
@@ -51,10 +60,14 @@ pub fn after_success(world: &mut World, m: usize, operation: &Operation) {
     }
 }
 
+pub(crate) fn replica_score(m: usize) -> usize {
+    FIRST_SCORE - m
+}
+
 /// Retries while no node process is running, much as real agents set the score at each monitor.
 fn set_score(world: &mut World, m: usize) {
     if world.machines[m].process.is_some() {
-        let (name, value) = (PROMOTION_SCORE.to_owned(), Some((FIRST_SCORE - m).to_string()));
+        let (name, value) = (PROMOTION_SCORE.to_owned(), Some(replica_score(m).to_string()));
         world.request(m, Request::SetAttribute { node: None, name, value, dampen_ms: None });
     } else if world.machines[m].active.contains(PROMOTABLE) {
         world.later(SCORE_RETRY_MS, move |world| {

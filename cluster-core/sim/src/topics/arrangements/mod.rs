@@ -3,6 +3,7 @@
 mod agent;
 mod checks;
 
+pub(crate) use agent::replica_score;
 pub use agent::{after_success, apply_success, before_operation};
 
 use super::Topic;
@@ -21,11 +22,13 @@ pub(super) const GROUP: [&str; 3] = ["g1", "g2", "g3"];
 /// The primitive of a clone with one instance on each node.
 pub(super) const CLONE: &str = "everywhere";
 /// The primitive of the promotable clone.
-pub(super) const PROMOTABLE: &str = "database";
+pub(crate) const PROMOTABLE: &str = "database";
 /// The node attribute with its promotion score.
-pub(super) const PROMOTION_SCORE: &str = "master-database";
+pub(crate) const PROMOTION_SCORE: &str = "master-database";
 /// The entry in `Machine::active` that marks the promoted instance.
-const PROMOTED: &str = "database, promoted";
+pub(crate) const PROMOTED: &str = "database, promoted";
+/// The entry that marks an instance that has crashed, until its stop.
+pub(crate) const CRASHED: &str = "database, crashed";
 
 /// The constraints that a run may get. The id of a clone is that of its primitive with `-c`.
 const CONSTRAINTS: [&str; 5] = [
@@ -56,6 +59,11 @@ pub fn add(plan: &mut Plan) {
     plan.extra_resources += &format!(r#"<group id="g">{members}</group>"#);
     plan.extra_resources += &clone_of(CLONE, "", &plain_primitive(CLONE));
     plan.extra_resources += &promotable_clone();
+}
+
+/// Makes the group follow the promoted instance.
+pub(crate) fn follow_primary(plan: &mut Plan) {
+    plan.constraints.extend([CONSTRAINTS[1], CONSTRAINTS[2]]);
 }
 
 /// Whether the plan has the group and the clones.
