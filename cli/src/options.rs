@@ -50,6 +50,7 @@ pub const OPTIONS: &[(&str, Takes)] = &[
     ("--delete", Nothing),
     ("--disabled", Nothing),
     ("--enable", Nothing),
+    ("--end", Nothing),
     ("--engine", Value),
     ("--exit-code", Nothing),
     ("--expired", Nothing),

@@ -1,7 +1,7 @@
 //! Shows what a long command is waiting for.
 //!
-//! On a terminal it is a spinner on standard error. Elsewhere only a slow `cluster start` or `cluster stop`
-//! prints anything: a line for each node that is still stopping its resources, or waits for a systemd unit.
+//! On a terminal it is a spinner on standard error. Elsewhere a slow `cluster start` or `cluster stop` prints a line for
+//! each node that is still stopping its resources, or waits for a systemd unit. Planned work prints each of its waits.
 
 mod awaited;
 
@@ -12,6 +12,7 @@ use crate::target_file::now;
 use indicatif::{ProgressBar, ProgressStyle};
 use rhapsody_cib::Cib;
 use rhapsody_rest::cluster::Where;
+use rhapsody_rest::rolling::WaitOf;
 use rhapsody_rest::state::CibOf;
 use rhapsody_rest::{self as rest, Call};
 use rhapsody_status::Status;
@@ -28,6 +29,8 @@ const SPINNER_INTERVAL: Duration = Duration::from_millis(400);
 const SPINNER_TICK: Duration = Duration::from_millis(120);
 /// How often the progress is checked if standard error is not a terminal.
 const LINE_INTERVAL: Duration = Duration::from_secs(5);
+/// How often pcsd is asked what planned work waits for.
+const WAIT_INTERVAL: Duration = Duration::from_secs(1);
 /// This is short, because the command's result is shown only after a pending status request has ended.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
 /// This is longer than [`STATUS_TIMEOUT`], because pcsd has to query the other nodes.
@@ -44,7 +47,11 @@ pub fn show_during<T>(awaited: Option<Awaited>, host: Option<&str>, request: imp
     let (running, ended) = channel();
     let monitor = Monitor { awaited, host, ended };
     thread::scope(|scope| {
-        scope.spawn(move || if is_terminal { monitor.show_spinner() } else { monitor.print_lines() });
+        scope.spawn(move || match &monitor.awaited {
+            Awaited::PlannedWork(request) => monitor.print_waits(request),
+            _ if is_terminal => monitor.show_spinner(),
+            _ => monitor.print_lines(),
+        });
         let result = request();
         drop(running);
         result
@@ -88,6 +95,21 @@ impl Monitor<'_> {
                 eprintln!("{line}");
             }
             previous_lines = lines;
+        }
+    }
+
+    /// Prints each wait when it begins. A lag that only changes its size is the same wait.
+    fn print_waits(&self, request: &WaitOf) {
+        let mut previous = String::new();
+        while self.is_running_after(WAIT_INTERVAL) {
+            let Some(text) = self.query(rest::CLUSTER_PLANNED_WAIT, request, STATUS_TIMEOUT).flatten() else {
+                continue;
+            };
+            let words: String = text.split(' ').filter(|word| word.parse::<u64>().is_err()).collect();
+            if words != previous {
+                eprintln!("{}", rhapsody_text::printable::line(&text));
+                previous = words;
+            }
         }
     }
 

@@ -57,8 +57,8 @@ impl LiveTarget {
     pub fn run_command(&mut self, name: &str, params: Value) -> Result<Response, Failure> {
         let timeout = self.timeout;
         let options = CommandOptions { request_timeout: self.request_timeout, ..CommandOptions::default() };
-        let awaited = rhapsody_rest::declaration(name)
-            .and_then(|command| progress::Awaited::declared(command.waits, &params));
+        let awaited = progress::Awaited::planned_work(name, &params)
+            .or_else(|| progress::Awaited::declared(rhapsody_rest::declaration(name)?.waits, &params));
         let host = self.host.clone();
         let client = self.client()?;
         let request = || client.run_named(name, params, options, timeout);

@@ -40,6 +40,7 @@ pub struct App {
     pub peers: Peers,
     pub engines: Engines,
     pub tasks: Tasks,
+    pub planned_waits: crate::commands::rolling::waits::Waits,
     /// The large responses that are being sent.
     pub outbox: Arc<Outbox>,
     /// The memory budget for large requests and the data parsed from them, in KiB.
@@ -85,6 +86,7 @@ impl App {
             peers: Peers::default(),
             engines: Engines::new(&paths)?,
             tasks: Tasks::new(settings.limits.tasks),
+            planned_waits: Default::default(),
             outbox: Arc::default(),
             body_memory: Arc::new(Semaphore::new(crate::serve::kib(settings.limits.body_bytes) as usize)),
             request_limits: RequestLimits::default(),

@@ -65,6 +65,31 @@ test_less_ready() {
   expect 'n1 is drained' n2 rhapsody status
 }
 
+# n3 only votes. The reboot begins beside it, and no start of the cluster continues it.
+test_cluster_stop() {
+  local boot
+  cluster 3 3
+  services
+  ok n1 rhapsody node standby n3
+  refused 'n3 is in standby .*--accept-standby' n2 rhapsody node drain n1 --wait=2
+  refused 'n3 is in standby .*--accept-standby' n2 rhapsody cluster reboot --yes
+  boot=$(boot_of n1)
+  ok n1 systemd-run --unit upgrade systemd-inhibit --what=shutdown --mode=block sleep 900
+  await says block n1 systemd-inhibit --list
+  begin n2 rhapsody cluster reboot n1 --yes --watch 2s --accept-standby
+  await says draining n2 rhapsody cluster reboot status
+  interrupt
+  ok n2 rhapsody cluster stop --all
+  ok n1 systemctl stop upgrade
+  ok n2 rhapsody cluster start --all --wait=180
+  await has_ended n2
+  expect 'stopped at n1' n2 rhapsody cluster reboot status
+  [ "$(boot_of n1)" = "$boot" ] || fail "n1 was rebooted after the start"
+  ok n2 rhapsody cluster reboot resume
+  [ "$(boot_of n1)" != "$boot" ] || fail "n1 was not rebooted"
+  never_fenced
+}
+
 test_claims() {
   local boot
   cluster 3 3

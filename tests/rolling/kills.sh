@@ -25,7 +25,7 @@ is_accounted_for() {
   on "$witness" rhapsody status >"$work/status" && on "$witness" rhapsody cluster cib >"$work/cib" || return
   grep -qE 'web\s.*Started' "$work/status" && ! grep -q UNCLEAN "$work/status" || return
   while read -r node; do
-    grep -qE "^$node is (being )?drained" "$work/status" || fail "the status does not explain the standby of $node"
+    grep -qE "^$node is ((being )?drained|in standby after a failed drain)" "$work/status" || fail "the status does not explain the standby of $node"
   done < <(sed -n 's/.*Node \(n.\):.*standby.*/\1/p' "$work/status")
   while read -r id; do
     grep -qF "$id" "$work/status" || return

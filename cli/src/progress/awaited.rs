@@ -1,7 +1,8 @@
 //! The events that commands wait for, and the text that describes their progress.
 
-use rhapsody_rest::Waits;
+use rhapsody_rest::rolling::WaitOf;
 use rhapsody_rest::wait::Wait;
+use rhapsody_rest::{self as rest, Waits};
 use rhapsody_status::{Entry, Node, Status};
 use serde_json::Value;
 
@@ -16,9 +17,24 @@ pub enum Awaited {
     FencingTest,
     /// The cluster has no more actions to run.
     Idle,
+    /// A drain, a return or a rehearsal has ended. pcsd knows what it waits for.
+    PlannedWork(WaitOf),
 }
 
 impl Awaited {
+    /// Returns what a drain, a return or a rehearsal waits for, or `None` for another command.
+    pub fn planned_work(command: &str, params: &Value) -> Option<Awaited> {
+        let planned = [
+            rest::NODE_DRAIN.name,
+            rest::NODE_RETURN.name,
+            rest::CLUSTER_REHEARSE.name,
+            rest::CLUSTER_REHEARSAL_END.name,
+        ];
+        let mut request = WaitOf::default();
+        (request.command, request.node) = (command.to_owned(), params["node"].as_str().map(str::to_owned));
+        planned.contains(&command).then_some(Awaited::PlannedWork(request))
+    }
+
     /// Returns what the command waits for according to its declaration, or `None` if this request returns at once.
     pub fn declared(waits: Waits, params: &Value) -> Option<Awaited> {
         let is_requested = Wait::parse(&params["wait"]).is_some_and(|wait| wait != Wait::No);
@@ -39,7 +55,7 @@ impl Awaited {
             Awaited::Start(_) => "Waiting for the cluster to start",
             Awaited::Stop => "Waiting for the cluster to stop",
             Awaited::FencingTest => "Waiting for the fencing test",
-            Awaited::Idle => "Waiting for the cluster to settle",
+            Awaited::Idle | Awaited::PlannedWork(_) => "Waiting for the cluster to settle",
         };
         status.and_then(|status| self.cause_of_delay(status)).unwrap_or_else(|| general.to_owned())
     }

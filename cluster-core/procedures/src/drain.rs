@@ -2,8 +2,9 @@
 
 mod completion;
 mod prediction;
+pub(super) mod undo;
 
-pub(super) use completion::{complete, undo};
+pub(super) use completion::complete;
 #[cfg(test)]
 pub(super) use completion::{is_under_way, progress};
 pub(super) use prediction::{check, describe_start};
@@ -12,7 +13,7 @@ use crate::admission::{self, Claims, Objection};
 use crate::consent::Consent;
 use crate::follow::Pace;
 use crate::gate::{self, Change, Kind, Known, Refusal, Step};
-use crate::records::{self, DRAIN, Drain, Reason, STANDBY_REASON};
+use crate::records::{self, DRAIN, Drain, Reason, SET_BY_DRAIN, STANDBY_REASON};
 use crate::{Claim, Ctx, Done, Stop, View, preferences, timeout, validate_reason, validate_watch};
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
@@ -138,7 +139,7 @@ pub(super) async fn run(
             // The probes must show the cluster as it is once the other node is back.
             has_probed = false;
         } else if let Some(record) = active_drain(&view.cib, node) {
-            if !record.complete {
+            if !record.complete || record.failed.is_some() {
                 return complete(ctx, node, record, pace).await;
             }
             return confirm(ctx, request, &record, obstacle)
@@ -166,10 +167,11 @@ pub(super) async fn run(
                 return complete(ctx, node, record, pace).await;
             }
         }
+        let reason = blocker.unwrap_or_else(|| "the cluster is not idle".to_owned());
         if ctx.instant() >= pace.deadline {
-            let reason = blocker.unwrap_or_else(|| "the cluster is not idle".to_owned());
             return Err(fail(format!("the time is up, and {reason}")));
         }
+        ctx.show_wait(format!("Waiting, because {reason}"));
         ctx.pause(pace.poll).await;
     }
 }
@@ -208,8 +210,8 @@ async fn prepare_record(ctx: &Ctx, view: &Arc<View>, request: &Request) -> Done<
 /// Puts the node in standby, and stores the drain's record.
 pub(super) fn begin(cib: &mut Cib, node: &str, record: &Drain) {
     records::set(cib, node, "standby", "on");
-    // The end of an earlier standby must not end the drain.
-    records::set(cib, node, STANDBY_REASON, "");
+    // This also removes the timer of an earlier standby, which must not end the drain.
+    records::set(cib, node, STANDBY_REASON, if record.complete { "" } else { SET_BY_DRAIN });
     records::write(cib, node, DRAIN, record);
     preferences::remove(cib, preferences::OF_DRAIN);
 }

@@ -74,6 +74,10 @@ pub async fn follow(ctx: &Ctx, pace: Pace, mut evaluate: impl FnMut(&View) -> Pr
         let progress = evaluate(&view);
         let kind = discriminant(&progress);
         first_seen = first_seen.filter(|sighting| sighting.kind == kind);
+        match &progress {
+            Progress::Waiting(missing) => ctx.show_wait(format!("Waiting, because {missing}")),
+            _ => ctx.show_wait(view.describe_activity()),
+        }
         let (hold, missing) = match &progress {
             Progress::Failed(reason) => return Ok(Outcome::Failed(reason.clone())),
             Progress::Waiting(missing) => (None, missing.as_str()),

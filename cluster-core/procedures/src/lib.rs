@@ -21,10 +21,12 @@ mod reboot;
 pub mod records;
 mod rehearsal;
 mod returning;
+mod roles;
 pub mod runner;
 #[cfg(test)]
 mod tests;
 mod timers;
+mod transient;
 mod view;
 mod watch;
 
@@ -37,6 +39,8 @@ pub use reboot::{
     start as start_reboot,
 };
 pub use rehearsal::clients::{Answer, Listener, TARGETS_MAX};
+#[doc(hidden)]
+pub use rehearsal::end as end_rehearsal;
 pub use rehearsal::{list as plan_rehearsal, run as rehearse};
 pub use returning::{START_STATE, command as return_node};
 pub use rhapsody_ops::{Claim, Stop};

@@ -3,11 +3,10 @@
 //! They only prefer nodes, so none keeps a service down or delays a failover. Each also requires a transient attribute
 //! on its node. A restored configuration does not bring that back, and a node that leaves the cluster loses it.
 
-use super::view::{Placement, promotion_score_attribute};
-use crate::Ctx;
+use super::view::{Placement, View, promotion_score_attribute};
+use crate::{Ctx, transient};
 use rhapsody_cib::{Cib, Element, constraints, ids, time};
 use rhapsody_ops::values::role_for_schema;
-use std::time::Duration;
 
 /// The transient attribute that makes the constraints apply. Its value is [`Terms::began`].
 pub const ATTRIBUTE: &str = "#planned-move";
@@ -16,9 +15,6 @@ pub const OF_DRAIN: &str = "drain";
 pub const OF_REHEARSAL: &str = "rehearsal";
 /// The score of a fallback. It outweighs any usual score, but not INFINITY.
 const FALLBACK_SCORE: &str = "100000";
-/// How long an attribute may take to reach the CIB.
-const ATTRIBUTE_TIMEOUT: Duration = Duration::from_secs(10);
-const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// A placement, and the score with which a constraint prefers it.
 #[derive(Clone)]
@@ -78,6 +74,26 @@ pub fn find(cib: &Cib, work: &str) -> Vec<Element> {
         .collect()
 }
 
+/// The constraints that hold a promoted role on a node from which it has failed over. They would promote that node's
+/// instance again as soon as it has a score, without the writes since.
+pub fn outlived_holds(view: &View, work: &str) -> Vec<Element> {
+    let (cib, placements) = (&view.cib, view.placements());
+    let is_outlived = |location: &Element| {
+        let Some(rule) = cib.child(*location, "rule").filter(|rule| cib.attr(*rule, "role").is_some()) else {
+            return false;
+        };
+        let node = cib.child(rule, "expression").and_then(|on_node| cib.attr(on_node, "value"));
+        let primaries = || {
+            let resource = cib.attr(*location, "rsc");
+            placements
+                .iter()
+                .filter(move |placement| placement.promoted && resource == Some(&placement.resource))
+        };
+        primaries().next().is_some() && primaries().all(|primary| node != Some(&primary.node))
+    };
+    find(cib, work).into_iter().filter(is_outlived).collect()
+}
+
 /// Removes the constraints of a drain or of a rehearsal.
 pub fn remove(cib: &mut Cib, work: &str) {
     for constraint in find(cib, work) {
@@ -88,21 +104,8 @@ pub fn remove(cib: &mut Cib, work: &str) {
 /// Sets the attribute on the preferred nodes, and waits until the CIB has it. If that fails the constraints do nothing,
 /// which the caller sees in the placement.
 pub async fn activate(ctx: &Ctx, preferences: &[Preference], began: i64) {
-    let (value, deadline) = (began.to_string(), ctx.instant() + ATTRIBUTE_TIMEOUT);
-    let mut missing: Vec<&str> =
-        preferences.iter().map(|preference| preference.placement.node.as_str()).collect();
-    missing.sort_unstable();
-    missing.dedup();
-    for node in &missing {
-        set_attribute(ctx, node, Some(value.clone())).await;
-    }
-    while !missing.is_empty()
-        && ctx.instant() < deadline
-        && let Ok(view) = ctx.view().await
-    {
-        missing.retain(|node| view.is_online(node) && view.attribute(node, ATTRIBUTE) != Some(&value));
-        ctx.pause(POLL_INTERVAL).await;
-    }
+    let nodes = preferences.iter().map(|preference| preference.placement.node.as_str()).collect();
+    transient::set_and_await(ctx, nodes, ATTRIBUTE, &began.to_string()).await;
 }
 
 /// Removes the attribute that the work of this time has set.
@@ -110,15 +113,8 @@ pub async fn deactivate(ctx: &Ctx, began: i64) {
     let Ok(view) = ctx.view().await else { return };
     for node in &view.cluster.config.nodes {
         if view.attribute(&node.name, ATTRIBUTE) == Some(&began.to_string()) {
-            set_attribute(ctx, &node.name, None).await;
+            transient::set(ctx, &node.name, ATTRIBUTE, None).await;
         }
-    }
-}
-
-async fn set_attribute(ctx: &Ctx, node: &str, value: Option<String>) {
-    let quiet = ctx.background();
-    if quiet.set_attribute(node, ATTRIBUTE, value).await.is_err() {
-        tracing::warn!("cannot change the attribute {ATTRIBUTE} of {node}: {}", quiet.error_summary());
     }
 }
 

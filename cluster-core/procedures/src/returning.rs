@@ -1,13 +1,15 @@
 //! `node return`: ends a standby. The next node may be drained once this node's instances are back.
 
+use crate::drain::{active_drain, undo};
 use crate::follow::{Pace, Progress, follow};
 use crate::gate::{self, Change, Step};
 use crate::preferences::{self, OF_DRAIN, Preference, Terms};
-use crate::records::{self, DRAIN, Drain, Instances, STANDBY_REASON};
+use crate::records::{self, DRAIN, Drain, Instances, SET_BY_DRAIN, STANDBY_REASON};
 use crate::view::{Instance, Placement, View};
-use crate::{Ctx, Done, update_cib};
-use rhapsody_api::messages;
+use crate::{Ctx, Done, Stop, update_cib};
+use rhapsody_api::{Report, messages};
 use rhapsody_cib::{Cib, Role, duration, ids, nvpair};
+use rhapsody_readiness::{Site, outlook};
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
@@ -26,6 +28,9 @@ pub async fn command(ctx: &Ctx, node: &str, force: bool, deadline: Instant) -> D
     view.require_member(ctx, node)?;
     end_transient_standby(ctx, &view, node).await?;
     if force {
+        if let Some(loss) = loss_at_return(&view, node) {
+            ctx.warning(messages::replica_behind(&loss));
+        }
         let edit = |cib: &mut Cib| {
             end_standby(cib, node);
             Ok(())
@@ -33,7 +38,7 @@ pub async fn command(ctx: &Ctx, node: &str, force: bool, deadline: Instant) -> D
         update_cib(ctx, edit).await?;
         return remove_record(ctx, node).await;
     }
-    run(ctx, node, pace).await?;
+    run(ctx, node, pace, By::User).await?;
     ctx.info(messages::node_returned(node));
     Ok(())
 }
@@ -97,13 +102,63 @@ pub(super) fn end_standby(cib: &mut Cib, node: &str) {
     records::set(cib, node, STANDBY_REASON, "");
 }
 
+/// Who ends a standby.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum By {
+    User,
+    Reboot,
+}
+
+/// Describes what the end of the node's standby would lose, if the cluster then promoted old data.
+fn loss_at_return(view: &View, node: &str) -> Option<String> {
+    let record = active_drain(&view.cib, node)?;
+    let id = undo::without_primary(view, &record)?;
+    Some(format!(
+        "{id} has no primary, so its instance on {node} may be promoted without the writes since the drain"
+    ))
+}
+
+/// Gives a missing primary the time to come back. If it does not, only a user may go on. Without `--force` that needs
+/// the node with the newer data to be gone, so that no cleanup can help.
+async fn require_primaries(ctx: &Ctx, node: &str, pace: Pace, by: By) -> Done {
+    let evaluate =
+        |view: &View| loss_at_return(view, node).map_or(Progress::Reached(Duration::ZERO), Progress::Stuck);
+    let Some(loss) = follow(ctx, pace, evaluate).await?.into_failure() else { return Ok(()) };
+    let view = ctx.view().await?;
+    let record = active_drain(&view.cib, node).unwrap_or_default();
+    let id = undo::without_primary(&view, &record).unwrap_or_default();
+    let has_failed_copy =
+        view.failures().iter().any(|failure| failure.node != node && view.is_online(&failure.node));
+    if by == By::User && !has_failed_copy {
+        ctx.warning(messages::replica_behind(&loss));
+        return Ok(());
+    }
+    let advice = if has_failed_copy {
+        format!("; repair {id}, and run 'rhapsody resource cleanup'")
+    } else {
+        String::new()
+    };
+    Err(fail(ctx, node, format!("{loss}{advice}")))
+}
+
+/// Reports a failure that `node return --force` overrides.
+fn fail(ctx: &Ctx, node: &str, reason: String) -> Stop {
+    ctx.fail(Report::error(messages::node_return_failed(node, reason)).forceable("FORCE"))
+}
+
 /// Waits for the node to join, ends its standby, and waits for its instances.
-pub(super) async fn run(ctx: &Ctx, node: &str, pace: Pace) -> Done {
+pub(super) async fn run(ctx: &Ctx, node: &str, pace: Pace, by: By) -> Done {
+    let mut is_loss_accepted = false;
     loop {
         let view = ctx.view().await?;
         // Wait until the start state is applied, because it would put the node in standby again.
         let has_joined = view.node(node).is_some_and(|state| state.attr(START_STATE).is_none());
         let is_ready = has_joined && view.is_online(node) && view.cluster.observed.quorate;
+        if is_ready && !is_loss_accepted && loss_at_return(&view, node).is_some() {
+            require_primaries(ctx, node, pace, by).await?;
+            is_loss_accepted = by == By::User && loss_at_return(&*ctx.view().await?, node).is_some();
+            continue;
+        }
         if is_ready {
             let hold = Hold::prepare(ctx, node).await?;
             if view.update_if_unchanged(ctx, |cib| begin(cib, node, &hold)).await? {
@@ -114,6 +169,7 @@ pub(super) async fn run(ctx: &Ctx, node: &str, pace: Pace) -> Done {
             let reason = "it has not joined a partition with quorum";
             return Err(ctx.stop(messages::node_return_failed(node, reason)));
         }
+        ctx.show_wait(format!("Waiting for {node} to join"));
         ctx.pause(pace.poll).await;
     }
 }
@@ -121,12 +177,30 @@ pub(super) async fn run(ctx: &Ctx, node: &str, pace: Pace) -> Done {
 /// Waits until the instances of a node whose standby has ended run and have caught up. Then it moves back the services
 /// of a drain that was undone, and removes the record of the drain.
 pub(super) async fn complete(ctx: &Ctx, node: &str, pace: Pace) -> Done {
-    let fail = |reason: String| ctx.stop(messages::node_return_failed(node, reason));
-    if let Some(reason) = follow(ctx, pace, |view| progress(view, node)).await?.into_failure() {
-        return Err(fail(reason));
+    // The prediction is slow, and only the configuration can change its result.
+    let mut banned = (None, BTreeSet::new());
+    let evaluate = |view: &View| {
+        let epoch = Some(view.cib.version().epoch);
+        if banned.0 != epoch && view.is_online(node) {
+            banned = (epoch, banned_clones(view, node));
+        }
+        progress(view, node, &banned.1)
+    };
+    if let Some(reason) = follow(ctx, pace, evaluate).await?.into_failure() {
+        return Err(if reason == STANDBY_AGAIN {
+            ctx.stop(messages::node_return_failed(node, reason))
+        } else {
+            fail(ctx, node, reason)
+        });
     }
+    let fail = |reason: String| ctx.stop(messages::node_return_failed(node, reason));
     let record = records::read::<Drain>(&ctx.view().await?.cib, node, DRAIN).unwrap_or_default();
-    let homes = record.start.filter(|_| record.undone.is_some()).map(|start| start.homes).unwrap_or_default();
+    let mut homes =
+        record.start.filter(|_| record.undone.is_some()).map(|start| start.homes).unwrap_or_default();
+    // No role is ever moved back, and a service that moves back could take one along.
+    if homes.iter().any(|home| home.promoted) && !ctx.is_planted("UndoesAfterPromotion") {
+        homes.clear();
+    }
     let preferences: Vec<Preference> = homes.iter().cloned().map(Preference::destination).collect();
     let step = Step { change: Some(Change::Return(node.to_owned(), preferences.clone())), ..Step::default() };
     let is_out = |view: &View| records::is_on(&view.cib, node, "standby").then(|| STANDBY_AGAIN.to_owned());
@@ -174,6 +248,9 @@ async fn remove_record(ctx: &Ctx, node: &str) -> Done {
         }
         let record = records::read::<Drain>(cib, node, DRAIN);
         records::set(cib, node, DRAIN, "");
+        if records::get(cib, node, STANDBY_REASON) == Some(SET_BY_DRAIN) {
+            records::set(cib, node, STANDBY_REASON, "");
+        }
         if record.is_some() {
             preferences::remove(cib, OF_DRAIN);
         }
@@ -185,8 +262,37 @@ async fn remove_record(ctx: &Ctx, node: &str) -> Done {
     Ok(())
 }
 
-/// Evaluates whether the node's clone instances run again, and its replicas have caught up.
-pub(super) fn progress(view: &View, node: &str) -> Progress {
+/// The clones that ran on the node before its drain, and that the configuration now keeps off it.
+///
+/// The prediction gives the node the transient attributes of another. So a clone that stays away because of the node's
+/// health or connectivity is not among them.
+pub(super) fn banned_clones(view: &View, node: &str) -> BTreeSet<String> {
+    let record = records::read::<Drain>(&view.cib, node, DRAIN).unwrap_or_default();
+    let mut missing: BTreeSet<String> =
+        record.clones.into_keys().filter(|id| !view.is_active_on(id, node)).collect();
+    if missing.is_empty() || view.node(node).is_none_or(|state| state.standby || state.maintenance) {
+        return BTreeSet::new();
+    }
+    let mut cib = view.cib.clone();
+    let attributes_of = |cib: &Cib, node: &str| cib.child(cib.node_state(node)?, "transient_attributes");
+    let is_in_service =
+        |other: &&str| view.is_online(other) && view.node(other).is_some_and(|state| !state.standby);
+    let model = view.members().filter(|other| *other != node).find(is_in_service);
+    if let (Some(state), Some(model)) = (cib.node_state(node), model) {
+        if let Some(own) = attributes_of(&cib, node) {
+            cib.remove(own);
+        }
+        if let Some(attributes) = attributes_of(&view.cib, model) {
+            cib.copy_from(state, usize::MAX, &view.cib, attributes);
+        }
+    }
+    let settled = View::new(outlook(&cib, &Site::new(view.now, None)).cib, view.now);
+    missing.retain(|id| !settled.is_active_on(id, node));
+    missing
+}
+
+/// Evaluates whether the node's clone instances run again, except the `banned` ones, and its replicas have caught up.
+pub(super) fn progress(view: &View, node: &str, banned: &BTreeSet<String>) -> Progress {
     if records::is_on(&view.cib, node, "standby") {
         return Progress::Failed(STANDBY_AGAIN.to_owned());
     }
@@ -203,13 +309,13 @@ pub(super) fn progress(view: &View, node: &str) -> Progress {
         );
     }
     match records::read::<Drain>(&view.cib, node, DRAIN) {
-        Some(record) => progress_of_instances(view, node, &record),
+        Some(record) => progress_of_instances(view, node, &record, banned),
         None => Progress::Reached(Duration::ZERO),
     }
 }
 
 /// Compares the instances with those that the drain has recorded.
-fn progress_of_instances(view: &View, node: &str, record: &Drain) -> Progress {
+fn progress_of_instances(view: &View, node: &str, record: &Drain, banned: &BTreeSet<String>) -> Progress {
     let config = &view.cluster.config;
     let instances: Vec<Instance> = view.instances().collect();
     let runs_on_node = |id: &str| instances.iter().any(|instance| instance.id == id && instance.node == node);
@@ -226,7 +332,8 @@ fn progress_of_instances(view: &View, node: &str, record: &Drain) -> Progress {
         let Some(primitive) = view.services().find(|&primitive| config[primitive].name == *id) else {
             continue;
         };
-        if config[primitive].target_role == Some(Role::Stopped) {
+        if config[primitive].target_role == Some(Role::Stopped) || (banned.contains(id) && !runs_on_node(id))
+        {
             continue;
         }
         let siblings: Vec<&Instance> = instances.iter().filter(|instance| instance.id == id).collect();

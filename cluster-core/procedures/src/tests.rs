@@ -1,12 +1,13 @@
 //! Tests of the decisions in planned work, on simulated clusters of three nodes.
 
 pub mod clusters;
+mod failures;
 mod gate;
 mod ownership;
 
 use super::consent::Consent;
 use super::follow::Progress;
-use super::reboot::{order, supervisor};
+use super::reboot::{continuity, order, supervisor};
 use super::records::{self, DRAIN, STANDBY_REASON};
 use super::rehearsal::clients::{self, Clients, Listener};
 use super::rehearsal::plan;
@@ -26,6 +27,10 @@ pub fn drained(view: &View, node: &str, force: bool) -> View {
     let request = drain::Request { node: node.to_owned(), force, ..drain::Request::default() };
     record.start = Some(drain::describe_start(view, &site(), &request, &record));
     settled(view, |cib| drain::begin(cib, node, &record))
+}
+
+fn return_progress(view: &View, node: &str) -> Progress {
+    returning::progress(view, node, &returning::banned_clones(view, node))
 }
 
 fn refusal(view: &View, node: &str, force: bool) -> String {
@@ -60,7 +65,7 @@ fn a_forced_drain_accepts_the_predicted_loss_and_no_other() {
 #[test]
 fn a_node_with_a_standby_until_its_reboot_has_not_returned() {
     let in_standby = edited(&cluster(WEB, ""), |cib| set_transient(cib, "n3", "standby", "on"));
-    assert!(matches!(returning::progress(&in_standby, "n3"), Progress::Stuck(_)));
+    assert!(matches!(return_progress(&in_standby, "n3"), Progress::Stuck(_)));
 }
 
 #[test]
@@ -90,7 +95,7 @@ fn a_node_in_standby_is_drained_only_with_force() {
 #[test]
 fn the_return_of_a_node_in_maintenance_fails() {
     let in_maintenance = with_attribute(&cluster(WEB, ""), "n3", "maintenance", "on");
-    assert!(matches!(returning::progress(&in_maintenance, "n3"), Progress::Failed(_)));
+    assert!(matches!(return_progress(&in_maintenance, "n3"), Progress::Failed(_)));
 }
 
 #[test]
@@ -110,14 +115,51 @@ fn another_node_in_standby_blocks_a_drain_unless_it_is_accepted() {
 fn a_return_waits_for_the_instance_and_then_for_a_fresh_score() {
     let in_standby = with_attribute(&drained(&cluster(DB, ""), "n1", UNFORCED), "n1", "master-db", "-1000");
     let lifted = edited(&in_standby, |cib| returning::end_standby(cib, "n1"));
-    assert_eq!(returning::progress(&lifted, "n1"), Progress::Waiting("db does not run on it".to_owned()));
+    assert_eq!(return_progress(&lifted, "n1"), Progress::Waiting("db does not run on it".to_owned()));
     for score in ["-1000", "1"] {
-        let progress = returning::progress(&with_attribute(&lifted, "n1", "master-db", score), "n1");
+        let progress = return_progress(&with_attribute(&lifted, "n1", "master-db", score), "n1");
         assert_eq!(progress, Progress::Waiting("the replica of db has not caught up".to_owned()));
     }
     let caught_up = with_attribute(&lifted, "n1", "master-db", "980");
-    // The score must hold for the longest monitor interval and one second more.
-    assert_eq!(returning::progress(&caught_up, "n1"), Progress::Reached(Duration::from_secs(8)));
+    // The score must hold for one monitor interval and one second more.
+    assert_eq!(return_progress(&caught_up, "n1"), Progress::Reached(Duration::from_secs(8)));
+}
+
+#[test]
+fn a_return_does_not_wait_for_an_hourly_monitor() {
+    let hourly = DB.replace("</operations>", "<op id='dh' name='monitor' interval='1h'/></operations>");
+    let only_hourly = DB.replace("'7s'", "'1h'").replace("'5s'", "'61min'");
+    for (db, seconds) in [(hourly, 8), (only_hourly, 0)] {
+        let back = with_attribute(&drained(&cluster(&db, ""), "n3", UNFORCED), "n3", "standby", "");
+        assert_eq!(return_progress(&back, "n3"), Progress::Reached(Duration::from_secs(seconds)));
+    }
+}
+
+#[test]
+fn a_return_does_not_wait_for_a_banned_clone_but_for_one_that_a_sick_node_lacks() {
+    let needs_link = "<rsc_location id='link' rsc='db-clone'><rule id='r' score='-INFINITY'>\
+                      <expression id='e' attribute='link' operation='eq' value='down'/></rule></rsc_location>";
+    let out = drained(&cluster(DB, needs_link), "n3", UNFORCED);
+    let back = |edit: fn(&mut rhapsody_cib::Cib)| {
+        return_progress(&with_attribute(&edited(&out, edit), "n3", "standby", ""), "n3")
+    };
+    assert_eq!(back(|cib| records::set(cib, "n3", "link", "down")), Progress::Reached(Duration::ZERO));
+    let sick = back(|cib| set_transient(cib, "n3", "link", "down"));
+    assert_eq!(sick, Progress::Waiting("db does not run on it".to_owned()));
+}
+
+#[test]
+fn a_reboot_stops_once_no_node_has_its_mark() {
+    let mut run = RollingReboot::default();
+    (run.nodes, run.mark) = (vec!["n1".to_owned()], Some(7));
+    let reason = |run: &RollingReboot, mark: &str| {
+        let view = edited(&cluster(WEB, ""), |cib| set_transient(cib, "n3", continuity::ATTRIBUTE, mark));
+        supervisor::reason_to_stop(run, &view, "n1", Duration::ZERO)
+    };
+    assert_eq!(reason(&run, "7"), None);
+    assert_eq!(reason(&run, "6").unwrap(), "the whole cluster was stopped");
+    run.mark = None;
+    assert_eq!(reason(&run, "6"), None, "the last release sets no mark");
 }
 
 #[test]
@@ -129,7 +171,7 @@ fn a_return_waits_for_the_dampened_attribute_of_a_ping() {
              <instance_attributes id='p'>{pair}</instance_attributes></primitive></clone>"
         );
         let back = with_attribute(&drained(&cluster(&clone, ""), "n3", UNFORCED), "n3", "standby", "");
-        assert_eq!(returning::progress(&back, "n3"), Progress::Reached(Duration::from_secs(seconds)));
+        assert_eq!(return_progress(&back, "n3"), Progress::Reached(Duration::from_secs(seconds)));
     }
 }
 
@@ -137,7 +179,7 @@ fn a_return_waits_for_the_dampened_attribute_of_a_ping() {
 fn a_replica_that_had_no_score_needs_none_to_return() {
     let asynchronous = with_attribute(&cluster(DB, ""), "n3", "master-db", "-INFINITY");
     let back = with_attribute(&drained(&asynchronous, "n3", UNFORCED), "n3", "standby", "");
-    assert!(matches!(returning::progress(&back, "n3"), Progress::Reached(_)));
+    assert!(matches!(return_progress(&back, "n3"), Progress::Reached(_)));
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! A snapshot of the cluster, with the queries that planned work needs.
 
 use crate::consent::Consent;
-use crate::{Ctx, Done};
+use crate::{Ctx, Done, comma_list};
 use rhapsody_api::messages;
 use rhapsody_cib::{Cib, Role, Score};
 use rhapsody_scheduler::config::{Operation, Origin, ResourceIdx, Task};
@@ -17,6 +17,8 @@ use std::time::Duration;
 pub const NO_NODE: &str = "";
 /// The time that a monitor is allowed, beyond its interval, to set a promotion score.
 const MONITOR_MARGIN_MS: u64 = 1000;
+/// A rarer monitor is a thorough check, and not the one that keeps a promotion score current.
+const SCORE_MONITOR_MAX_MS: u64 = 5 * 60 * 1000;
 /// How many monitors a replica gets to regain its promotion score after a switchover.
 const REATTACH_MONITORS: u32 = 4;
 
@@ -257,10 +259,11 @@ impl View {
 
     /// The interval of the most frequent monitor, in the role in which that is longest. `None` if there is no monitor.
     pub fn monitor_interval_ms(&self, primitive: ResourceIdx) -> Option<u64> {
-        let shortest = |promoted: bool| {
-            self.monitors(primitive).filter(|op| is_for_role(op, promoted)).map(|op| op.interval_ms).min()
-        };
-        shortest(false).max(shortest(true))
+        self.shortest_interval_ms(primitive, false).max(self.shortest_interval_ms(primitive, true))
+    }
+
+    fn shortest_interval_ms(&self, primitive: ResourceIdx, promoted: bool) -> Option<u64> {
+        self.monitors(primitive).filter(|op| is_for_role(op, promoted)).map(|op| op.interval_ms).min()
     }
 
     /// How long it may take until all replicas have a promotion score again after a switchover.
@@ -272,9 +275,37 @@ impl View {
 
     /// The time within which an agent replaces a promotion score from before the instance's start.
     pub(crate) fn score_refresh_time(&self, primitive: ResourceIdx) -> Duration {
-        let longest = self.monitors(primitive).map(|op| op.interval_ms).max();
-        longest
-            .map_or(Duration::ZERO, |ms| Duration::from_millis(ms.min(u32::MAX.into()) + MONITOR_MARGIN_MS))
+        let intervals = [false, true].map(|promoted| self.shortest_interval_ms(primitive, promoted));
+        let longest = intervals.into_iter().flatten().filter(|ms| *ms <= SCORE_MONITOR_MAX_MS).max();
+        longest.map_or(Duration::ZERO, |ms| Duration::from_millis(ms + MONITOR_MARGIN_MS))
+    }
+
+    /// A sentence about what the cluster is busy with, for a user who waits.
+    pub(crate) fn describe_activity(&self) -> String {
+        let Cluster { config, observed, .. } = &self.cluster;
+        let describe = |primitive: ResourceIdx| {
+            let verb = match observed[primitive].pending?.task {
+                Task::Start => "start",
+                Task::Stop => "stop",
+                Task::Promote => "promotion",
+                Task::Demote => "demotion",
+                Task::MigrateTo | Task::MigrateFrom => "migration",
+                _ => return None,
+            };
+            Some(format!("the {verb} of {}", config[primitive].name))
+        };
+        let actions: BTreeSet<String> = self.services().filter_map(describe).collect();
+        let subject =
+            if actions.is_empty() { "the cluster to settle".to_owned() } else { comma_list(actions) };
+        format!("Waiting for {subject}")
+    }
+
+    /// The fail count of a primitive's instances on a node.
+    pub(crate) fn fail_count(&self, id: &str, node: &str) -> i32 {
+        let Cluster { config, observed, .. } = &self.cluster;
+        let instances = self.services().filter(|&primitive| config[primitive].name == id);
+        let counts = instances.flat_map(|primitive| &observed[primitive].fail_counts);
+        counts.filter(|count| config[count.node].name == node).map(|count| count.effective).max().unwrap_or(0)
     }
 
     /// Whether the recurring monitor for the instance's role has succeeded. True if it has no such monitor.

@@ -119,10 +119,25 @@ impl Watch {
         // A node of version 0.3.0 ends a return without knowing of its constraints.
         let has_leftovers = records::read_all::<Drain>(&view.cib, DRAIN).is_empty()
             && !preferences::find(&view.cib, preferences::OF_DRAIN).is_empty();
-        if restored.is_empty() && outdated.is_empty() && !has_leftovers {
+        let is_held = records::rehearsal(&view.cib).is_some_and(|(_, record)| record.held.is_some());
+        let mut outlived = preferences::outlived_holds(view, preferences::OF_DRAIN);
+        outlived.extend(
+            preferences::outlived_holds(view, preferences::OF_REHEARSAL).into_iter().filter(|_| is_held),
+        );
+        let holds_nothing = is_held && preferences::find(&view.cib, preferences::OF_REHEARSAL).is_empty();
+        if restored.is_empty()
+            && outdated.is_empty()
+            && !has_leftovers
+            && outlived.is_empty()
+            && !holds_nothing
+        {
             return Ok(false);
         }
         let edit = |cib: &mut Cib| {
+            outlived.iter().for_each(|constraint| cib.remove(*constraint));
+            if holds_nothing {
+                rehearsal::remove(cib);
+            }
             restored.iter().for_each(|record| record.make_inert(cib));
             outdated.iter().for_each(|(node, attribute)| records::set(cib, node, attribute, ""));
             if has_leftovers {

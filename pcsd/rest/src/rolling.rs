@@ -32,7 +32,7 @@ pub struct NodesOut {
     pub until: Option<String>,
 }
 
-/// Puts a node into standby, and waits until its services run elsewhere. If one does not start, the drain is undone.
+/// Puts a node into standby, and waits until its services run elsewhere.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 #[non_exhaustive]
@@ -169,6 +169,10 @@ pub struct RollingReboot {
     #[doc(hidden)]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub accepts: Vec<String>,
+    /// The value of a transient attribute on the nodes. Once no node has it, the whole cluster has been stopped.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub mark: Option<i64>,
 }
 
 impl RollingReboot {
@@ -234,6 +238,28 @@ pub struct Rehearse {
     /// has failed.
     #[serde(default, skip_serializing_if = "is_unforced")]
     pub force_flags: ForceFlags,
+}
+
+/// Removes the constraints with which a failed rehearsal holds a promoted role.
+#[doc(hidden)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+#[non_exhaustive]
+pub struct RehearsalEnd {
+    /// `FORCE` does so even if a replica is then promoted that lacks data.
+    pub force_flags: ForceFlags,
+}
+
+/// Asks what a drain, a return or a rehearsal that runs in this pcsd is waiting for.
+#[doc(hidden)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+#[non_exhaustive]
+pub struct WaitOf {
+    /// The name of the command.
+    pub command: String,
+    /// Its parameter `node`.
+    pub node: Option<String>,
 }
 
 /// A pcsd of version 0.3.0 refuses a field that it does not know.

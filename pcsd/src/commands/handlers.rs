@@ -303,6 +303,8 @@ handlers! {
     CLUSTER_REBOOT_OBSTACLE => rolling::machine::report_obstacle;
     CLUSTER_REHEARSAL_PLAN => rolling::handlers::plan_rehearsal;
     CLUSTER_REHEARSE => rolling::handlers::rehearse;
+    CLUSTER_REHEARSAL_END => rolling::handlers::end_rehearsal;
+    CLUSTER_PLANNED_WAIT => rolling::waits::query;
     CLUSTER_SURVEY_PART => rolling::survey::answer;
     CLUSTER_FINGERPRINTS => readiness::spares::runs::recorder::fingerprints;
     NODE_WAIT => wait::command;

@@ -34,6 +34,8 @@ pub struct Sink {
     pub may_be_repeated: bool,
     /// The request is a PUT, which must not end a drain.
     pub keeps_drains: bool,
+    /// What planned work is waiting for.
+    pub wait: Arc<super::rolling::waits::Slot>,
 }
 
 impl Sink {

@@ -182,6 +182,7 @@ pub const NOUN: Noun = Noun {
             options: &[
                 "--accept-unchecked-replicas",
                 "--dry-run",
+                "--end",
                 "--force",
                 "--output-format",
                 "--wait",

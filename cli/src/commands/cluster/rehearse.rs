@@ -12,7 +12,7 @@ use rhapsody_cib::Cib;
 use rhapsody_cib::time::format_utc;
 use rhapsody_rest as rest;
 use rhapsody_rest::readiness::Check;
-use rhapsody_rest::rolling::{MoveResult, RehearsalRequest, Rehearse, RehearsedMove};
+use rhapsody_rest::rolling::{MoveResult, RehearsalEnd, RehearsalRequest, Rehearse, RehearsedMove};
 use rhapsody_rest::state::CibOf;
 use rhapsody_text::printable;
 use serde::Serialize;
@@ -66,7 +66,20 @@ impl Verdict {
     }
 }
 
+/// Runs `cluster rehearse --end`.
+fn end(context: &mut Context, words: &[String]) -> Done {
+    if !words.is_empty() || context.options.has("--dry-run") {
+        return Err(Failure::message("--end takes no resource and no --dry-run"));
+    }
+    let mut request = RehearsalEnd::default();
+    request.force_flags = context.force_flags();
+    context.run(rest::CLUSTER_REHEARSAL_END, &request)
+}
+
 pub fn run(context: &mut Context, words: &[String]) -> Done {
+    if context.options.has("--end") {
+        return end(context, words);
+    }
     let is_json = context.format(&["json", "text"])? == "json";
     let mut request = Rehearse::default();
     request.wait_timeout = configure_timeouts(context)?;

@@ -47,11 +47,8 @@ fn in_cib(cib: &Cib) -> Vec<Claims> {
             nodes: vec![node],
         });
     }
-    if records::rehearsal(cib).is_some() {
-        open.push(Claims {
-            state: "a rehearsal is under way".to_owned(),
-            ..Claims::new(Claim::Rehearsal, &[])
-        });
+    if let Some((_, record)) = records::rehearsal(cib) {
+        open.push(Claims { state: record.state(), ..Claims::new(Claim::Rehearsal, &[]) });
     }
     open
 }

@@ -1,9 +1,9 @@
-//! Follows a drain whose standby is set, until it is complete or undone. Any pcsd can do that from the record.
+//! Follows a drain whose standby is set, until it has ended or is undone. Any pcsd can do that from the record.
 
-use super::active_drain;
+use super::{active_drain, undo};
 use crate::follow::{Outcome, Pace, Progress, follow};
 use crate::gate::{self, Kind, Refusal, Step};
-use crate::records::{self, DRAIN, Drain, DrainStart};
+use crate::records::{self, DRAIN, Drain, DrainStart, SET_BY_DRAIN, STANDBY_REASON};
 use crate::returning::{self, Hold};
 use crate::view::View;
 use crate::{Ctx, Done, Stop};
@@ -27,7 +27,7 @@ pub fn progress(view: &View, node: &str) -> Progress {
     } else if !state.active.is_empty() {
         let active = state.active.iter().map(|&primitive| view.cluster.config[primitive].name.as_str());
         Progress::Stuck(format!("{} did not stop on it", comma_list(active)))
-    } else if down.is_empty() || record.complete {
+    } else if down.is_empty() || (record.complete && record.failed.is_none()) {
         Progress::Reached(Duration::ZERO)
     } else {
         let failures = view.failures().into_iter().filter(|failure| down.contains(&failure.id));
@@ -37,30 +37,69 @@ pub fn progress(view: &View, node: &str) -> Progress {
     }
 }
 
+/// Why a drain has not succeeded.
+enum Failure {
+    Refused(Refusal),
+    /// The services may still be on their way, so nothing is undone.
+    TimedOut(String),
+}
+
+impl Failure {
+    fn reason(&self) -> &str {
+        match self {
+            Failure::Refused(Refusal { reason, .. }) | Failure::TimedOut(reason) => reason,
+        }
+    }
+}
+
 /// Waits until the node's services run elsewhere and have passed the gate, and then marks the drain as complete.
 ///
-/// If they do not, the drain fails and is undone. After a mere timeout it fails too, but the node stays in standby.
-pub async fn complete(ctx: &Ctx, node: &str, record: Drain, pace: Pace) -> Done {
+/// If they do not, the drain is undone unless [`undo::obstacle`] forbids that. Otherwise it ends where it stands.
+pub async fn complete(ctx: &Ctx, node: &str, mut record: Drain, pace: Pace) -> Done {
     let fail = |reason: String| ctx.stop(messages::node_drain_failed(node, reason));
-    let verdict = match follow(ctx, pace, |view| progress(view, node)).await? {
-        Outcome::Reached => pass_gate(ctx, node, &record, pace).await?,
-        Outcome::TimedOut(reason) => return Err(fail(format!("{reason}; it stays in standby"))),
-        Outcome::Failed(reason) => Err(Refusal { reason, kind: Kind::ServiceFailed }),
-    };
-    let hold = if verdict.is_err() { Hold::prepare(ctx, node).await? } else { Hold::default() };
+    let verdict = watch(ctx, node, &mut record, pace).await?;
+    // The command may have a longer timeout than the pcsd that stands in for it.
+    if let (Err(Failure::TimedOut(reason)), true) = (&verdict, is_standing_in(pace)) {
+        return Err(fail(reason.clone()));
+    }
+    let is_refused = matches!(verdict, Err(Failure::Refused(_)));
+    let obstacle_in =
+        |view: &View| undo::obstacle(view, node, &record).filter(|_| !ctx.is_planted("UndoesAfterPromotion"));
+    let may_undo = is_refused && obstacle_in(&*ctx.view().await?).is_none();
+    let hold = if may_undo { Some(Hold::prepare(ctx, node).await?) } else { None };
+
     // Returns the record as it is after this edit, or after that of a pcsd that came first.
     let conclude = |cib: &mut Cib| {
-        if is_under_way(cib, node, &record) {
-            match &verdict {
-                Ok(()) => records::write(cib, node, DRAIN, &Drain { complete: true, ..record.clone() }),
-                Err(refusal) => undo(cib, node, record.clone(), refusal, &hold),
+        let stored = |cib: &Cib| {
+            records::read::<Drain>(cib, node, DRAIN).filter(|stored| stored.reason == record.reason)
+        };
+        let view = View::new(cib.clone(), ctx.now());
+        let obstacle = obstacle_in(&view);
+        let is_repaired = verdict.is_ok()
+            && !is_standing_in(pace)
+            && stored(cib).is_some_and(|stored| stored.failed.is_some());
+        let is_open = is_under_way(cib, node, &record);
+        match (&verdict, &hold) {
+            (Err(Failure::Refused(refusal)), Some(hold)) if is_open && obstacle.is_none() => {
+                undo::begin(cib, node, record.clone(), refusal, hold);
             }
+            _ if is_open || is_repaired => {
+                let failed = verdict.as_ref().err().map(|failure| failure.reason().to_owned());
+                records::write(cib, node, DRAIN, &Drain { complete: true, failed, ..record.clone() });
+                if records::get(cib, node, STANDBY_REASON) == Some(SET_BY_DRAIN) {
+                    records::set(cib, node, STANDBY_REASON, "");
+                }
+            }
+            _ => {}
         }
-        let stored = records::read::<Drain>(cib, node, DRAIN).filter(|stored| stored.reason == record.reason);
-        Ok(stored.map(|stored| (stored, records::is_on(cib, node, "standby"))))
+        // Once another pcsd has ended the drain, only a role explains the standby.
+        let cause = if is_open { obstacle } else { undo::moved_role(&view, &record) };
+        let standby = undo::describe_standby(&view, node, &record, cause.filter(|_| is_refused));
+        Ok(stored(cib).map(|stored| (stored, records::is_on(cib, node, "standby").then_some(standby))))
     };
     match update_cib(ctx, conclude).await? {
         Some((Drain { undone: Some(reason), .. }, _)) => {
+            ctx.show_wait(format!("Undoing the drain, because {reason}"));
             // The status shows the node as returning if this fails.
             let quiet = ctx.background();
             match returning::complete(&*quiet, node, Pace::within(ctx, UNDO_TIMEOUT)).await {
@@ -70,9 +109,63 @@ pub async fn complete(ctx: &Ctx, node: &str, record: Drain, pace: Pace) -> Done 
                 }
             }
         }
-        Some((_, true)) => verdict.map_err(|refusal| fail(refusal.reason)),
+        Some((_, Some(standby))) => {
+            verdict.map_err(|failure| fail(format!("{}; {standby}", failure.reason())))
+        }
         _ => Err(fail(STANDBY_ENDED.to_owned())),
     }
+}
+
+fn is_standing_in(pace: Pace) -> bool {
+    !pace.delay.is_zero()
+}
+
+/// Waits for the services, and watches them. The first failure starts the watch again, unless a role has moved.
+async fn watch(ctx: &Ctx, node: &str, record: &mut Drain, pace: Pace) -> Done<Result<(), Failure>> {
+    if let Err(failure) = await_services(ctx, node, pace).await? {
+        return Ok(Err(failure));
+    }
+    let watched_since = ctx.instant();
+    let Err(refusal) = pass_gate(ctx, node, record, pace).await? else { return Ok(Ok(())) };
+    let is_first = !record.complete && record.start.as_ref().is_some_and(|start| !start.is_second_watch);
+    if refusal.kind != Kind::ServiceFailed
+        || !is_first
+        || undo::moved_role(&*ctx.view().await?, record).is_some()
+    {
+        return Ok(Err(Failure::Refused(refusal)));
+    }
+
+    // All that fails until the services are back counts as the first failure. Every pcsd must find that moment soon.
+    let recovery = Pace { deadline: pace.deadline + ctx.since(watched_since), delay: Duration::ZERO, ..pace };
+    if let Err(failure) = await_services(ctx, node, recovery).await? {
+        return Ok(Err(failure));
+    }
+    record.start = update_cib(ctx, |cib| Ok(restart_watch(cib, node, record, ctx.now()))).await?;
+    ctx.warning(messages::service_at_risk(format!("The watch has begun again, because {}", refusal.reason)));
+    Ok(pass_gate(ctx, node, record, pace).await?.map_err(Failure::Refused))
+}
+
+async fn await_services(ctx: &Ctx, node: &str, pace: Pace) -> Done<Result<(), Failure>> {
+    Ok(match follow(ctx, pace, |view| progress(view, node)).await? {
+        Outcome::Reached => Ok(()),
+        Outcome::TimedOut(reason) => Err(Failure::TimedOut(reason)),
+        Outcome::Failed(reason) => Err(Failure::Refused(Refusal { reason, kind: Kind::ServiceFailed })),
+    })
+}
+
+/// Stores the second watch, unless another pcsd has done so. Returns what the gate is to use.
+fn restart_watch(cib: &mut Cib, node: &str, record: &Drain, now: i64) -> Option<DrainStart> {
+    let stored = records::read::<Drain>(cib, node, DRAIN).filter(|stored| stored.reason == record.reason);
+    if let Some(start) = stored.and_then(|stored| stored.start).filter(|start| start.is_second_watch) {
+        return Some(start);
+    }
+    let start = record.start.clone()?;
+    let watch = start.watch.clone().restarted(&View::new(cib.clone(), now));
+    let start = Some(DrainStart { watch, is_second_watch: true, ..start });
+    if is_under_way(cib, node, record) {
+        records::write(cib, node, DRAIN, &Drain { start: start.clone(), ..record.clone() });
+    }
+    start
 }
 
 async fn pass_gate(ctx: &Ctx, node: &str, record: &Drain, pace: Pace) -> Done<Result<(), Refusal>> {
@@ -81,7 +174,7 @@ async fn pass_gate(ctx: &Ctx, node: &str, record: &Drain, pace: Pace) -> Done<Re
         step = Step { force, known: Some(known), watch: Some(watch.longer_by(pace.delay)), ..step };
     }
     // A pcsd without the command has nothing left to do once another one has completed the drain.
-    let is_standing_in = !pace.delay.is_zero();
+    let is_standing_in = is_standing_in(pace);
     let is_over = |view: &View| {
         let has_ended = active_drain(&view.cib, node).is_none();
         (has_ended || (is_standing_in && !is_under_way(&view.cib, node, record)))
@@ -101,14 +194,4 @@ pub fn is_under_way(cib: &Cib, node: &str, record: &Drain) -> bool {
         let is_unwatched = stored.start.is_none() && record.start.is_some();
         stored.reason == record.reason && !record.complete && (!stored.complete || is_unwatched)
     })
-}
-
-/// Ends the standby of a drain that has failed. If a service has failed, the node's return moves the services back.
-pub fn undo(cib: &mut Cib, node: &str, mut record: Drain, refusal: &Refusal, hold: &Hold) {
-    record.undone = Some(refusal.reason.clone());
-    if let Some(start) = record.start.as_mut().filter(|_| refusal.kind != Kind::ServiceFailed) {
-        start.homes.clear();
-    }
-    records::write(cib, node, DRAIN, &record);
-    returning::begin(cib, node, hold);
 }

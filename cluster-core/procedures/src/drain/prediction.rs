@@ -4,6 +4,7 @@ use super::Request;
 use crate::comma_list;
 use crate::gate::{self, Known, Refusal, Watch};
 use crate::records::{self, DRAIN, Drain, DrainStart, Instances};
+use crate::roles::Roles;
 use crate::view::{Instance, View};
 use rhapsody_readiness::{Site, text};
 use rhapsody_scheduler::Cluster;
@@ -63,7 +64,9 @@ pub fn describe_start(view: &View, site: &Site, request: &Request, record: &Drai
         force: request.force,
         known: Known::of(view, site, Some(&drained)),
         watch: Watch::new(view, moved, Some(node), request.watch_s),
+        is_second_watch: false,
         homes: view.placements().into_iter().filter(|placement| placement.node == node).collect(),
+        roles: Some(Roles::new(view, |instance| instance.node == node)),
     }
 }
 

@@ -58,6 +58,7 @@ pub async fn pass(
         let has_waited = ctx.instant() >= (waits_until + patience(&view)).max(deadline.unwrap_or(began));
         let answers = if is_asking { Some(ask(ctx, step, &view).await?) } else { None };
 
+        let watching = step.watch.as_ref().map(super::Watch::describe);
         let step = step.clone();
         match ctx
             .compute(move || decide(&step, &Observed { view: &view, up_for, has_waited, answers }))
@@ -78,10 +79,12 @@ pub async fn pass(
             }
             Decision::Watch => {
                 is_asking = false;
+                ctx.show_wait(watching.unwrap_or_default());
                 ctx.pause(WATCH_INTERVAL).await;
             }
             Decision::Wait(reason) => {
                 tracing::debug!("planned work waits, because {reason}");
+                ctx.show_wait(format!("Waiting, because {reason}"));
                 ctx.pause(ASK_INTERVAL).await;
             }
         }

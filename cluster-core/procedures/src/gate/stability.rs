@@ -47,6 +47,10 @@ impl Incident {
     }
 }
 
+fn count_key(id: &str, node: &str, fail_count: i32) -> String {
+    format!("{id}@{node}#{fail_count}")
+}
+
 impl Watch {
     /// `before` is the cluster before the work. `seconds` replaces the default time.
     pub fn new(
@@ -63,10 +67,25 @@ impl Watch {
         }
         let seconds =
             if services.is_empty() { 0 } else { seconds.unwrap_or_else(|| default_s(before, &services)) };
-        let mut watch =
-            Watch { services, seconds, earlier: BTreeSet::new(), except: except.map(str::to_owned) };
-        watch.earlier = watch.incidents(before).iter().map(Incident::key).collect();
-        watch
+        Watch { services, seconds, earlier: BTreeSet::new(), except: except.map(str::to_owned) }
+            .restarted(before)
+    }
+
+    /// The same watch, for which the failures and crashes so far do not count.
+    pub fn restarted(mut self, view: &View) -> Watch {
+        for incident in self.incidents(view) {
+            self.earlier.insert(incident.key());
+            // The next monitor counts this crash, which must not make it a second incident.
+            if let Incident::Crash { id, node, .. } = &incident {
+                self.earlier.insert(count_key(id, node, view.fail_count(id, node).saturating_add(1)));
+            }
+        }
+        self
+    }
+
+    /// A sentence for a user who waits.
+    pub fn describe(&self) -> String {
+        format!("Watching {} for {} s", comma_list(&self.services), self.seconds)
     }
 
     /// The limit is for a record that another tool has written.
@@ -89,8 +108,12 @@ impl Watch {
 
     /// Describes a failure or a crash since the work began.
     pub fn incident(&self, view: &View) -> Option<String> {
-        let incident =
-            self.incidents(view).into_iter().find(|incident| !self.earlier.contains(&incident.key()))?;
+        let is_new = |incident: &Incident| {
+            let is_earlier_crash = matches!(incident, Incident::Counted(Failure { id, node, .. })
+                if self.earlier.contains(&count_key(id, node, view.fail_count(id, node))));
+            !is_earlier_crash && !self.earlier.contains(&incident.key())
+        };
+        let incident = self.incidents(view).into_iter().find(is_new)?;
         Some(match incident {
             Incident::Counted(failure) => view.describe_failure(&failure),
             Incident::Crash { id, node, .. } => format!("{id} has crashed on {node}"),

@@ -1,5 +1,6 @@
 //! `cluster reboot`. Its commands only write the state to the CIB; the pcsd of each node then runs that node's steps.
 
+pub(super) mod continuity;
 pub(super) mod order;
 mod steps;
 pub(super) mod supervisor;
@@ -9,8 +10,8 @@ pub(super) use supervisor::Supervisor;
 
 use crate::admission::{self, Claims};
 use crate::consent::Consent;
-use crate::gate::{Known, Refusal};
-use crate::records::{self, REBOOT};
+use crate::gate::Known;
+use crate::records::{self, Drain, REBOOT};
 use crate::returning::Hold;
 use crate::view::{NO_NODE, View};
 use crate::{Claim, Ctx, Done, Stop, drain, gate, returning, timeout, update_cib, validate_watch};
@@ -58,12 +59,20 @@ pub async fn start(ctx: &Ctx, request: RebootRequest) -> Done<Vec<NodeReboot>> {
     run.timeout_s = timeout(request.wait_timeout).as_secs();
     run.watch_s = watch_s;
     run.known_problems = Some(known.0);
+    run.mark = Some(run.since);
+    // A second request must not replace the attribute of a rolling reboot that has begun meanwhile.
+    let _lock = ctx.lock_briefly("the beginning of a rolling reboot").await;
+    require_no_reboot(ctx, &ctx.view().await?.cib)?;
+    continuity::mark_nodes(ctx, run.since).await?;
     update_cib(ctx, |cib| require_no_reboot(ctx, cib).map(|()| store(cib, run.clone(), ctx.now()))).await?;
     Ok(plan)
 }
 
 /// Continues a rolling reboot that has stopped.
 pub async fn resume(ctx: &Ctx) -> Done {
+    if let Some(mark) = records::unfinished_reboot(&ctx.view().await?.cib).and_then(|run| run.mark) {
+        continuity::mark_nodes(ctx, mark).await?;
+    }
     let resume = |run: &mut RollingReboot, node: &str, cib: &mut Cib| {
         if run.stopped.take().is_some() {
             run.since = ctx.now();
@@ -82,19 +91,38 @@ pub async fn cancel(ctx: &Ctx) -> Done {
     let run = records::unfinished_reboot(&ctx.view().await?.cib).unwrap_or_default();
     let hold = Hold::prepare(ctx, run.node().unwrap_or_default()).await?;
     let cancel = |run: &mut RollingReboot, node: &str, cib: &mut Cib| {
+        let record = drain::active_drain(cib, node).filter(|_| records::claim(cib, node).is_none());
+        let view = View::new(cib.clone(), ctx.now());
         // Leave the node drained during its command, which may still run or may have left the node half patched.
-        let stays_drained = run.step == RebootStep::Command;
-        if !stays_drained {
-            end_standby_of_reboot(cib, node, None, &hold);
-        }
+        let warning = if run.step == RebootStep::Command {
+            Some(messages::node_stays_drained(node))
+        } else if let Some(id) = record.as_ref().and_then(|record| unheld_role(&view, node, record)) {
+            Some(messages::service_at_risk(format!(
+                "{node} stays in standby, because {id} has no primary on another node; once it has one, run \
+                 'rhapsody node return {node}'"
+            )))
+        } else {
+            if record.is_some() {
+                returning::begin(cib, node, &hold);
+            }
+            None
+        };
         run.step = RebootStep::Cancelled;
         run.stopped = None;
-        Ok(stays_drained.then(|| node.to_owned()))
+        Ok(warning)
     };
-    if let Some(drained_node) = edit_unfinished(ctx, cancel).await? {
-        ctx.warning(messages::node_stays_drained(&drained_node));
+    if let Some(warning) = edit_unfinished(ctx, cancel).await? {
+        ctx.warning(warning);
     }
     Ok(())
+}
+
+/// A primitive whose role no [`Hold`] could keep off the returning node, because it is on its way or has failed.
+fn unheld_role<'a>(view: &'a View, node: &str, record: &'a Drain) -> Option<&'a str> {
+    let has_primary = |id: &str| {
+        view.instances().any(|instance| instance.promoted && instance.id == id && instance.node != node)
+    };
+    drain::undo::promotables(view, record).find(|id| !has_primary(id))
 }
 
 /// Lets the drained node reboot after the user's command, or stops the rolling reboot if that command has failed.
@@ -212,14 +240,5 @@ fn store(cib: &mut Cib, mut run: RollingReboot, now: i64) {
     }
     if let Some(holder) = holder {
         records::write(cib, holder, REBOOT, &run);
-    }
-}
-
-/// Ends the standby of a node, if it is that of a rolling reboot. `refusal` is the gate's, if that is the reason.
-fn end_standby_of_reboot(cib: &mut Cib, node: &str, refusal: Option<&Refusal>, hold: &Hold) {
-    match (drain::active_drain(cib, node).filter(|_| records::claim(cib, node).is_none()), refusal) {
-        (Some(record), Some(refusal)) => drain::undo(cib, node, record, refusal, hold),
-        (Some(_), None) => returning::begin(cib, node, hold),
-        (None, _) => {}
     }
 }

@@ -1,11 +1,12 @@
 //! The steps that a node takes when it is the current node of a rolling reboot.
 
-use super::{edit_if_unchanged, end_standby_of_reboot};
+use super::{continuity, edit_if_unchanged};
 use crate::consent::Consent;
-use crate::follow::Pace;
+use crate::drain::undo;
+use crate::follow::{Pace, Progress, follow};
 use crate::gate::{self, Kind, Known, Refusal, Step, Watch};
-use crate::records::{self, REBOOT_REASON, Reason};
-use crate::returning::{self, Hold};
+use crate::records::{self, Drain, REBOOT_REASON, Reason};
+use crate::returning::{self, By};
 use crate::view::View;
 use crate::{Ctx, Done};
 use crate::{comma_list, drain, timeout};
@@ -46,7 +47,10 @@ fn drain_request(run: &RollingReboot, node: &str) -> drain::Request {
 
 /// Returns a reason to give up a step whose rolling reboot has been changed by a user or by another node.
 fn cancellation(view: &View, run: &RollingReboot) -> Option<String> {
-    (records::reboot(&view.cib).as_ref() != Some(run)).then(|| "the rolling reboot was cancelled".to_owned())
+    let is_changed = records::reboot(&view.cib).as_ref() != Some(run);
+    is_changed
+        .then(|| "the rolling reboot was cancelled".to_owned())
+        .or_else(|| continuity::interruption(run, view))
 }
 
 async fn drain_node(ctx: &Ctx, run: &RollingReboot, node: &str, pace: Pace) -> Done {
@@ -54,7 +58,7 @@ async fn drain_node(ctx: &Ctx, run: &RollingReboot, node: &str, pace: Pace) -> D
         cancellation(view, run).or_else(|| view.other_node_offline(node).filter(|_| !run.force))
     };
     if drain::run(ctx, &drain_request(run, node), pace, obstacle).await.is_err() {
-        return stop_and_undo_drain(ctx, run, Refusal::absolute(ctx.error_summary())).await;
+        return stop_before_reboot(ctx, run, ctx.error_summary()).await;
     }
     let next_step = if run.runs_command { RebootStep::Command } else { RebootStep::Reboot };
     edit_if_unchanged(ctx, run, |run, _| run.step = next_step).await.map(drop)
@@ -67,7 +71,7 @@ async fn reboot_node(ctx: &Ctx, run: &RollingReboot, node: &str) -> Done {
     let request = drain_request(run, node);
     let obstacle = |view: &View| cancellation(view, run).or_else(|| reboot_obstacle(ctx, view, &request));
     if let Err(refusal) = drain::confirm(ctx, &request, &record, obstacle).await? {
-        return stop_and_undo_drain(ctx, run, refusal).await;
+        return stop_drained(ctx, run, refusal.reason).await;
     }
     let boot = ctx.boot_id().unwrap_or_default();
     let Some(run) = edit_if_unchanged(ctx, run, |run, _| run.boot = Some(boot.clone())).await? else {
@@ -80,7 +84,7 @@ async fn reboot_node(ctx: &Ctx, run: &RollingReboot, node: &str) -> Done {
     };
     ctx.pause(SHUTDOWN_TIMEOUT).await;
     // If the cluster on this node has stopped for a shutdown after all, this fails and the start request remains.
-    stop_and_undo_drain(ctx, &run, Refusal::absolute(format!("{node} cannot reboot: {reason}"))).await?;
+    stop_drained(ctx, &run, format!("{node} cannot reboot: {reason}")).await?;
     ctx.clear_start_request();
     Ok(())
 }
@@ -100,17 +104,27 @@ fn reboot_obstacle(ctx: &Ctx, view: &View, request: &drain::Request) -> Option<S
     request.blocker(ctx, view, false).or(outage)
 }
 
-/// Stops the rolling reboot before the node has rebooted, and ends the node's standby.
-async fn stop_and_undo_drain(ctx: &Ctx, run: &RollingReboot, refusal: Refusal) -> Done {
-    let node = run.node().unwrap_or_default();
-    let hold = Hold::prepare(ctx, node).await?;
-    let stop = |run: &mut RollingReboot, cib: &mut Cib| {
+/// Stops the rolling reboot so that it resumes with the node's drain. The standby stays as it is.
+async fn stop_before_reboot(ctx: &Ctx, run: &RollingReboot, reason: String) -> Done {
+    let stop = |run: &mut RollingReboot, _: &mut Cib| {
         run.step = RebootStep::Drain;
         run.boot = None;
-        run.stopped = Some(refusal.reason.clone());
-        end_standby_of_reboot(cib, node, Some(&refusal), &hold);
+        run.stopped = Some(reason.clone());
     };
     edit_if_unchanged(ctx, run, stop).await.map(drop)
+}
+
+/// The same after the drain has ended.
+async fn stop_drained(ctx: &Ctx, run: &RollingReboot, reason: String) -> Done {
+    let view = ctx.view().await?;
+    stop_before_reboot(ctx, run, with_standby(&view, run, reason)).await
+}
+
+/// Adds to the reason that the current node is still in standby, if it is.
+fn with_standby(view: &View, run: &RollingReboot, reason: String) -> String {
+    let node = run.node().unwrap_or_default();
+    let Some(record) = drain::active_drain(&view.cib, node) else { return reason };
+    format!("{reason}; {}", undo::describe_standby(view, node, &record, undo::moved_role(view, &record)))
 }
 
 /// Whether the boot id has changed since [`reboot_node`] recorded it.
@@ -126,34 +140,74 @@ async fn begin_return(ctx: &Ctx, run: &RollingReboot) -> Done {
     edit_if_unchanged(ctx, run, advance).await.map(drop)
 }
 
+/// Describes a failure since a drain that has moved a role. The old primary then stays in standby.
+fn failure_since_switchover(view: &View, run: &RollingReboot, record: &Drain) -> Option<String> {
+    let start = record.start.as_ref().filter(|_| undo::moved_role(view, record).is_some())?;
+    let incident = start.watch.incident(view).filter(|_| !start.watch.time().is_zero());
+    let lost_node = start.known.lost_node(view, run.node()).filter(|_| !run.force);
+    incident.map(|incident| format!("{incident}, which needs 'rhapsody resource cleanup'")).or(lost_node)
+}
+
 /// Returns the node, and watches what it runs then: the instances of clones, and the services that have moved back.
 async fn return_node(ctx: &Ctx, run: &RollingReboot, node: &str, pace: Pace) -> Done {
-    let stop =
-        async |reason: String| edit_if_unchanged(ctx, run, |run, _| run.stopped = Some(reason.clone())).await;
+    let stop = async |reason: String| {
+        let reason = with_standby(&*ctx.view().await?, run, reason);
+        edit_if_unchanged(ctx, run, |run, _| run.stopped = Some(reason.clone())).await
+    };
     let before = ctx.view().await?;
-    if let Some(claim) = records::claim(&before.cib, node) {
-        return stop(claim).await.map(drop);
+    let record = drain::active_drain(&before.cib, node);
+    let failure = record.as_ref().and_then(|record| failure_since_switchover(&before, run, record));
+    if let Some(reason) = records::claim(&before.cib, node).or(failure) {
+        return stop(reason).await.map(drop);
     }
-    if returning::run(ctx, node, pace).await.is_err() {
+    if returning::run(ctx, node, pace, By::Reboot).await.is_err() {
         return stop(ctx.error_summary()).await.map(drop);
     }
     let after = ctx.view().await?;
-    let services =
-        after.instances().filter(|instance| instance.node == node).map(|instance| instance.id.to_owned());
-    let request = drain_request(run, node);
-    let watch = Some(Watch::new(&before, services.collect(), None, run.watch_s));
-    let step = Step { known: request.known.clone(), watch, force: run.force, ..Step::default() };
-    if let Err(refusal) = gate::pass(ctx, &step, None, |view| cancellation(view, run)).await? {
-        let is_stopped = stop(refusal.reason).await?.is_some();
-        if is_stopped && refusal.kind == Kind::ServiceFailed {
+    let instances = || after.instances().filter(|instance| instance.node == node);
+    let has_roles = instances().any(|instance| after.cluster.config.is_promotable(instance.primitive))
+        || record.is_some_and(|record| undo::promotables(&after, &record).next().is_some());
+    let watch =
+        Watch::new(&before, instances().map(|instance| instance.id.to_owned()).collect(), None, run.watch_s);
+    let has_failed = |verdict: &Result<(), Refusal>| {
+        !has_roles && verdict.as_ref().is_err_and(|refusal| refusal.kind == Kind::ServiceFailed)
+    };
+    let mut verdict = pass_watch(ctx, run, watch.clone()).await?;
+    if has_failed(&verdict) {
+        verdict = watch_again(ctx, run, watch).await?;
+    }
+    let drains_again = has_failed(&verdict);
+    if let Err(refusal) = verdict {
+        if stop(refusal.reason).await?.is_some() && drains_again {
             // The node that has just been updated is the likely cause, so the others serve again.
-            let request = drain::Request { known: None, watch_s: Some(0), ..request };
+            let request = drain::Request { known: None, watch_s: Some(0), ..drain_request(run, node) };
             drain::run(ctx, &request, Pace::within(ctx, timeout(run.timeout_s)), |_| None).await?;
         }
         return Ok(());
     }
+    if let Some(mark) = run.mark {
+        continuity::mark_nodes(ctx, mark).await?;
+    }
     let fencing = fencing_since(ctx, run.since).await;
     edit_if_unchanged(ctx, run, |run, _| advance_to_next_node(run, fencing.clone())).await.map(drop)
+}
+
+async fn pass_watch(ctx: &Ctx, run: &RollingReboot, watch: Watch) -> Done<Result<(), Refusal>> {
+    let known = run.known_problems.clone().map(Known);
+    let step = Step { known, watch: Some(watch), force: run.force, ..Step::default() };
+    gate::pass(ctx, &step, None, |view| cancellation(view, run)).await
+}
+
+/// Waits for the recovery from a first failure, and then starts the watch again.
+async fn watch_again(ctx: &Ctx, run: &RollingReboot, watch: Watch) -> Done<Result<(), Refusal>> {
+    let recovery = |view: &View| match view.down_services().intersection(&watch.services).next() {
+        Some(id) => Progress::Stuck(format!("{id} has failed, and does not run")),
+        None => Progress::Reached(Duration::ZERO),
+    };
+    match follow(ctx, Pace::within(ctx, timeout(run.timeout_s)), recovery).await?.into_failure() {
+        Some(reason) => Ok(Err(Refusal { reason, kind: Kind::ServiceFailed })),
+        None => pass_watch(ctx, run, watch.restarted(&*ctx.view().await?)).await,
+    }
 }
 
 /// With a `failure`, the rolling reboot stops before the next node's drain.

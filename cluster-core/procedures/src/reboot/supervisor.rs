@@ -1,6 +1,6 @@
 //! Every pcsd supervises a rolling reboot, and stops it if the current node is lost or overdue.
 
-use super::edit_if_unchanged;
+use super::{continuity, edit_if_unchanged};
 use crate::view::View;
 use crate::{Ctx, Done};
 use crate::{gate, records, timeout};
@@ -35,6 +35,9 @@ impl Supervisor {
 /// Returns the reason, if a rolling reboot whose step has lasted this long must be stopped.
 pub fn reason_to_stop(run: &RollingReboot, view: &View, here: &str, elapsed: Duration) -> Option<String> {
     let node = run.node()?;
+    if let Some(reason) = continuity::interruption(run, view) {
+        return Some(reason);
+    }
     let limit = timeout(run.timeout_s);
     let limit_s = limit.as_secs();
     match run.step {
@@ -51,8 +54,8 @@ pub fn reason_to_stop(run: &RollingReboot, view: &View, here: &str, elapsed: Dur
     }
 }
 
-/// The time that a step may spend at the gate, which does not count against its limit. A step passes it twice.
+/// The time that a step may spend at the gate, which does not count against its limit. A step may watch twice.
 fn time_at_gate(run: &RollingReboot, view: &View) -> Duration {
     let services = view.services().map(|primitive| view.cluster.config[primitive].name.to_string()).collect();
-    2 * (gate::Watch::new(view, services, None, run.watch_s).time() + gate::patience(view))
+    4 * (gate::Watch::new(view, services, None, run.watch_s).time() + gate::patience(view))
 }

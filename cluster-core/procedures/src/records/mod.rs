@@ -8,6 +8,7 @@ mod status;
 pub use status::{overdue, warnings};
 
 use super::gate::{Known, Watch};
+use super::roles::Roles;
 use super::view::Placement;
 use rhapsody_cib::time::format_local;
 use rhapsody_cib::{Cib, Element, boolean, nvpair};
@@ -27,6 +28,9 @@ pub const STANDBY_REASON: &str = "rhapsody-standby";
 /// The attribute with the [`Reason`] of a node's maintenance.
 pub const MAINTENANCE_REASON: &str = "rhapsody-maintenance";
 pub const ATTRIBUTES: [&str; 5] = [DRAIN, REBOOT, REHEARSAL, STANDBY_REASON, MAINTENANCE_REASON];
+/// The value of [`STANDBY_REASON`] while a drain may end the standby that it has set. It is no [`Reason`]. Setting the
+/// standby again removes or replaces that attribute, also with the commands of an earlier release.
+pub(crate) const SET_BY_DRAIN: &str = "drain";
 /// The reason that the drains of a rolling reboot record.
 pub const REBOOT_REASON: &str = "rolling reboot";
 
@@ -79,7 +83,7 @@ pub struct Reason {
 pub(crate) struct Drain {
     #[serde(flatten)]
     pub reason: Reason,
-    /// True once the services run elsewhere. The standby is not rolled back after that.
+    /// True once the drain has ended with the node in standby. Only a user or a rolling reboot ends that.
     pub complete: bool,
     /// The services that may be down, because they were down before or their loss is acknowledged.
     pub down: BTreeSet<String>,
@@ -91,6 +95,9 @@ pub(crate) struct Drain {
     /// The reason why the drain was undone. The pcsd that notices it may not be the one that has the command.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub undone: Option<String>,
+    /// The reason why a complete drain has failed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub failed: Option<String>,
 }
 
 /// What the gate must know of the beginning of a drain.
@@ -101,8 +108,12 @@ pub(crate) struct DrainStart {
     pub force: bool,
     pub known: Known,
     pub watch: Watch,
+    /// True once a failure has started the watch again.
+    pub is_second_watch: bool,
     /// The placements on the node, which are restored if a service fails elsewhere.
     pub homes: BTreeSet<Placement>,
+    /// It is missing in a record that version 0.4.0 has written or changed.
+    pub roles: Option<Roles>,
 }
 
 /// The number of a clone's instances before a drain.
@@ -131,7 +142,25 @@ pub(crate) struct Rehearsal {
     pub homes: BTreeSet<Placement>,
     /// The ids of the location constraints that the rehearsal has added.
     pub constraints: Vec<String>,
+    /// It is missing in a record that version 0.4.0 has written or changed.
+    pub roles: Option<Roles>,
+    /// Why the rehearsal has ended with a promoted role away from its node. Its constraints then hold the role there.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub held: Option<String>,
 }
+
+impl Rehearsal {
+    /// The rehearsal as an obstacle to other work.
+    pub fn state(&self) -> String {
+        match self.held {
+            Some(_) => format!("a failed rehearsal holds {}; {END_HOLD}", self.resource),
+            None => "a rehearsal is under way".to_owned(),
+        }
+    }
+}
+
+/// The advice about the constraints of a failed rehearsal.
+pub(crate) const END_HOLD: &str = "end that with 'rhapsody cluster rehearse --end'";
 
 /// The name and the element of each node in the configuration.
 pub fn nodes(cib: &Cib) -> impl Iterator<Item = (&str, Element)> {
@@ -223,9 +252,14 @@ impl Drain {
         self.start.as_ref().map_or_else(has_its_reason, |start| start.is_for_reboot)
     }
 
+    pub fn roles(&self) -> Option<&Roles> {
+        self.start.as_ref()?.roles.as_ref()
+    }
+
     /// The phase of the drain, in words that follow "the node is".
     pub fn state(&self, cib: &Cib, node: &str) -> &'static str {
         match (is_on(cib, node, "standby"), self.complete) {
+            (true, true) if self.failed.is_some() => "in standby after a failed drain",
             (true, true) => "drained",
             (true, false) => "being drained",
             (false, _) => "returning",

@@ -1,6 +1,6 @@
 //! The warnings about planned work that the status shows.
 
-use super::{DRAIN, Drain, Mode, Reason, Rehearsal, read_all, rehearsal, unfinished_reboot};
+use super::{DRAIN, Drain, END_HOLD, Mode, Reason, Rehearsal, read_all, rehearsal, unfinished_reboot};
 use crate::preferences;
 use rhapsody_cib::Cib;
 use rhapsody_cib::time::format_local;
@@ -41,9 +41,10 @@ fn drain_warning(cib: &Cib, node: &str, drain: &Drain) -> Warning {
         .into_iter()
         .filter_map(|element| cib.attr(element, "id"));
     let constraints: String = ids.map(|id| format!(", with the constraint {id}")).collect();
+    let failure = drain.failed.as_ref().map(|failure| format!(", in which {failure}")).unwrap_or_default();
     warning(
         "NODE_IS_OUT",
-        &format!("{node} is {state} ({reason}){constraints}: 'rhapsody node return {node}'"),
+        &format!("{node} is {state} ({reason}){failure}{constraints}: 'rhapsody node return {node}'"),
     )
 }
 
@@ -61,11 +62,17 @@ fn reboot_warning(run: &RollingReboot) -> Warning {
 }
 
 fn rehearsal_warning(record: Rehearsal) -> Warning {
-    let Rehearsal { reason, resource, node, constraints, .. } = record;
+    let Rehearsal { reason, resource, node, constraints, held, .. } = record;
     let constraints: String = constraints.iter().map(|id| format!(", with the constraint {id}")).collect();
     // A rehearsal's `until` is the time of a takeover, and would be misread as its end.
     let reason = Reason { until: None, ..reason };
-    warning("REHEARSAL_UNFINISHED", &format!("Rehearsal of {resource} on {node} ({reason}){constraints}"))
+    let text = match held {
+        Some(cause) => format!(
+            "A failed rehearsal ({reason}) holds {resource} away from its node{constraints}, because {cause}; {END_HOLD}"
+        ),
+        None => format!("Rehearsal of {resource} on {node} ({reason}){constraints}"),
+    };
+    warning("REHEARSAL_UNFINISHED", &text)
 }
 
 /// Escapes the text, since any tool may have written the records.

@@ -1,12 +1,15 @@
 //! `cluster rehearse`: moves a service to a spare and back.
 //!
-//! Its constraints only prefer nodes, and they expire, so a leftover one keeps no service down.
+//! Its constraints only prefer nodes, so a leftover one keeps no service down.
 
 pub(super) mod clients;
+mod holding;
 mod mover;
 mod moving;
 pub(super) mod plan;
 
+pub use holding::end;
+pub(super) use mover::remove_rehearsal as remove;
 pub(super) use moving::recover;
 
 use crate::admission::{self, Claims};

@@ -5,7 +5,7 @@ use super::{plan, refuse};
 use crate::consent::Consent;
 use crate::follow::{Pace, Progress, follow};
 use crate::gate::stability::WATCH_MIN_S;
-use crate::gate::{self, Change, Known, Step, Watch};
+use crate::gate::{self, Known, Step, Watch};
 use crate::preferences::{self, OF_REHEARSAL, Preference, Terms};
 use crate::records::{self, REHEARSAL, Rehearsal};
 use crate::runner::Lock;
@@ -39,9 +39,9 @@ pub struct Options {
 
 /// The rehearsal that this process carries out.
 pub struct Mover<'a> {
-    ctx: &'a Ctx,
+    pub ctx: &'a Ctx,
     /// The name of this node.
-    here: String,
+    pub here: String,
     pub record: Rehearsal,
     pub options: Options,
     /// The problems before the move. A rehearsal that was taken over reports no success, and needs none.
@@ -60,6 +60,15 @@ pub struct Leg {
     /// Since when all services have been seen running at their destination, and answering there.
     pub arrived: Option<Instant>,
     pub failure: Option<String>,
+}
+
+/// How the move to the spare has ended.
+#[derive(Clone, Copy, PartialEq)]
+pub enum Outward {
+    Passed,
+    /// The command was cancelled, or its pcsd has ended.
+    Interrupted,
+    Failed,
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -116,45 +125,17 @@ impl<'a> Mover<'a> {
         Ok(leg)
     }
 
-    /// The preferences that keep each promoted role that has moved where it is now.
-    pub fn holds(&self, view: &View) -> Vec<Preference> {
-        let has_moved = |placement: &Placement| {
-            placement.promoted
-                && !self.record.homes.contains(placement)
-                && self.record.homes.iter().any(|home| home.resource == placement.resource)
-        };
-        view.placements().into_iter().filter(has_moved).map(Preference::destination).collect()
-    }
-
-    /// Moves everything back, and ends the rehearsal.
-    ///
-    /// If the rehearsal has moved a promoted role, this first waits until the former primaries have caught up as
-    /// replicas. If they do not, nothing is moved back, and the result has the reason. During that wait the constraints
-    /// of the outward move stay in place if it has succeeded (`has_arrived`), and the [holds](Self::holds) otherwise.
-    pub async fn restore(&self, before: &View, has_arrived: bool) -> Done<Leg> {
+    /// Moves everything back, and ends the rehearsal. If a promoted role [may not return](Self::keep_roles), nothing is
+    /// moved back, and the result has the reason.
+    pub async fn restore(&self, before: &View, outward: Outward) -> Done<Leg> {
         let homes = &self.record.homes;
         let preferences: Vec<Preference> = homes.iter().cloned().map(Preference::destination).collect();
-        let mut obstacle = None;
-        if homes.iter().any(|home| home.promoted) {
-            if !has_arrived {
-                let holds = self.holds(&*self.ctx.view().await?);
-                self.activate(&holds).await;
-                self.update_as_owner(|cib| self.store(cib, &holds)).await?;
-            }
-            obstacle = self.await_replicas(&preferences).await?;
-        } else {
+        if !self.moves_roles() {
             self.activate(&preferences).await;
+        } else if let Some(leg) = self.keep_roles(before, &preferences, outward).await? {
+            return Ok(leg);
         }
         let began = self.ctx.instant();
-        if let Some(reason) = obstacle {
-            // Without the constraints, a preference for the former primary could promote it after all. The rehearsal
-            // then stays unfinished, and pcsd completes it when that replica has caught up.
-            let release = Step { change: Some(Change::Prefer(Vec::new())), ..Step::default() };
-            if gate::pass(self.ctx, &release, None, |_| None).await?.is_ok() {
-                self.end().await?;
-            }
-            return Ok(Leg { began, began_unix_s: self.ctx.now(), arrived: None, failure: Some(reason) });
-        }
         self.update_as_owner(|cib| self.store(cib, &preferences)).await?;
         let spare = self.ctx.view().await?;
         let mut leg = Leg { began, ..self.await_move(before, homes, Direction::Back).await? };
@@ -162,14 +143,18 @@ impl<'a> Mover<'a> {
         if leg.failure.is_none() {
             self.await_clients(&spare, homes, Direction::Back, &mut leg).await?;
         }
-        if has_arrived && leg.failure.is_none() {
+        if outward == Outward::Passed && leg.failure.is_none() {
             // The services ran here before, so the shortest watch is enough.
             leg.failure = self.pass_gate(&spare, homes, self.options.watch_s.or(Some(WATCH_MIN_S))).await?;
         }
         Ok(leg)
     }
 
-    async fn end(&self) -> Done {
+    fn moves_roles(&self) -> bool {
+        self.record.homes.iter().any(|home| home.promoted)
+    }
+
+    pub async fn end(&self) -> Done {
         self.update_as_owner(remove_rehearsal).await?;
         preferences::deactivate(self.ctx, self.record.reason.since).await;
         Ok(())
@@ -237,6 +222,10 @@ impl<'a> Mover<'a> {
             if leg.failure.is_some() {
                 return Ok(());
             }
+            self.ctx.show_wait(format!(
+                "Waiting for an answer of {}",
+                comma_list(silent.iter().map(clients::describe))
+            ));
             self.ctx.pause(2 * POLL_INTERVAL).await;
         }
     }
@@ -262,7 +251,7 @@ impl<'a> Mover<'a> {
     }
 
     /// Edits the CIB, unless another node has taken the rehearsal over.
-    async fn update_as_owner(&self, edit: impl Fn(&mut Cib)) -> Done {
+    pub async fn update_as_owner(&self, edit: impl Fn(&mut Cib)) -> Done {
         let edit_if_owner = |cib: &mut Cib| {
             if records::rehearsal(cib).is_none_or(|(owner, _)| owner != self.here) {
                 return Err(refuse(self.ctx, "another node has taken the rehearsal over"));
@@ -282,6 +271,7 @@ impl<'a> Mover<'a> {
     ) -> Done<Leg> {
         let began = self.ctx.instant();
         let (down_before, failures_before) = (before.down_services(), before.failures());
+        let failures_at_start = self.ctx.view().await?.failures();
         let began_unix_s = self.ctx.now();
         let mut arrived = None;
         let evaluate = |view: &View| {
@@ -289,6 +279,13 @@ impl<'a> Mover<'a> {
                 && let Some(reason) = self.reason_to_abort(view, before, &failures_before)
             {
                 return Progress::Failed(reason);
+            }
+            // After a failure, the preference would promote the instance again, whatever data it has then.
+            if direction == Direction::Back
+                && self.moves_roles()
+                && let Some(failure) = view.failures().difference(&failures_at_start).next()
+            {
+                return Progress::Failed(view.describe_failure(failure));
             }
             if let Some(reason) = missing_service(view, destination, &down_before) {
                 arrived = None;
@@ -318,54 +315,10 @@ impl<'a> Mover<'a> {
         }
         self.ctx.is_abandoned().then(|| CANCELLED.to_owned())
     }
-
-    /// Waits until the former primaries may be promoted again. Returns the reason if that does not happen.
-    async fn await_replicas(&self, preferences: &[Preference]) -> Done<Option<String>> {
-        let pace = Pace::within(self.ctx, self.options.timeout);
-        if let Some(reason) =
-            follow(self.ctx, pace, |view| self.progress_of_replicas(view)).await?.into_failure()
-        {
-            return Ok(Some(reason));
-        }
-        self.activate(preferences).await;
-        let change = Some(Change::Prefer(preferences.to_vec()));
-        let Options { force, consent, .. } = self.options;
-        let step = Step { change, force, consent, ..Step::default() };
-        Ok(gate::pass(self.ctx, &step, Some(pace.deadline), |_| None)
-            .await?
-            .err()
-            .map(|refusal| refusal.reason))
-    }
-
-    /// Evaluates whether each former primary has a promotion score again.
-    fn progress_of_replicas(&self, view: &View) -> Progress {
-        let mut hold = Duration::ZERO;
-        for home in &self.former_primaries(view) {
-            if !view.is_online(&home.node) {
-                return Progress::Stuck(format!("{} is offline", home.node));
-            }
-            if let Some(reason) = plan::earlier_failure(view, home) {
-                return Progress::Stuck(reason);
-            }
-            if let Some(reason) = plan::promotion_obstacle(view, &[], home) {
-                return Progress::Waiting(reason);
-            }
-            for instance in view.instances_at(home) {
-                hold = hold.max(view.score_refresh_time(instance.primitive));
-            }
-        }
-        Progress::Reached(hold)
-    }
-
-    /// The placements that were promoted before the rehearsal and are not now.
-    fn former_primaries(&self, view: &View) -> Vec<Placement> {
-        let placements = view.placements();
-        self.record.homes.difference(&placements).filter(|home| home.promoted).cloned().collect()
-    }
 }
 
 /// Removes the rehearsal's record and its constraints.
-fn remove_rehearsal(cib: &mut Cib) {
+pub fn remove_rehearsal(cib: &mut Cib) {
     for (node, _) in records::read_all::<Rehearsal>(cib, REHEARSAL) {
         records::set(cib, &node, REHEARSAL, "");
     }

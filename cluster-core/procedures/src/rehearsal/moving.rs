@@ -1,13 +1,14 @@
 //! The course of a rehearsal: it plans the move, makes it, restores the placement and reports both directions.
 
 use super::clients::{self, Clients};
-use super::mover::{Leg, Mover, Options};
+use super::mover::{Leg, Mover, Options, Outward};
 use super::plan::{self, PlannedMove};
 use super::{admit, refuse, site_for_plan};
 use crate::follow::Pace;
 use crate::gate::{self, Change, Known, Step};
 use crate::preferences::{self, OF_REHEARSAL, Terms};
 use crate::records::{self, Reason, Rehearsal};
+use crate::roles::Roles;
 use crate::view::{Placement, View};
 use crate::{Ctx, Done};
 use rhapsody_readiness::{Layout, findings};
@@ -41,7 +42,12 @@ pub async fn there_and_back(
     // Without a watch, the run shows too little.
     let is_proof = has_passed && options.watch_s != Some(0);
     let mut is_recorded = !is_proof || ctx.record_runs(node, &moved, true).await.is_some();
-    let back = mover.restore(&before, has_passed).await?;
+    let outcome = match &outward.failure {
+        None => Outward::Passed,
+        Some(_) if ctx.is_abandoned() => Outward::Interrupted,
+        Some(_) => Outward::Failed,
+    };
+    let back = mover.restore(&before, outcome).await?;
     if is_proof && back.failure.is_none() {
         ctx.record_runs(&report.from, &moved, true).await;
     }
@@ -97,7 +103,8 @@ async fn examine_home(ctx: &Ctx, view: &View, planned: &PlannedMove) -> Clients 
 /// is up.
 pub async fn recover(ctx: &Ctx, overdue: Option<Rehearsal>) -> Done {
     let (view, here) = (ctx.view().await?, ctx.own_name().await);
-    let Some((owner, record)) = records::rehearsal(&view.cib) else { return Ok(()) };
+    let unfinished = records::rehearsal(&view.cib).filter(|(_, record)| record.held.is_none());
+    let Some((owner, record)) = unfinished else { return Ok(()) };
     // Leave the rehearsal to another node that is online and within its time. If this node is the owner, the lock
     // shows whether its command still runs.
     if owner != here && view.is_online(&owner) && overdue.as_ref() != Some(&record) {
@@ -108,8 +115,7 @@ pub async fn recover(ctx: &Ctx, overdue: Option<Rehearsal>) -> Done {
     let holds = mover.holds(&view);
     mover.activate(&holds).await;
     if view.update_if_unchanged(ctx, |cib| mover.store(cib, &holds)).await? {
-        let has_arrived = false;
-        let back = mover.restore(&view, has_arrived).await?;
+        let back = mover.restore(&view, Outward::Interrupted).await?;
         let result = back.failure.unwrap_or_else(|| "the placement is restored".to_owned());
         tracing::info!("the rehearsal of {} was interrupted: {result}", mover.record.resource);
     }
@@ -136,6 +142,7 @@ async fn begin(
             if ctx.since(requested_at) >= view.reattach_time().min(timeout / 2) {
                 return Ok((view, planned));
             }
+            ctx.show_wait(format!("Waiting, because {}", planned.report.reason.unwrap_or_default()));
             ctx.pause(pace.poll).await;
             continue;
         }
@@ -144,7 +151,11 @@ async fn begin(
             resource: resource.to_owned(),
             node: node.to_owned(),
             homes: planned.homes.clone(),
-            constraints: Vec::new(),
+            roles: Some(Roles::new(&view, |instance| {
+                let resource = view.top_level_id(instance.primitive);
+                planned.homes.iter().any(|home| home.resource == resource && home.node == instance.node)
+            })),
+            ..Rehearsal::default()
         };
         mover.known = Some(known);
         mover.clients = examine_home(ctx, &view, &planned).await;
@@ -186,6 +197,7 @@ async fn await_idle_cluster(ctx: &Ctx, pace: Pace, force: bool) -> Done<Arc<View
         if view.is_idle(ctx, pace.poll).await {
             return Ok(view);
         }
+        ctx.show_wait(view.describe_activity());
         ctx.pause(pace.poll).await;
     }
 }

@@ -47,6 +47,10 @@ pub trait Process {
     /// Whether the task is cancelled, or its client has disconnected.
     fn is_abandoned(&self) -> bool;
 
+    /// Lets the client see what the procedure is waiting for, as a sentence.
+    #[doc(hidden)]
+    fn show_wait(&self, _text: String) {}
+
     /// Whether the simulation has planted the bug of this name.
     fn has_bug(&self, _name: &str) -> bool {
         false

@@ -102,6 +102,9 @@ pub fn advice(site: &mut Site) -> Option<Line> {
             Line::CancelReboot
         });
     }
+    if records::warnings(&view.cib).iter().any(|warning| warning.text.contains("rehearse --end")) {
+        return Some(Line::EndRehearsal);
+    }
     end_of_drain(&view)
 }
 

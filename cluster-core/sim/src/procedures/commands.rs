@@ -30,6 +30,7 @@ pub enum Line {
     Return(usize),
     ResumeReboot,
     CancelReboot,
+    EndRehearsal,
 }
 
 pub fn first_conf(nodes: usize) -> Conf {
@@ -85,6 +86,7 @@ async fn run(pcsd: &Pcsd, line: Line) -> Done {
         }
         Line::Join(m) => return super::join::command(pcsd, m).await,
         Line::ResumeReboot => return procedures::resume_reboot(pcsd).await,
+        Line::EndRehearsal => return procedures::end_rehearsal(pcsd, Default::default()).await,
         Line::CancelReboot => return procedures::cancel_reboot(pcsd).await,
     };
     let has_database = with(|site| site.database.is_some());

@@ -118,8 +118,11 @@ impl Cache {
 
 /// Collects the inputs of a prediction other than the CIB.
 pub(super) async fn site(app: &App) -> Site {
-    let mut site =
-        Site::new(rhapsody_host::unix_seconds() as i64, crate::corosync::usable(&app.paths).as_ref());
+    let now = rhapsody_host::unix_seconds() as i64;
+    // The running nodes count votes by the file in force. The one on the disk decides whether they can start again.
+    let in_force = rhapsody_engine::corosync_conf::in_force(&app.paths).ok().flatten();
+    let mut site = Site::new(now, in_force.as_ref());
+    site.conf_errors = Site::new(now, crate::corosync::usable(&app.paths).as_ref()).conf_errors;
     site.file_findings = crate::state_files::findings(app);
     site.file_findings.extend(crate::commands::copy::findings(app));
     site.expected_votes = app.engine().quorum().await.ok().map(|quorum| quorum.expected_votes);

@@ -1,23 +1,24 @@
 //! The commands that begin or change a drain, a rolling reboot or a rehearsal. Each needs an unrestricted user.
 
-use super::{background_ctx, own_name};
+use super::{background_ctx, own_name, waits};
 use crate::commands::preview::Scenario;
 use crate::commands::readiness::planned::authorize;
 use crate::commands::{Ctx, Done, cib, lifecycle};
 use rhapsody_cib::Cib;
 use rhapsody_procedures::runner::Cluster as _;
 use rhapsody_procedures::{self as procedures, records};
-use rhapsody_rest::Nothing;
 use rhapsody_rest::cluster::Where;
 use rhapsody_rest::rolling::{
-    CommandEnded, NodeDrain, NodeReboot, NodeReturn, RebootRequest, RehearsalRequest, Rehearse,
+    CommandEnded, NodeDrain, NodeReboot, NodeReturn, RebootRequest, RehearsalEnd, RehearsalRequest, Rehearse,
     RehearsedMove, RollingReboot,
 };
 use rhapsody_rest::wait::Wait;
+use rhapsody_rest::{self as rest, Nothing};
 use std::time::Instant;
 
 pub async fn drain(ctx: &Ctx, params: NodeDrain) -> Done {
     authorize(ctx).await?;
+    waits::publish(ctx, rest::NODE_DRAIN.name, params.node.as_deref());
     procedures::drain_node(ctx, params).await
 }
 
@@ -28,6 +29,7 @@ pub async fn preview_drain(ctx: &Ctx, _: &Cib, params: NodeDrain) -> Done<Scenar
 
 /// Starts the cluster on the node if needed, and returns the node.
 pub async fn return_node(ctx: &Ctx, params: NodeReturn) -> Done {
+    waits::publish(ctx, rest::NODE_RETURN.name, params.node.as_deref());
     let wait = procedures::timeout(params.wait_timeout);
     let (here, deadline) = (own_name(&ctx.app).await, Instant::now() + wait);
     let node = params.node.unwrap_or_else(|| here.clone());
@@ -88,5 +90,12 @@ pub async fn plan_rehearsal(ctx: &Ctx, request: RehearsalRequest) -> Done<Vec<Re
 
 pub async fn rehearse(ctx: &Ctx, request: Rehearse) -> Done<Vec<RehearsedMove>> {
     authorize(ctx).await?;
+    waits::publish(ctx, rest::CLUSTER_REHEARSE.name, Some(&request.node));
     procedures::rehearse(ctx, request).await
+}
+
+pub async fn end_rehearsal(ctx: &Ctx, request: RehearsalEnd) -> Done {
+    authorize(ctx).await?;
+    waits::publish(ctx, rest::CLUSTER_REHEARSAL_END.name, None);
+    procedures::end_rehearsal(ctx, request).await
 }

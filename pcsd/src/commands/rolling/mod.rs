@@ -10,6 +10,7 @@ pub mod seen;
 pub mod standby;
 pub mod start_state;
 pub mod survey;
+pub mod waits;
 
 use super::{Ctx, Sink};
 use crate::app::App;

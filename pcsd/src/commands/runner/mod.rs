@@ -112,6 +112,10 @@ impl Process for Ctx {
     fn is_abandoned(&self) -> bool {
         self.reports.is_abandoned()
     }
+
+    fn show_wait(&self, text: String) {
+        rolling::waits::show(self, text);
+    }
 }
 
 impl Files for Ctx {
