@@ -167,6 +167,7 @@ fn start_background_tasks(app: &Arc<App>) {
     tokio::spawn(commands::readiness::spares::runs::recorder::run(app.clone()));
     tokio::spawn(commands::alerts::watch::run(app.clone()));
     tokio::spawn(commands::rolling::watch(app.clone()));
+    tokio::spawn(commands::replicas::history::run(app.clone()));
     tokio::spawn(commands::resource::retry::run(app.clone()));
     commands::resource::undo_log::recover(app);
 }

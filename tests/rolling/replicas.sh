@@ -177,6 +177,30 @@ test_failback() {
   expect 'Warning: the replica of mariadb on n2 does not follow' n1 rhapsody resource ban mariadb-clone n1 --promoted
 }
 
+# Without the recipe's GTIDs, the agent lets a replica skip what it has missed before the latest promotion.
+test_mariadb_gap() {
+  database=mariadb
+  cluster 2 2
+  recipe MariaDB 'Set up'
+  await runs_on address n1
+  ok n1 rhapsody node unstandby n2 --wait=180
+  ok n1 rhapsody resource update mariadb replication_port= --wait=180
+  await follows n2
+  [ "$(primary)" = n1 ] || { ok n1 rhapsody node drain n2 --watch 0 && ok n1 rhapsody node return n2; }
+  ok n1 rhapsody node drain n1 --watch 0
+  sql n2 'INSERT INTO shop.orders VALUES (1)'
+  ok n1 rhapsody resource restart mariadb-clone --wait=180
+  ok n1 rhapsody node return n1
+  [ -z "$(sql n1 'SELECT id FROM shop.orders')" ] || fail "the agent has not skipped the row"
+  refused 'replica-gap@mariadb@n1' n1 rhapsody cluster check --strict
+  refused 'acknowledge replica-gap@mariadb@n1' n1 rhapsody node drain n2 --watch 0
+  sql n1 'SET sql_log_bin = 0; INSERT INTO shop.orders VALUES (1)'
+  ok n1 rhapsody cluster check acknowledge replica-gap@mariadb@n1 'the row is copied'
+  ok n1 rhapsody node drain n2 --watch 0
+  ok n1 rhapsody node return n2
+  not says 'replica-gap@mariadb@n2' n1 rhapsody cluster check || fail "an ordinary drain has left a gap"
+}
+
 # The cluster would turn to the cut replica if the switchover to the sound one failed.
 test_third_replica() {
   cluster 3 3

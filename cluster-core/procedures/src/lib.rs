@@ -1,4 +1,5 @@
-//! Procedures: the changes of a cluster that take several steps.
+//! Procedures: the changes of a cluster that take several steps. Items that are hidden from this documentation can
+//! change in any release.
 //!
 //! Each passes the [`admission`] check, records its progress, and decides its next step without I/O. It is a future that
 //! gets the time, its observations and its effects from a [`Runner`]. pcsd is one runner, and the simulation is another.
@@ -12,6 +13,8 @@ pub mod copy;
 mod drain;
 pub mod files;
 mod follow;
+#[doc(hidden)]
+pub mod gaps;
 mod gate;
 pub mod joining;
 mod preferences;

@@ -1,6 +1,7 @@
 //! Tests of the decisions in planned work, on simulated clusters of three nodes.
 
 pub mod clusters;
+mod gaps;
 mod gate;
 mod ownership;
 

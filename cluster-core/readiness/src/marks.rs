@@ -13,6 +13,15 @@ pub fn replica_unknown_id(id: &str, node: &str) -> String {
     format!("replica-unknown@{id}@{node}")
 }
 
+/// The code of the finding about a replica that follows its primary, but may have skipped rows.
+#[doc(hidden)]
+pub const REPLICA_GAP: &str = "replica-gap";
+
+#[doc(hidden)]
+pub fn replica_gap_id(id: &str, node: &str) -> String {
+    format!("{REPLICA_GAP}@{id}@{node}")
+}
+
 /// The id of the finding about the only replica of a service that needs one.
 pub fn needs_replica_id(id: &str, node: &str) -> String {
     format!("needs-replica@{id}@{node}")

@@ -1,7 +1,7 @@
 //! The verdict of a check: ready, not proven, or not ready. It follows from a [`Readiness`] alone, so the response of
 //! an older pcsd has one too.
 
-use crate::is_stopped_replica;
+use crate::{findings, is_stopped_replica, marks};
 use rhapsody_api::readiness::Readiness;
 use std::collections::BTreeSet;
 
@@ -65,14 +65,15 @@ pub fn assumptions(readiness: &Readiness) -> Vec<&String> {
     assumptions.collect::<BTreeSet<_>>().into_iter().collect()
 }
 
-/// The assumptions, unchecked items and lagging replicas that keep a ready cluster from being proven.
+/// The assumptions, unchecked items and doubtful replicas that keep a ready cluster from being proven.
 pub fn unknowns(readiness: &Readiness) -> Vec<&String> {
     let unchecked = readiness.unchecked.iter().filter(|line| !is_informational(line));
     // The predictions promote such a replica all the same.
     let lagging = readiness
         .findings
         .iter()
-        .filter(|finding| is_stopped_replica(finding) && finding.acknowledged.is_none());
+        .filter(|finding| is_stopped_replica(finding) || findings::code(finding) == marks::REPLICA_GAP)
+        .filter(|finding| finding.acknowledged.is_none());
     assumptions(readiness).into_iter().chain(unchecked).chain(lagging.map(|finding| &finding.text)).collect()
 }
 

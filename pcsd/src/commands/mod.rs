@@ -38,7 +38,7 @@ pub mod readiness;
 mod redaction;
 mod remote_node;
 pub mod repetition;
-mod replicas;
+pub mod replicas;
 mod report;
 pub mod request_limits;
 pub mod resource;

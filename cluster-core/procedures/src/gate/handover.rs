@@ -1,22 +1,33 @@
 //! Predicts which replicas a step would promote, and compares them with their primaries.
 
 use crate::preferences::{self, Preference, Terms};
-use crate::{Ctx, Instance, View, records};
+use crate::{Ctx, Instance, View, gaps, records};
 use rhapsody_api::messages;
 use rhapsody_cib::Cib;
-use rhapsody_readiness::{Finding, Site, is_stopped_replica, outlook};
+use rhapsody_readiness::{Finding, Site, is_stopped_replica, marks, outlook};
 use rhapsody_scheduler::config::Agent;
 use std::collections::BTreeSet;
+use std::time::Duration;
+
+/// How often, and at which interval, a comparison looks whether the return of its replica has been recorded.
+const RETURN_POLLS: usize = 8;
+const RETURN_POLL: Duration = Duration::from_millis(250);
 
 /// Whether a replica has its primary's data.
 #[derive(Debug, Clone, PartialEq)]
 #[non_exhaustive]
 pub enum Comparison {
     CaughtUp,
+    /// The servers prove that it has every transaction, whatever its history. A [`Handover`] gives `CaughtUp` for this.
+    #[doc(hidden)]
+    Complete,
     /// It lacks data, or does not receive any. The text is a phrase such as "is 12 bytes behind".
     Behind(String),
     Failed(String),
     Unsupported(String),
+    /// It may have skipped rows, for this reason.
+    #[doc(hidden)]
+    Gap(String),
 }
 
 /// A change that may move a promoted role.
@@ -41,6 +52,10 @@ pub struct Handover {
     agent: Agent,
     /// One of the two nodes, if it is a remote or guest node.
     remote: Option<String>,
+    /// What the replica's history says. See [`gaps`].
+    is_away: bool,
+    may_have_gap: bool,
+    is_gap_acknowledged: bool,
 }
 
 /// Why a replica must have the data.
@@ -119,7 +134,17 @@ impl Handover {
             [primary.node, replica.node].into_iter().find(|node| view.members().all(|name| name != *node));
         let agent = view.cluster.config[primary.primitive].agent()?.clone();
         let (id, from, to) = (replica.id.to_owned(), primary.node.to_owned(), replica.node.to_owned());
-        Some(Handover { id, from, to, need, agent, remote: remote.map(str::to_owned) })
+        Some(Handover {
+            is_away: gaps::is_away(&view.cib, &id, &to),
+            may_have_gap: gaps::is_possible(&view.cib, &id, &to),
+            is_gap_acknowledged: gaps::is_acknowledged(&view.cib, &id, &to),
+            id,
+            from,
+            to,
+            need,
+            agent,
+            remote: remote.map(str::to_owned),
+        })
     }
 
     /// The reason, if the old primary cannot become a replica. The agent `pgsql` stops it, and leaves a lock file.
@@ -137,6 +162,7 @@ impl Handover {
 
     /// Asks both instances. If that is not possible, a finding of `cluster check` may still show that the replica lags.
     pub async fn compare(&self, ctx: &Ctx, findings: &[Finding]) -> Comparison {
+        self.await_recorded_return(ctx).await;
         let comparison = match self.unsupported(ctx) {
             Some(reason) => Comparison::Unsupported(reason),
             None => ctx.compare(&self.id, &self.from, &self.to).await,
@@ -144,10 +170,35 @@ impl Handover {
         let subject = format!("@{}@{}", self.id, self.to);
         match findings.iter().find(|finding| is_about_replication(finding) && finding.id.ends_with(&subject))
         {
-            Some(finding) if matches!(comparison, Comparison::Unsupported(_)) => {
+            Some(finding) if matches!(comparison, Comparison::Unsupported(_) | Comparison::Failed(_)) => {
                 Comparison::Behind(format!("has the finding {}", finding.id))
             }
-            _ => comparison,
+            _ => self.with_history(comparison),
+        }
+    }
+
+    /// A promotion between a replica's return and the record of that would count as a gap.
+    async fn await_recorded_return(&self, ctx: &Ctx) {
+        let is_unrecorded = |view: &View| {
+            gaps::is_away(&view.cib, &self.id, &self.to) && view.is_active_on(&self.id, &self.to)
+        };
+        for _ in 0..RETURN_POLLS {
+            if !self.is_away || !ctx.view().await.is_ok_and(|view| is_unrecorded(&view)) {
+                return;
+            }
+            ctx.pause(RETURN_POLL).await;
+        }
+    }
+
+    /// Combines the servers' answer with the replica's history. A gap replaces a failed query, so that the consent to
+    /// that does not cover it.
+    pub(crate) fn with_history(&self, answer: Comparison) -> Comparison {
+        match answer {
+            Comparison::Complete => Comparison::CaughtUp,
+            Comparison::Gap(_) if self.is_gap_acknowledged => Comparison::CaughtUp,
+            Comparison::Behind(_) | Comparison::Gap(_) => answer,
+            _ if self.may_have_gap && !self.is_gap_acknowledged => Comparison::Gap(gaps::REASON.to_owned()),
+            _ => answer,
         }
     }
 
@@ -155,7 +206,7 @@ impl Handover {
     pub fn describe(&self, comparison: &Comparison) -> Option<String> {
         let Handover { id, from, to, .. } = self;
         match comparison {
-            Comparison::CaughtUp => None,
+            Comparison::CaughtUp | Comparison::Complete => None,
             Comparison::Behind(state) => {
                 let consequence = match self.need {
                     Need::Successor => ", so its promotion would lose data",
@@ -167,6 +218,11 @@ impl Handover {
             Comparison::Failed(reason) | Comparison::Unsupported(reason) => {
                 Some(format!("it is not known whether {id} on {to} has all the data of {from} ({reason})"))
             }
+            Comparison::Gap(reason) => Some(format!(
+                "it is not known whether {id} on {to} has all the data of {from} ({reason}); compare the data, and \
+                 then run 'rhapsody cluster check acknowledge {} REASON'",
+                marks::replica_gap_id(id, to)
+            )),
         }
     }
 }

@@ -168,6 +168,7 @@ fn examine_handovers(handovers: &[(Handover, Comparison)]) -> (Vec<Objection>, V
             _ if handover.need == Need::Spare => {}
             // The query is not repeated, because failed logins can lock an account.
             Comparison::Failed(_) => objections.push(Objection { reason, may_pass: false }),
+            Comparison::Gap(_) => objections.push(Objection { reason, may_pass: false }),
             // The warning about the successor says enough.
             _ if handover.need == Need::Fallback => {}
             _ => warnings.push(messages::replica_not_compared(&reason)),

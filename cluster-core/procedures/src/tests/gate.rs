@@ -88,6 +88,15 @@ fn a_failed_query_is_refused_and_an_unknown_agent_gets_a_warning() {
 }
 
 #[test]
+fn a_possible_gap_refuses_a_promotion_at_once_but_no_return() {
+    let (view, gap) = (cluster(DB, ""), || Comparison::Gap("why".to_owned()));
+    let (_, reason) = refusal(decide(&switchover("n1", UNFORCED), &view, gap(), AT_ONCE));
+    assert!(reason.contains("cluster check acknowledge replica-gap@db@n2"), "{reason}");
+    let step = Step { change: Some(Change::Return("n2".to_owned(), Vec::new())), ..Step::default() };
+    assert!(warnings(decide(&step, &view, gap(), AT_ONCE)).is_empty());
+}
+
+#[test]
 fn a_returning_node_is_not_promoted_before_the_gate_has_compared_it() {
     let failback = "<rsc_location id='home' rsc='db-clone' role='Promoted' node='n1' score='INFINITY'/>";
     let out = drained(&cluster(DB, failback), "n1", UNFORCED);

@@ -125,11 +125,12 @@ async fn probe_node(ctx: &Ctx, depth: Depth) -> Done<NodeEvidence> {
             let resources = rhapsody_readiness::discoverable(&cib, &node, now);
             evidence.findings.extend(addresses::findings(&node, &layout, &resources, &own_addresses));
         }
-        (candidates, layout, evidence)
+        (cib, candidates, layout, evidence)
     });
-    let (candidates, layout, mut evidence) = probed.await.map_err(|error| cluster::refused(ctx, &error))?;
+    let (cib, candidates, layout, mut evidence) =
+        probed.await.map_err(|error| cluster::refused(ctx, &error))?;
     let (replica_findings, ()) = tokio::join!(
-        replication::probe(ctx, &here, &layout, &candidates),
+        replication::probe(ctx, &cib, &here, &layout, &candidates),
         host::probe(&ctx.app, &candidates, &mut evidence)
     );
     evidence.findings.extend(replica_findings);

@@ -7,22 +7,51 @@ use crate::commands::Ctx;
 use crate::commands::replicas::{self, Comparison, LAG_MAX, Reading, Role};
 use crate::commands::rolling::survey;
 use futures_util::future::join_all;
-use rhapsody_readiness::marks::{needs_replica_id, replica_unknown_id};
+use rhapsody_cib::Cib;
+use rhapsody_procedures::gaps;
+use rhapsody_readiness::marks::{needs_replica_id, replica_gap_id, replica_unknown_id};
 use rhapsody_readiness::{Candidate, Finding, Layout, has_process, stopped_replica, warning};
 
-/// Returns a finding for each replica on this node that does not follow, or could not be asked.
-pub async fn probe(ctx: &Ctx, here: &str, layout: &Layout, candidates: &[Candidate]) -> Vec<Finding> {
+/// Returns a finding for each replica on this node that does not follow, may have skipped rows, or could not be asked.
+pub async fn probe(
+    ctx: &Ctx,
+    cib: &Cib,
+    here: &str,
+    layout: &Layout,
+    candidates: &[Candidate],
+) -> Vec<Finding> {
     let replicas = candidates
         .iter()
         .filter(|candidate| layout.is_replica_on(&candidate.id, here) && has_process(&candidate.agent));
-    join_all(replicas.map(|replica| examine(ctx, here, layout, replica)))
-        .await
-        .into_iter()
-        .flatten()
-        .collect()
+    join_all(replicas.map(async |replica| {
+        let id = &replica.id;
+        let (comparison, needs_repair) = compare(ctx, layout, replica).await?;
+        let gap = match &comparison {
+            Comparison::Complete => None,
+            Comparison::Gap(reason) => Some(reason.as_str()),
+            _ => gaps::is_possible(cib, id, here).then_some(gaps::REASON),
+        };
+        let gap = gap.map(|reason| {
+            let text =
+                format!("It is not known whether the replica of {id} on {here} has all rows: {reason}");
+            warning(
+                replica_gap_id(id, here),
+                text,
+                "compare its data or copy them again, and then acknowledge this",
+            )
+        });
+        let other = describe(ctx, here, layout, replica, comparison).await;
+        Some(other.map(|finding| Finding { error: needs_repair, ..finding }).into_iter().chain(gap))
+    }))
+    .await
+    .into_iter()
+    .flatten()
+    .flatten()
+    .collect()
 }
 
-async fn examine(ctx: &Ctx, here: &str, layout: &Layout, replica: &Candidate) -> Option<Finding> {
+/// Returns the comparison, and whether the replica has stopped at an error.
+async fn compare(ctx: &Ctx, layout: &Layout, replica: &Candidate) -> Option<(Comparison, bool)> {
     let id = &replica.id;
     let primary = match replicas::unsupported(&replica.agent) {
         Some(reason) => Reading::Unsupported(reason),
@@ -30,15 +59,27 @@ async fn examine(ctx: &Ctx, here: &str, layout: &Layout, replica: &Candidate) ->
     };
     let mut reading = replicas::read(&ctx.app, replica, Role::Replica).await;
     if let Reading::Stopped { state, needs_repair } = reading {
-        return Some(Finding { error: needs_repair, ..stopped_replica(id, here, &state) });
+        return Some((Comparison::Behind(state), needs_repair));
     }
     if matches!(replicas::compare(&primary, &reading), Comparison::Behind(_)) {
         tokio::time::sleep(LAG_MAX).await;
         reading = replicas::read(&ctx.app, replica, Role::Replica).await;
     }
-    let (reason, fix) = match replicas::compare(&primary, &reading) {
+    Some((replicas::compare(&primary, &reading), false))
+}
+
+async fn describe(
+    ctx: &Ctx,
+    here: &str,
+    layout: &Layout,
+    replica: &Candidate,
+    comparison: Comparison,
+) -> Option<Finding> {
+    let id = &replica.id;
+    let (reason, fix) = match comparison {
         Comparison::CaughtUp => {
-            let is_alone = layout.active.get(id)?.len() == 2 && replicas::needs_replica(replica).await;
+            let is_alone =
+                layout.active.get(id)?.len() == 2 && replicas::needs_replica(&ctx.app, replica).await;
             let text = format!(
                 "After a failover, {id} on {here} would wait for a synchronous standby, and none is left"
             );

@@ -3,6 +3,8 @@
 //! A promotion score does not show that a replica has its primary's data. [`AGENTS`] has the reason for each agent.
 
 mod drbd;
+mod gtids;
+pub mod history;
 mod mysql;
 mod postgres;
 mod redis;
@@ -12,6 +14,8 @@ mod tests;
 pub use rhapsody_procedures::Comparison;
 
 use crate::app::{App, agent_surroundings};
+use crate::commands::readiness::planned::agent_name;
+use rhapsody_agents_catalog::Agents;
 use rhapsody_agents_run::local_secrets;
 use rhapsody_engine::tool;
 use rhapsody_readiness::Candidate;
@@ -66,24 +70,62 @@ pub enum Reading {
         source: String,
         /// The number of the file, if the log has several, and the offset in it.
         offset: (u64, u64),
+        /// MySQL's set of executed transactions, if every transaction has an id.
+        #[serde(default)]
+        executed: Option<String>,
     },
     /// A replica that does not follow. `state` is a phrase such as "has lost its link".
     Stopped { state: String, needs_repair: bool },
-    /// The states of the volumes on this host, and on each peer that it is connected to.
-    Disks { host: String, own: Vec<String>, peers: BTreeMap<String, Vec<String>> },
+    /// The states of DRBD's volumes.
+    Disks {
+        host: String,
+        /// DRBD 9's id of this node.
+        #[serde(default)]
+        id: Option<String>,
+        own: Vec<String>,
+        /// Those of each connected peer, under its id and under its name.
+        peers: BTreeMap<String, Vec<String>>,
+    },
     /// The query has failed, for this reason.
     Failed(String),
     /// No query can be made, for this reason.
     Unsupported(String),
 }
 
-/// A resource's parameters on this node, with their secrets.
+/// A resource's parameters on this node, with their secrets and with the defaults of the agent that is installed here.
 struct Parameters(BTreeMap<String, String>);
 
 impl Parameters {
-    /// An empty parameter selects the default, as it does in the agents.
-    fn get<'a>(&'a self, name: &str, default: &'a str) -> &'a str {
-        self.0.get(name).map(String::as_str).filter(|value| !value.is_empty()).unwrap_or(default)
+    async fn load(app: &App, instance: &Candidate) -> Result<Parameters, String> {
+        let mut given = instance.parameters.iter().cloned().collect();
+        local_secrets::resolve(&agent_surroundings(&app.paths).secrets, &instance.id, &mut given)?;
+        let (agents, name) = (app.agents.clone(), agent_name(instance));
+        let metadata =
+            tokio::task::spawn_blocking(move || agents.metadata(&name).map_err(|error| error.reason))
+                .await
+                .unwrap_or_else(|error| Err(error.to_string()))
+                .map_err(|reason| format!("the agent's metadata cannot be read: {reason}"))?;
+        let defaults =
+            metadata.parameters.iter().filter_map(|it| Some((it.name.clone(), it.default.clone()?)));
+        Ok(Parameters::new(defaults, given))
+    }
+
+    /// An empty parameter selects the default.
+    fn new(defaults: impl Iterator<Item = (String, String)>, given: BTreeMap<String, String>) -> Parameters {
+        Parameters(defaults.chain(given).filter(|(_, value)| !value.is_empty()).collect())
+    }
+
+    fn get(&self, name: &str) -> Option<&str> {
+        self.0.get(name).map(String::as_str)
+    }
+
+    fn require(&self, name: &str) -> Result<&str, String> {
+        self.get(name).ok_or_else(|| format!("the parameter {name} has no value and no default"))
+    }
+
+    /// The client's option `--OPTION=VALUE`, if the parameter has a value.
+    fn option(&self, option: &str, name: &str) -> Option<String> {
+        self.get(name).map(|value| format!("--{option}={value}"))
     }
 }
 
@@ -113,26 +155,30 @@ pub async fn read(app: &App, instance: &Candidate, role: Role) -> Reading {
 
 /// Whether the instance on this node, once promoted, would take no write without a replica of its own. Only PAF is asked,
 /// because the agent `pgsql` turns that setting off by itself.
-pub async fn needs_replica(instance: &Candidate) -> bool {
-    let parameters = Parameters(instance.parameters.iter().cloned().collect());
-    instance.agent.name == "pgsqlms" && postgres::needs_standby(&parameters, postgres::PAF).await == Ok(true)
+pub async fn needs_replica(app: &App, instance: &Candidate) -> bool {
+    let ask = async || postgres::needs_standby(&Parameters::load(app, instance).await?, postgres::PAF).await;
+    instance.agent.name == "pgsqlms" && ask().await == Ok(true)
 }
 
 async fn query(app: &App, instance: &Candidate, server: Server, role: Role) -> Result<Reading, String> {
-    let mut parameters = Parameters(instance.parameters.iter().cloned().collect());
-    local_secrets::resolve(&agent_surroundings(&app.paths).secrets, &instance.id, &mut parameters.0)?;
+    let parameters = Parameters::load(app, instance).await?;
     match server {
         Server::Redis => redis::query(&parameters, role).await,
-        Server::Mysql => mysql::query(&parameters, &instance.agent.name, role).await,
+        Server::Mysql => mysql::query(&parameters, role).await,
         Server::Postgres(names) => postgres::query(&parameters, names, role).await,
         Server::Drbd => drbd::query(&parameters).await,
     }
 }
 
-/// Runs a server's client, and returns its output or the first line of its error.
-async fn run(command: &mut Command) -> Result<String, String> {
-    let output = tool::run(command, "", QUERY_TIMEOUT).await.and_then(tool::Output::success);
-    output.map_err(|error| error.to_string().lines().next().unwrap_or_default().to_owned())
+/// Runs a server's client, and returns its output or the reason for its failure.
+async fn run(command: &mut Command, input: &str) -> Result<String, String> {
+    let output = tool::run(command, input, QUERY_TIMEOUT).await.and_then(tool::Output::success);
+    output.map_err(|error| reason(&error.to_string()).to_owned())
+}
+
+/// The line that says why a client has failed. MariaDB's prints warnings and the failed query before it.
+fn reason(errors: &str) -> &str {
+    errors.lines().find(|line| line.contains("ERROR")).or(errors.lines().next()).unwrap_or_default()
 }
 
 /// Compares two readings. The primary's must have been taken first.
@@ -143,18 +189,30 @@ pub fn compare(primary: &Reading, replica: &Reading) -> Comparison {
         (Reading::Unsupported(reason), _) | (_, Reading::Unsupported(reason)) => {
             Comparison::Unsupported(reason.clone())
         }
-        (Reading::Log { source, offset: written }, Reading::Log { source: followed, offset: reached }) => {
+        (
+            Reading::Log { source, offset: written, executed: all },
+            Reading::Log { source: followed, offset: reached, executed },
+        ) => {
             if followed != source {
                 Comparison::Behind("does not follow this primary".to_owned())
             } else if reached >= written {
-                Comparison::CaughtUp
+                match executed.as_ref().zip(all.as_ref()).and_then(|(own, all)| gtids::contains(own, all)) {
+                    Some(true) => Comparison::Complete,
+                    // They need not have changed any data, as with those from the set-up of a server.
+                    Some(false) => {
+                        Comparison::Gap("its GTID set lacks transactions of the primary".to_owned())
+                    }
+                    None => Comparison::CaughtUp,
+                }
             } else if reached.0 == written.0 {
                 Comparison::Behind(format!("is {} bytes behind", written.1 - reached.1))
             } else {
                 Comparison::Behind("is still in an earlier file of the log".to_owned())
             }
         }
-        (Reading::Disks { peers, .. }, Reading::Disks { host, own, .. }) => drbd::compare(peers, host, own),
+        (Reading::Disks { peers: of_primary, .. }, Reading::Disks { host, id, own, peers }) => {
+            drbd::compare(drbd::find(of_primary, id.as_deref(), host), own, peers)
+        }
         _ => Comparison::Failed("the two instances have answered in different ways".to_owned()),
     }
 }

@@ -19,12 +19,12 @@ const SYNCHRONOUS_QUERY: &str = "SELECT current_setting('synchronous_standby_nam
 #[derive(Clone, Copy)]
 pub struct Names {
     user: &'static str,
-    /// The parameter that names the client or its directory, its default, and what follows it in the client's path.
-    client: (&'static str, &'static str, &'static str),
+    /// The parameter that names the client or its directory, and what follows it in the client's path.
+    client: (&'static str, &'static str),
 }
 
-pub const PGSQL: Names = Names { user: "pgdba", client: ("psql", "/usr/bin/psql", "") };
-pub const PAF: Names = Names { user: "system_user", client: ("bindir", "/usr/bin", "/psql") };
+pub const PGSQL: Names = Names { user: "pgdba", client: ("psql", "") };
+pub const PAF: Names = Names { user: "system_user", client: ("bindir", "/psql") };
 
 pub async fn query(parameters: &Parameters, names: Names, role: Role) -> Result<Reading, String> {
     parse(&psql(parameters, names, if role == Role::Primary { PRIMARY_QUERY } else { REPLICA_QUERY }).await?)
@@ -35,22 +35,21 @@ pub async fn needs_standby(parameters: &Parameters, names: Names) -> Result<bool
     Ok(psql(parameters, names, SYNCHRONOUS_QUERY).await?.trim() == "t")
 }
 
-/// Runs psql as the server's own user, as the agents do.
+/// Runs psql as the server's own user, as the agents do for their queries about the replication.
 async fn psql(parameters: &Parameters, names: Names, query: &str) -> Result<String, String> {
-    let user = parameters.get(names.user, "postgres");
+    let user = parameters.require(names.user)?;
     let (uid, gid) = accounts::user_ids(user).ok_or_else(|| format!("there is no user {user}"))?;
-    let (client, default, suffix) = names.client;
-    let mut command = Command::new(format!("{}{suffix}", parameters.get(client, default)));
+    let (client, suffix) = names.client;
+    let mut command = Command::new(format!("{}{suffix}", parameters.require(client)?));
     command.uid(uid).gid(gid).current_dir("/").env_remove("HOME");
-    command.args(["--no-psqlrc", "--no-password", "--no-align", "--tuples-only"]);
-    command.arg(format!("--port={}", parameters.get("pgport", "5432")));
-    command.arg(format!("--dbname={}", parameters.get("pgdb", "postgres")));
-    let host = parameters.get("pghost", parameters.get("socketdir", ""));
-    if !host.is_empty() {
-        command.arg(format!("--host={host}"));
-    }
-    command.args(["--command", query]);
-    run(&mut command).await
+    command.args(["--no-psqlrc", "--no-password", "--no-align", "--tuples-only", "--username", user]);
+    // `pgsql` sends this password also as that user. `monitor_user` itself may lack the right to see the positions.
+    command.envs(parameters.get("monitor_password").map(|password| ("PGPASSWORD", password)));
+    command.args(parameters.option("port", "pgport"));
+    command.args(parameters.option("host", "pghost").or(parameters.option("host", "socketdir")));
+    // PAF has no parameter for the database.
+    command.args(["--dbname", parameters.get("pgdb").unwrap_or("postgres"), "--command", query]);
+    run(&mut command, "").await
 }
 
 pub fn parse(row: &str) -> Result<Reading, String> {
@@ -62,5 +61,5 @@ pub fn parse(row: &str) -> Result<Reading, String> {
         return Ok(stopped("does not stream from its primary"));
     }
     let offset = offset.parse().map_err(|_| unexpected())?;
-    Ok(Reading::Log { source: format!("{system}/{timeline}"), offset: (0, offset) })
+    Ok(Reading::Log { source: format!("{system}/{timeline}"), offset: (0, offset), executed: None })
 }

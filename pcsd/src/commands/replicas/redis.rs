@@ -4,19 +4,16 @@ use super::{Parameters, Reading, Role, run, stopped};
 use tokio::process::Command;
 
 pub async fn query(parameters: &Parameters, role: Role) -> Result<Reading, String> {
-    let directory = parameters.get("rundir", "/var/run/redis");
-    let socket = format!("{directory}/{}", parameters.get("socket_name", "redis.sock"));
-    let mut command = Command::new(parameters.get("client_bin", "/usr/bin/redis-cli"));
+    let socket = format!("{}/{}", parameters.require("rundir")?, parameters.require("socket_name")?);
+    let mut command = Command::new(parameters.require("client_bin")?);
     command.args(["-s", &socket, "info", "replication"]);
 
-    // The default of `config` differs by distribution. Without the file, the query shows whether a password is needed.
-    let paths =
-        [parameters.get("config", "/etc/redis/redis.conf"), parameters.get("config", "/etc/redis.conf")];
-    let config = paths.into_iter().find_map(|path| std::fs::read(path).ok()).unwrap_or_default();
+    // Without the file, the query shows whether a password is needed.
+    let config = parameters.get("config").and_then(|path| std::fs::read(path).ok()).unwrap_or_default();
     if let Some(password) = password(&String::from_utf8_lossy(&config)) {
         command.env("REDISCLI_AUTH", password);
     }
-    parse(&run(&mut command).await?, role)
+    parse(&run(&mut command, "").await?, role)
 }
 
 /// The value of the last `requirepass` in a configuration file.
@@ -44,5 +41,5 @@ pub fn parse(info: &str, role: Role) -> Result<Reading, String> {
         (Role::Replica, _) => field("slave_repl_offset")?,
     };
     let offset = offset.parse().map_err(|_| "Redis has given no offset".to_owned())?;
-    Ok(Reading::Log { source: field("master_replid")?.to_owned(), offset: (0, offset) })
+    Ok(Reading::Log { source: field("master_replid")?.to_owned(), offset: (0, offset), executed: None })
 }

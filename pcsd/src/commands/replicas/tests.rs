@@ -4,11 +4,25 @@ const REDIS_PRIMARY: &str =
     "# Replication\r\nrole:master\r\nmaster_replid:aa\r\nmaster_replid2:bb\r\nmaster_repl_offset:500\r\n";
 const MYSQL_PRIMARY: &str =
     "*** 1. row ***\nServer_Id: 1\n*** 1. row ***\n    File: db.bin.000010\nPosition: 400\n";
-const DRBD_8: &str = "r0 role:Primary\n  disk:UpToDate\n  peer role:Secondary\n    replication:Established peer-disk:UpToDate\n";
-const DRBD_9: &str = "r0 role:Primary\n  volume:0 disk:UpToDate\n  volume:1 disk:UpToDate\n  \
-    n2 role:Secondary\n    volume:0 peer-disk:UpToDate\n    volume:1 peer-disk:UpToDate\n  \
-    n3 role:Secondary\n    volume:0 peer-disk:UpToDate\n    volume:1 replication:SyncSource peer-disk:Inconsistent done:3.5\n  \
-    n4 connection:Connecting\n";
+const DRBD_8: &str = "r0 role:Primary suspended:no
+  volume:0 minor:0 disk:UpToDate blocked:no
+  peer connection:Connected role:Secondary congested:no
+    volume:0 replication:Established peer-disk:UpToDate resync-suspended:no
+";
+/// The peers have a short name, an address, and a name of their connection. One line is wrapped.
+const DRBD_9: &str = "r0 node-id:1 role:Primary suspended:no
+  volume:0 minor:0 disk:UpToDate client:no
+  volume:1 minor:1 disk:UpToDate client:no
+  n2 node-id:2 connection:Connected role:Secondary
+    volume:0 replication:Established peer-disk:UpToDate peer-client:no
+    volume:1 replication:Established peer-disk:UpToDate peer-client:no
+  ipv4:192.0.2.3:7789
+      node-id:3 connection:Connected role:Secondary
+    volume:0 replication:Established peer-disk:UpToDate
+    volume:1 replication:SyncSource peer-disk:Inconsistent done:3.5
+  backup node-id:4 connection:Connecting role:Unknown
+    volume:0 replication:Off peer-disk:DUnknown
+";
 
 fn behind(state: &str) -> Comparison {
     Comparison::Behind(state.to_owned())
@@ -89,16 +103,96 @@ fn a_standby_must_stream_on_the_timeline_of_this_primary() {
 
 #[test]
 fn each_volume_of_a_secondary_must_be_up_to_date_for_the_primary() {
-    let check = |primary: &str, host: &str| {
-        let secondary = drbd::parse("r0 role:Secondary\n  disk:UpToDate\n", host).unwrap();
-        compare(&drbd::parse(primary, "n1").unwrap(), &secondary)
+    let check = |primary: &str, id: &str| {
+        let secondary = drbd::parse(&format!("r0 {id} role:Secondary\n  disk:UpToDate\n"), "N2.example.com");
+        compare(&drbd::parse(primary, "n1").unwrap(), &secondary.unwrap())
     };
-    assert_eq!(check(DRBD_8, "n2"), Comparison::CaughtUp);
-    assert_eq!(check(DRBD_9, "n2"), Comparison::CaughtUp);
-    assert_eq!(check(DRBD_9, "n3"), behind("has a disk in the state Inconsistent"));
-    assert_eq!(check(DRBD_9, "n4"), behind("is not connected to its primary"));
-    let alone = "r0 role:Primary\n  disk:UpToDate\n  peer connection:StandAlone\n";
-    assert_eq!(check(alone, "n2"), behind("is not connected to its primary"));
+    assert_eq!(check(DRBD_8, ""), Comparison::CaughtUp);
+    assert_eq!(check(DRBD_9, "node-id:2"), Comparison::CaughtUp);
+    assert_eq!(check(DRBD_9, "node-id:3"), behind("has a disk in the state Inconsistent"));
+    assert_eq!(check(DRBD_9, "node-id:4"), behind("is not connected to its primary"));
+    assert_eq!(
+        check(&DRBD_8.replace("Connected", "StandAlone"), ""),
+        behind("is not connected to its primary")
+    );
+}
+
+#[test]
+fn a_diskless_client_needs_a_peer_with_the_data_and_a_failed_disk_is_no_client() {
+    let status = |own: &str, id: u8, peer: &str| {
+        let text = format!("r0 node-id:{}\n  disk:{own}\n  x node-id:{id}\n    peer-disk:{peer}\n", 3 - id);
+        drbd::parse(&text, "host").unwrap()
+    };
+    let (client, primary) = ("Diskless client:yes", status("UpToDate", 2, "Diskless peer-client:yes"));
+    assert_eq!(compare(&primary, &status(client, 1, "UpToDate")), Comparison::CaughtUp);
+    assert!(matches!(compare(&primary, &status(client, 1, "Outdated")), Comparison::Behind(_)));
+    let failed = status("Diskless client:no", 1, "UpToDate");
+    assert_eq!(compare(&primary, &failed), behind("has a disk in the state Diskless"));
+    let with_disk = status("UpToDate", 1, "Diskless peer-client:yes");
+    assert_eq!(compare(&status(client, 2, "UpToDate"), &with_disk), Comparison::CaughtUp);
+}
+
+#[test]
+fn the_answers_of_an_older_pcsd_are_compared() {
+    let old = |json: &str| serde_json::from_str::<Reading>(json).unwrap();
+    let secondary = old(r#"{"disks":{"host":"n2","own":["UpToDate"],"peers":{}}}"#);
+    assert_eq!(compare(&drbd::parse(DRBD_9, "n1").unwrap(), &secondary), Comparison::CaughtUp);
+    let primary = old(r#"{"disks":{"host":"n1","own":["UpToDate"],"peers":{"n2":["UpToDate"]}}}"#);
+    let secondary = drbd::parse("r0 node-id:2\n  disk:UpToDate\n", "n2").unwrap();
+    assert_eq!(compare(&primary, &secondary), Comparison::CaughtUp);
+    let log = old(r#"{"log":{"source":"1","offset":[10,400]}}"#);
+    assert_eq!(compare(&log, &log), Comparison::CaughtUp);
+}
+
+#[test]
+fn gtid_sets_prove_that_nothing_was_skipped() {
+    let check = |mode: &str, set: &str| {
+        let primary = format!("Value: {mode}\n{MYSQL_PRIMARY}Executed_Gtid_Set: a-1:1-9,\nb-2:1-3:tag:1-2\n");
+        let replica = format!("{}Executed_Gtid_Set: {set}\n", mysql_replica("Yes", 0, "000010", 400));
+        compare(
+            &mysql::parse(&primary, Role::Primary).unwrap(),
+            &mysql::parse(&replica, Role::Replica).unwrap(),
+        )
+    };
+    let all = "a-1:1-12,\nb-2:1-3:tag:1-2,\nc-3:7";
+    assert_eq!(check("ON", all), Comparison::Complete);
+    for lacking in ["a-1:1-4:6-9,\nb-2:1-3:tag:1-2", "a-1:1-9,\nb-2:1-3", "a-1:1-9", ""] {
+        assert!(matches!(check("ON", lacking), Comparison::Gap(_)), "{lacking}");
+    }
+    assert_eq!(check("ON_PERMISSIVE", all), Comparison::CaughtUp);
+    assert_eq!(check("ON", "a-1:1-x"), Comparison::CaughtUp);
+    let needed = "a-1:1-12,b-2:1-3:tag:1-20";
+    for length in 0..needed.len() {
+        assert_ne!(gtids::contains(&needed[..length], needed), Some(true), "{length}");
+    }
+}
+
+#[test]
+fn a_parameter_overrides_the_default_of_the_agent_unless_it_is_empty() {
+    let pairs = |pairs: [(&str, &str); 3]| pairs.map(|(name, value)| (name.to_owned(), value.to_owned()));
+    let defaults = pairs([("socket", "/a"), ("user", "root"), ("password", "")]);
+    let parameters =
+        Parameters::new(defaults.into_iter(), pairs([("socket", ""), ("user", "u"), ("x", "")]).into());
+    assert_eq!(
+        ["socket", "user", "password"].map(|name| parameters.get(name)),
+        [Some("/a"), Some("u"), None]
+    );
+    assert!(parameters.require("x").unwrap_err().contains("parameter x"));
+}
+
+#[test]
+fn the_reason_is_not_the_query_that_the_client_repeats() {
+    let denied = "ERROR 1227 (42000) at line 1: Access denied";
+    assert_eq!(
+        reason(&format!("mysql: --------------\nSHOW MASTER STATUS\n--------------\n\n{denied}")),
+        denied
+    );
+    assert_eq!(reason("psql: error: no socket\n\tIs the server running?"), "psql: error: no socket");
+}
+
+#[test]
+fn a_password_stays_one_value_of_the_option_file() {
+    assert_eq!(mysql::password_file("a\"#\\\nb"), "[client]\npassword=\"a\\\"#\\\\\\nb\"\n");
 }
 
 #[test]
@@ -119,7 +213,7 @@ fn a_damaged_answer_causes_no_panic_and_a_cut_one_never_catches_up() {
         (redis::parse, REDIS_PRIMARY, redis_replica("up", "aa", 499)),
         (mysql::parse, MYSQL_PRIMARY, mysql_replica("Yes", 0, "000010", 399)),
         (|row, _| postgres::parse(row), "primary|77|3|5000", "streaming|77|3|4999".to_owned()),
-        (|status, _| drbd::parse(status, "n3"), DRBD_9, DRBD_9.to_owned()),
+        (|status, _| drbd::parse(status, "n3"), DRBD_9, DRBD_9.replace("node-id:1", "node-id:3")),
     ];
     for (parse, primary, lagging) in cases {
         let primary = parse(primary, Role::Primary).unwrap();

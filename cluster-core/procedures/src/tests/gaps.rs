@@ -1,0 +1,116 @@
+//! Which replicas may have skipped rows.
+
+use super::clusters::*;
+use crate::gaps::{self, History};
+use crate::gate::Change;
+use crate::{Comparison, View, records};
+use rhapsody_cib::Cib;
+
+/// Each word is one observation: the latest promotion, then `P` if its primary serves, and `r` if the replica runs.
+fn has_gap(observations: &str) -> bool {
+    let observe =
+        |history: History, word: &str| history.after(&word[..1], word.contains('P'), word.contains('r'));
+    observations.split(' ').fold(History::default(), observe).has_gap
+}
+
+#[test]
+fn a_gap_needs_a_primary_without_the_replica_and_then_another_promotion() {
+    for (what, observations) in [
+        ("switchovers", "1Pr 1r 2r 2Pr 2r 3Pr"),
+        ("a reboot of the replica, and then a switchover", "1Pr 1P 1Pr 1r 2Pr"),
+        ("a drain of the primary, its return, and the way back", "1Pr 1r 1 2 2P 2Pr 2r 3Pr"),
+        ("a stop of all instances", "1Pr 1r 1 1r 2Pr"),
+        ("a promotion that fails while the replica is away", "1Pr 1 2 3P 3Pr"),
+    ] {
+        assert!(!has_gap(observations), "{what}");
+    }
+    for (what, observations) in [
+        ("a restart of the new primary during a drain", "1Pr 1 2P 2 3P 3Pr"),
+        ("a switchover during a standby", "1Pr 1P 2P 2Pr"),
+        ("a return between two primaries", "1P 1 1r 2Pr"),
+        ("a return that is seen only after the next promotion", "1P 2Pr"),
+        ("later switchovers", "1P 2P 2Pr 3Pr 4Pr"),
+    ] {
+        assert!(has_gap(observations), "{what}");
+    }
+}
+
+fn mysql(parameters: &str) -> View {
+    let agent = format!("provider='heartbeat' type='mysql'>{parameters}");
+    recorded(&cluster(&DB.replace("provider='pacemaker' type='Stateful'>", &agent), ""), promotion("n1|1|4"))
+}
+
+fn promotion(position: &str) -> impl FnOnce(&mut Cib) {
+    move |cib| set_property(cib, "db_REPL_INFO", position)
+}
+
+fn standby(value: &str) -> impl FnOnce(&mut Cib) {
+    move |cib| records::set(cib, "n2", "standby", value)
+}
+
+/// The cluster after it has reacted to an edit, and the histories have been updated.
+fn recorded(view: &View, edit: impl FnOnce(&mut Cib)) -> View {
+    let view = settled(view, edit);
+    let view = gaps::update(&view).map_or(view, |cib| View::new(cib, NOW));
+    assert!(gaps::update(&view).is_none(), "one update is enough");
+    view
+}
+
+fn with_gap_on_n2(view: &View, position: &str) -> View {
+    recorded(&recorded(&recorded(view, standby("on")), promotion(position)), standby(""))
+}
+
+/// What a drain of n1 makes of the servers' answer for its successor n2.
+fn judge(view: &View, answer: Comparison) -> Comparison {
+    let handovers = Change::Standby("n1".to_owned()).handovers(view, &site());
+    handovers.iter().find(|handover| handover.to == "n2").unwrap().with_history(answer)
+}
+
+#[test]
+fn only_a_proof_or_an_acknowledgement_outweighs_a_gap() {
+    let (view, gap) = (with_gap_on_n2(&mysql(""), "n1|2|4"), Comparison::Gap(gaps::REASON.to_owned()));
+    assert!(!gaps::is_possible(&view.cib, "db", "n3"));
+    let failed = Comparison::Failed("why".to_owned());
+    for answer in [Comparison::CaughtUp, failed.clone(), Comparison::Unsupported("why".to_owned())] {
+        assert_eq!(judge(&view, answer), gap);
+    }
+    assert_eq!(judge(&view, Comparison::Complete), Comparison::CaughtUp);
+
+    let acknowledge =
+        |id: &str| recorded(&view, |cib| set_property(cib, &format!("rhapsody-acknowledged-{id}"), "x"));
+    assert_eq!(judge(&acknowledge("replica-unknown"), Comparison::CaughtUp), gap);
+    let acknowledged = acknowledge("replica-gap@db@n2");
+    assert_eq!(judge(&acknowledged, Comparison::CaughtUp), Comparison::CaughtUp);
+    assert_eq!(judge(&acknowledged, failed.clone()), failed);
+    assert_eq!(judge(&with_gap_on_n2(&acknowledged, "n1|3|4"), Comparison::CaughtUp), gap, "a later gap");
+}
+
+#[test]
+fn a_gap_counts_before_it_is_recorded() {
+    let away = recorded(&mysql(""), standby("on"));
+    assert!(!gaps::is_possible(&away.cib, "db", "n2"));
+    assert!(gaps::is_possible(&edited(&away, promotion("n1|2|4")).cib, "db", "n2"));
+    assert!(!gaps::is_away(&recorded(&away, standby("")).cib, "db", "n2"));
+}
+
+#[test]
+fn replicas_that_continue_from_their_own_position_have_no_history() {
+    let gtids = "<instance_attributes id='i'>\
+        <nvpair id='p' name='replication_port' value='3306, master_use_gtid=current_pos'/></instance_attributes>";
+    for view in [mysql(gtids), recorded(&cluster(DB, ""), promotion("n1|1|4"))] {
+        assert!(!gaps::is_possible(&with_gap_on_n2(&view, "n1|2|4").cib, "db", "n2"));
+    }
+}
+
+#[test]
+fn nothing_is_recorded_until_a_lost_node_is_fenced() {
+    let lost = edited(&mysql(""), |cib| {
+        set_property(cib, "stonith-enabled", "true");
+        let state = cib.node_state("n2").unwrap();
+        for (name, value) in [("in_ccm", "false"), ("crmd", "offline"), ("expected", "member")] {
+            cib.set_attr(state, name, value);
+        }
+    });
+    assert!(lost.node("n2").unwrap().is_unclean());
+    assert!(gaps::update(&lost).is_none());
+}
