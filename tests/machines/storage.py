@@ -124,6 +124,42 @@ class Drbd(Recipe):
         self.rejoin_n2()
 
 
+class PlannedDrbd(Drbd):
+    """The comparison of replicas, on the output of the real drbdsetup."""
+
+    def run(self):
+        self.step("Set up")
+        self.await_address(self.n1)
+        self.start_client()
+        self.await_writes(self.n1, "at the start")
+        self.settle()
+        self.refuse_without_link()
+        self.compared("rhapsody node drain n1 --watch 5s")
+        self.await_writes(self.n2, "after a drain")
+        self.compared("rhapsody node return n1")
+        self.settle()
+        report = self.compared("rhapsody cluster rehearse --yes --watch 5s")
+        check("Result: passed" in report, f"the rehearsal has not passed:\n{report}")
+        self.await_writes(self.n2, "after a rehearsal")
+        self.settle()
+
+    def compared(self, command: str) -> str:
+        """Runs a command that must succeed, without the warning that the replica could not be compared."""
+        output = self.n1.run(command)
+        check("is not known" not in output, f"'{command}' has not compared the replica:\n{output}")
+        return output
+
+    def refuse_without_link(self) -> None:
+        self.n2.cut(STORAGE)
+        self.site.until("the constraint of DRBD's handler", self.is_constrained)
+        report = self.n1.run("drbdsetup status --verbose data; rhapsody cluster check || true")
+        check("drbd on n2 is not connected" in report, f"the check has not found the lost link:\n{report}")
+        self.n1.run("if rhapsody node drain n1; then false; fi")
+        self.await_writes(self.n1, "after a refused drain")
+        self.n2.connect(STORAGE)
+        self.settle()
+
+
 class Nfs(Recipe):
     """n3 is the storage array, with Linux's iSCSI target, and also the NFS client."""
 
@@ -175,4 +211,8 @@ class Nfs(Recipe):
         check(self.count_keys(n2) == 1, "n2 has the service, and n1 still has its key")
 
 
-SCENARIOS = {"drbd": lambda site: Drbd(site).run(), "nfs": lambda site: Nfs(site).run()}
+SCENARIOS = {
+    "drbd": lambda site: Drbd(site).run(),
+    "drbd-planned": lambda site: PlannedDrbd(site).run(),
+    "nfs": lambda site: Nfs(site).run(),
+}
