@@ -171,6 +171,23 @@ test_failback() {
   count 'the failback' await runs_on address n1
   await is_clean n1
 
+  # Only the comparison uses this option of the client, so the agent goes on working.
+  shell n2 "printf '%s\\n' '#!/bin/sh' 'case \$* in *--vertical*) exit 1 ;; esac' 'exec mariadb \"\$@\"' >/usr/bin/client
+    chmod +x /usr/bin/client; ln -sf client /usr/bin/mysql"
+  await follows n2
+  refused 'accept-unchecked-replicas' n1 rhapsody node drain n1 --watch 2s
+  ok n2 ln -sf mariadb /usr/bin/mysql
+  ok n1 rhapsody node drain n1 --watch 2s
+  ok n2 ln -sf client /usr/bin/mysql
+  refused 'accept-unchecked-replicas' n1 rhapsody node return n1
+  ok n1 rhapsody node return n1 --accept-unchecked-replicas
+  await runs_on address n1
+  await follows n2
+  ok n1 rhapsody node drain n1 --watch 2s --accept-unchecked-replicas
+  ok n1 rhapsody node return n1
+  await runs_on address n1
+  ok n2 ln -sf mariadb /usr/bin/mysql
+
   # The plain commands only warn.
   await follows n2
   impair stopped n2

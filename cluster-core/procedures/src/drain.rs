@@ -200,7 +200,12 @@ async fn prepare_record(ctx: &Ctx, view: &Arc<View>, request: &Request) -> Done<
     let prepare = move || {
         let record = check(&view, &site, &drain.node, drain.force)?;
         let start = Some(describe_start(&view, &site, &drain, &record));
-        Ok(Drain { reason: Reason { since: view.now, ..drain.reason }, start, ..record })
+        Ok(Drain {
+            reason: Reason { since: view.now, ..drain.reason },
+            start,
+            accepts_unchecked_replicas: drain.consent.unchecked_replicas,
+            ..record
+        })
     };
     ctx.compute(prepare).await?.map_err(|refusal| refuse(ctx, &request.node, refusal))
 }

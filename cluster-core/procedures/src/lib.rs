@@ -41,6 +41,8 @@ pub use reboot::{
 };
 pub use rehearsal::clients::{Answer, Listener, TARGETS_MAX};
 pub use rehearsal::{list as plan_rehearsal, run as rehearse};
+#[doc(hidden)]
+pub use returning::store_consent as store_consent_to_return;
 pub use returning::{START_STATE, command as return_node};
 pub use rhapsody_ops::{Claim, Stop};
 pub use runner::{Ctx, Done, Runner};

@@ -1,5 +1,6 @@
 //! `node return`: ends a standby. The next node may be drained once this node's instances are back.
 
+use crate::consent::Consent;
 use crate::follow::{Pace, Progress, follow};
 use crate::gate::{self, Change, Step};
 use crate::preferences::{self, OF_DRAIN, Preference, Terms};
@@ -36,6 +37,20 @@ pub async fn command(ctx: &Ctx, node: &str, force: bool, deadline: Instant) -> D
     run(ctx, node, pace).await?;
     ctx.info(messages::node_returned(node));
     Ok(())
+}
+
+/// Stores the consent in these force flags for the node's return, which any pcsd may complete.
+pub async fn store_consent(ctx: &Ctx, node: &str, flags: &[String]) -> Done {
+    if !Consent::from_flags(flags).unchecked_replicas {
+        return Ok(());
+    }
+    let edit = |cib: &mut Cib| {
+        if let Some(record) = records::read::<Drain>(cib, node, DRAIN) {
+            records::write(cib, node, DRAIN, &Drain { accepts_unchecked_replicas: true, ..record });
+        }
+        Ok(())
+    };
+    update_cib(ctx, edit).await
 }
 
 /// Ends a standby that lasts until the node's reboot. That of a start state is made permanent first.
@@ -128,7 +143,12 @@ pub(super) async fn complete(ctx: &Ctx, node: &str, pace: Pace) -> Done {
     let record = records::read::<Drain>(&ctx.view().await?.cib, node, DRAIN).unwrap_or_default();
     let homes = record.start.filter(|_| record.undone.is_some()).map(|start| start.homes).unwrap_or_default();
     let preferences: Vec<Preference> = homes.iter().cloned().map(Preference::destination).collect();
-    let step = Step { change: Some(Change::Return(node.to_owned(), preferences.clone())), ..Step::default() };
+    let consent = Consent { unchecked_replicas: record.accepts_unchecked_replicas, ..Consent::default() };
+    let step = Step {
+        change: Some(Change::Return(node.to_owned(), preferences.clone())),
+        consent,
+        ..Step::default()
+    };
     let is_out = |view: &View| records::is_on(&view.cib, node, "standby").then(|| STANDBY_AGAIN.to_owned());
     gate::pass(ctx, &step, Some(pace.deadline), is_out).await?.map_err(|refusal| fail(refusal.reason))?;
 

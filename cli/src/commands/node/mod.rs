@@ -62,7 +62,11 @@ pub const NOUN: Noun = Noun {
             ],
             run: drain::drain,
         },
-        Verb { words: "return", options: &["--force", "--wait"], run: drain::bring_back },
+        Verb {
+            words: "return",
+            options: &["--accept-unchecked-replicas", "--force", "--wait"],
+            run: drain::bring_back,
+        },
     ],
 };
 

@@ -138,7 +138,7 @@ pub fn decide(step: &Step, seen: &Observed) -> Decision {
         return Decision::Refuse(refusal);
     }
 
-    let (mut objections, mut warnings) = examine_handovers(&answers.handovers);
+    let (mut objections, mut warnings) = examine_handovers(&answers.handovers, step);
     let problem = step.known.as_ref().and_then(|known| known.new_problem(view, &answers.site, step));
     let problem = problem.map(|text| format!("the cluster is less ready than before: {text}"));
     let inhibitor = step.leaving.as_ref().and_then(|node| describe_inhibitors(node, &answers.inhibitors));
@@ -160,7 +160,7 @@ pub fn decide(step: &Step, seen: &Observed) -> Decision {
 }
 
 /// Returns the objections to the handovers, and the warnings about those that nothing can be known of.
-fn examine_handovers(handovers: &[(Handover, Comparison)]) -> (Vec<Objection>, Vec<Message>) {
+fn examine_handovers(handovers: &[(Handover, Comparison)], step: &Step) -> (Vec<Objection>, Vec<Message>) {
     let (mut objections, mut warnings) = (Vec::new(), Vec::new());
     for (handover, comparison) in handovers {
         let Some(reason) = handover.describe(comparison) else { continue };
@@ -168,8 +168,14 @@ fn examine_handovers(handovers: &[(Handover, Comparison)]) -> (Vec<Objection>, V
             Comparison::Behind(_) => objections.push(Objection { reason, may_pass: true }),
             // Without a promotion, nothing depends on the answer.
             _ if handover.need == Need::Spare => {}
+            Comparison::Failed(_) if step.force || step.consent.unchecked_replicas => {
+                warnings.push(messages::replica_not_compared(&reason));
+            }
             // The query is not repeated, because failed logins can lock an account.
-            Comparison::Failed(_) => objections.push(Objection { reason, may_pass: false }),
+            Comparison::Failed(_) => objections.push(Objection {
+                reason: format!("{reason}; --accept-unchecked-replicas accepts only that"),
+                may_pass: false,
+            }),
             Comparison::Gap(_) => objections.push(Objection { reason, may_pass: false }),
             // The warning about the successor says enough.
             _ if handover.need == Need::Fallback => {}

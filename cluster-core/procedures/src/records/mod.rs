@@ -83,6 +83,9 @@ pub(crate) struct Drain {
     pub complete: bool,
     /// The services that may be down, because they were down before or their loss is acknowledged.
     pub down: BTreeSet<String>,
+    /// Whether the return may promote a replica whose query fails.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub accepts_unchecked_replicas: bool,
     /// The cloned primitives that ran on the node.
     pub clones: BTreeMap<String, Instances>,
     /// It is missing in a record that version 0.3.0 has written or changed.

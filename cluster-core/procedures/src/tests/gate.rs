@@ -83,8 +83,21 @@ fn a_failed_query_is_refused_and_an_unknown_agent_gets_a_warning() {
     let (view, step) = (cluster(DB, ""), switchover("n1", UNFORCED));
     let unknown = "it is not known whether db on n2 has all the data of n1 (why)".to_owned();
     let failed = decide(&step, &view, Comparison::Failed("why".to_owned()), AT_ONCE);
-    assert_eq!(refusal(failed), (Kind::Forceable, unknown.clone()));
+    let advice = format!("{unknown}; --accept-unchecked-replicas accepts only that");
+    assert_eq!(refusal(failed), (Kind::Forceable, advice));
     assert_eq!(warnings(decide(&step, &view, Comparison::Unsupported("why".to_owned()), AT_ONCE)), [unknown]);
+}
+
+#[test]
+fn the_consent_to_a_failed_query_covers_no_lag_and_no_gap() {
+    let (view, mut step) = (cluster(DB, ""), switchover("n1", UNFORCED));
+    step.consent.unchecked_replicas = true;
+    let judge =
+        |answer: fn(String) -> Comparison| decide(&step, &view, answer("why".to_owned()), AFTER_WAITING);
+    assert!(warnings(judge(Comparison::Failed))[0].contains("not known whether db on n2"));
+    for answer in [Comparison::Behind, Comparison::Gap] {
+        assert_eq!(refusal(judge(answer)).0, Kind::Forceable);
+    }
 }
 
 #[test]

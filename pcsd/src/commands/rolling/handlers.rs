@@ -50,6 +50,7 @@ pub async fn return_node(ctx: &Ctx, params: NodeReturn) -> Done {
     }
 
     authorize(ctx).await?;
+    procedures::store_consent_to_return(ctx, &node, &params.force_flags.0).await?;
     ctx.reports.cancellation.defer(true);
     let returned = procedures::return_node(ctx, &node, force, deadline).await;
     ctx.reports.cancellation.defer(false);
