@@ -171,10 +171,51 @@ test_failback() {
   count 'the failback' await runs_on address n1
   await is_clean n1
 
+  # Only the comparison uses this option of the client, so the agent goes on working.
+  shell n2 "printf '%s\\n' '#!/bin/sh' 'case \$* in *--vertical*) exit 1 ;; esac' 'exec mariadb \"\$@\"' >/usr/bin/client
+    chmod +x /usr/bin/client; ln -sf client /usr/bin/mysql"
+  await follows n2
+  refused 'accept-unchecked-replicas' n1 rhapsody node drain n1 --watch 2s
+  ok n2 ln -sf mariadb /usr/bin/mysql
+  ok n1 rhapsody node drain n1 --watch 2s
+  ok n2 ln -sf client /usr/bin/mysql
+  refused 'accept-unchecked-replicas' n1 rhapsody node return n1
+  ok n1 rhapsody node return n1 --accept-unchecked-replicas
+  await runs_on address n1
+  await follows n2
+  ok n1 rhapsody node drain n1 --watch 2s --accept-unchecked-replicas
+  ok n1 rhapsody node return n1
+  await runs_on address n1
+  ok n2 ln -sf mariadb /usr/bin/mysql
+
   # The plain commands only warn.
   await follows n2
   impair stopped n2
   expect 'Warning: the replica of mariadb on n2 does not follow' n1 rhapsody resource ban mariadb-clone n1 --promoted
+}
+
+# Without the recipe's GTIDs, the agent lets a replica skip what it has missed before the latest promotion.
+test_mariadb_gap() {
+  database=mariadb
+  cluster 2 2
+  recipe MariaDB 'Set up'
+  await runs_on address n1
+  ok n1 rhapsody node unstandby n2 --wait=180
+  ok n1 rhapsody resource update mariadb replication_port= --wait=180
+  await follows n2
+  [ "$(primary)" = n1 ] || { ok n1 rhapsody node drain n2 --watch 0 && ok n1 rhapsody node return n2; }
+  ok n1 rhapsody node drain n1 --watch 0
+  sql n2 'INSERT INTO shop.orders VALUES (1)'
+  ok n1 rhapsody resource restart mariadb-clone --wait=180
+  ok n1 rhapsody node return n1
+  [ -z "$(sql n1 'SELECT id FROM shop.orders')" ] || fail "the agent has not skipped the row"
+  refused 'replica-gap@mariadb@n1' n1 rhapsody cluster check --strict
+  refused 'acknowledge replica-gap@mariadb@n1' n1 rhapsody node drain n2 --watch 0
+  sql n1 'SET sql_log_bin = 0; INSERT INTO shop.orders VALUES (1)'
+  ok n1 rhapsody cluster check acknowledge replica-gap@mariadb@n1 'the row is copied'
+  ok n1 rhapsody node drain n2 --watch 0
+  ok n1 rhapsody node return n2
+  not says 'replica-gap@mariadb@n2' n1 rhapsody cluster check || fail "an ordinary drain has left a gap"
 }
 
 # The cluster would turn to the cut replica if the switchover to the sound one failed.

@@ -1,4 +1,5 @@
-//! Procedures: the changes of a cluster that take several steps.
+//! Procedures: the changes of a cluster that take several steps. Items that are hidden from this documentation can
+//! change in any release.
 //!
 //! Each passes the [`admission`] check, records its progress, and decides its next step without I/O. It is a future that
 //! gets the time, its observations and its effects from a [`Runner`]. pcsd is one runner, and the simulation is another.
@@ -13,6 +14,8 @@ pub mod copy;
 mod drain;
 pub mod files;
 mod follow;
+#[doc(hidden)]
+pub mod gaps;
 mod gate;
 pub mod joining;
 mod preferences;
@@ -42,6 +45,8 @@ pub use rehearsal::clients::{Answer, Listener, TARGETS_MAX};
 #[doc(hidden)]
 pub use rehearsal::end as end_rehearsal;
 pub use rehearsal::{list as plan_rehearsal, run as rehearse};
+#[doc(hidden)]
+pub use returning::store_consent as store_consent_to_return;
 pub use returning::{START_STATE, command as return_node};
 pub use rhapsody_ops::{Claim, Stop};
 pub use runner::{Ctx, Done, Runner};

@@ -2,6 +2,7 @@
 
 pub mod clusters;
 mod failures;
+mod gaps;
 mod gate;
 mod ownership;
 

@@ -83,8 +83,30 @@ fn a_failed_query_is_refused_and_an_unknown_agent_gets_a_warning() {
     let (view, step) = (cluster(DB, ""), switchover("n1", UNFORCED));
     let unknown = "it is not known whether db on n2 has all the data of n1 (why)".to_owned();
     let failed = decide(&step, &view, Comparison::Failed("why".to_owned()), AT_ONCE);
-    assert_eq!(refusal(failed), (Kind::Forceable, unknown.clone()));
+    let advice = format!("{unknown}; --accept-unchecked-replicas accepts only that");
+    assert_eq!(refusal(failed), (Kind::Forceable, advice));
     assert_eq!(warnings(decide(&step, &view, Comparison::Unsupported("why".to_owned()), AT_ONCE)), [unknown]);
+}
+
+#[test]
+fn the_consent_to_a_failed_query_covers_no_lag_and_no_gap() {
+    let (view, mut step) = (cluster(DB, ""), switchover("n1", UNFORCED));
+    step.consent.unchecked_replicas = true;
+    let judge =
+        |answer: fn(String) -> Comparison| decide(&step, &view, answer("why".to_owned()), AFTER_WAITING);
+    assert!(warnings(judge(Comparison::Failed))[0].contains("not known whether db on n2"));
+    for answer in [Comparison::Behind, Comparison::Gap] {
+        assert_eq!(refusal(judge(answer)).0, Kind::Forceable);
+    }
+}
+
+#[test]
+fn a_possible_gap_refuses_a_promotion_at_once_but_no_return() {
+    let (view, gap) = (cluster(DB, ""), || Comparison::Gap("why".to_owned()));
+    let (_, reason) = refusal(decide(&switchover("n1", UNFORCED), &view, gap(), AT_ONCE));
+    assert!(reason.contains("cluster check acknowledge replica-gap@db@n2"), "{reason}");
+    let step = Step { change: Some(Change::Return("n2".to_owned(), Vec::new())), ..Step::default() };
+    assert!(warnings(decide(&step, &view, gap(), AT_ONCE)).is_empty());
 }
 
 #[test]
