@@ -10,6 +10,7 @@ mod idle;
 mod quorum;
 mod retries;
 mod settled;
+mod timeouts;
 mod views;
 
 use crate::disk::Version;

@@ -23,6 +23,7 @@ pub mod parameters;
 mod partial_effects;
 mod power_checks;
 mod racks;
+mod recoveries;
 pub mod repairs;
 pub mod resources;
 mod slow_agents;
@@ -93,6 +94,7 @@ const ALL: &[(&str, Topic)] = &[
     ("copies", copies::TOPIC),
     ("odd devices", odd_devices::TOPIC),
     ("repairs", repairs::TOPIC),
+    ("recoveries", recoveries::TOPIC),
 ];
 
 /// Applies the first `topics` topics to a plan.

@@ -53,6 +53,7 @@ impl World {
             ("stonith", "start" | "monitor") => self.call_fence_device(m, operation, &mut outcome),
             ("ocf", task) => {
                 // A later fault overrides an earlier one.
+                self.apply_recovery(m, operation, &mut outcome);
                 self.apply_loss_of_storage(m, operation, &mut outcome);
                 if self.refuses_probe.take_if(|refusing| *refusing == m && is_probe(operation)).is_some() {
                     outcome.rc = Some(NOT_CONFIGURED);
@@ -96,6 +97,19 @@ impl World {
         {
             outcome.fail();
         }
+    }
+
+    /// Slows the start of a service that has to recover from a crash.
+    fn apply_recovery(&mut self, m: usize, operation: &Operation, outcome: &mut Outcome) {
+        if operation.task != "start" {
+            return;
+        }
+        let Some(&recovery_ms) = self.recoveries.get(&(m, operation.resource.id.clone())) else { return };
+        outcome.duration_ms = recovery_ms;
+        if recovery_ms >= operation.timeout_ms {
+            outcome.hang(operation);
+        }
+        self.checks.record_fault(self.now, outcome.duration_ms);
     }
 
     fn apply_loss_of_storage(&self, m: usize, operation: &Operation, outcome: &mut Outcome) {
@@ -164,6 +178,11 @@ impl World {
             rc = apply_to_service(&mut self.machines[m], &operation);
         } else {
             Checks::action_failed(self, m, &operation);
+        }
+        if rc == TIMED_OUT {
+            Checks::agent_is_killed(self, m, &operation, begun);
+        } else if rc == OK && operation.task == "start" {
+            self.recoveries.remove(&(m, operation.resource.id.clone()));
         }
         let machine = &mut self.machines[m];
         if operation.task == "start" && rc == TIMED_OUT {

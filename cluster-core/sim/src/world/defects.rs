@@ -28,10 +28,20 @@ pub struct Broken {
 
 /// Crashes the service wherever it runs and the node process is not paused, and notifies that process.
 pub fn crash(world: &mut World, resource: &str) {
+    crash_with_recovery(world, resource, 0);
+}
+
+/// Like [`crash`], for a service whose start on that machine then takes `recovery_ms`. A start that is ended earlier
+/// has achieved nothing.
+#[doc(hidden)]
+pub fn crash_with_recovery(world: &mut World, resource: &str, recovery_ms: u64) {
     for m in 0..world.plan.nodes {
         let machine = &mut world.machines[m];
         let is_awake = world.now > machine.resumes_at();
         if machine.is_up() && is_awake && machine.active.remove(resource) {
+            if recovery_ms > 0 {
+                world.recoveries.insert((m, resource.to_owned()), recovery_ms);
+            }
             let reason = "it crashed".to_owned();
             world.drive(m, Input::ServiceEvent { resource: resource.to_owned(), reason });
         }

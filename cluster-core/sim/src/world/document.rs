@@ -51,7 +51,9 @@ fn resources(plan: &Plan) -> String {
     for id in &plan.resources {
         let operations =
             [xml::monitor_every(id, "10s"), xml::start_within(id, "5s"), xml::stop_within(id, "5s")];
-        resources += &xml::dummy(id, "", &operations.concat());
+        let restart = attribute(id, "early-monitor", "auto");
+        let meta = format!(r#"<meta_attributes id="{id}-meta">{restart}</meta_attributes>"#);
+        resources += &xml::dummy(id, &meta, &operations.concat());
     }
     if plan.fencing {
         resources.extend(plan.rack.devices.iter().map(fence_device));

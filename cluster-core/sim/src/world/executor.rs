@@ -35,7 +35,8 @@ impl World {
     }
 
     pub(super) fn cancel_operation(&mut self, m: usize, id: OperationId) {
-        if self.machines[m].running.remove(&id).is_some() {
+        if let Some(running) = self.machines[m].running.remove(&id) {
+            Checks::agent_is_killed(self, m, &running.operation, running.begun);
             self.end_without_agent(m, id, OpStatus::Cancelled, "");
         }
     }
