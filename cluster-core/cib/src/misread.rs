@@ -241,6 +241,7 @@ fn is_nonnegative_integer(value: &str) -> bool {
 fn is_legacy_value(name: &str, value: &str) -> bool {
     match name {
         "target-role" | "role" => Role::parse(value).is_some_and(|role| role != Role::Unknown),
+        "early-monitor" => boolean::parse(value).is_some(),
         "on-fail" => matches!(value, "nothing" | "migrate"),
         "stonith-action" | "fencing-action" => value == "poweroff",
         "fence-reaction" | "fencing-reaction" => value == "suicide",

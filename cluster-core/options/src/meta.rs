@@ -56,9 +56,10 @@ pub const PRIMITIVE_META: &[Setting] = &[
     ),
     Setting::new(
         "early-monitor",
-        "boolean",
-        "true",
-        "Whether a crash of the service is detected before the next recurring monitor (embedded engine only)",
+        "select:detect,auto,true,false",
+        "detect",
+        "Response to a crash before the next monitor: `detect` logs it, `auto` restarts the service in place unless \
+         other resources are ordered after it, `true` restarts it even then, and `false` ignores it (embedded engine only)",
     ),
     Setting::new(
         "multiple-active",

@@ -1,5 +1,5 @@
 //! The messages of the core's local socket (`/run/rhapsody/core.sock`, for root and `hacluster`), and the events of
-//! the journal. Start reading at [`Request`] and [`EventData`].
+//! the journal. Start reading at [`Request`] and [`EventData`]. Hidden items are for our other crates, and can change.
 //!
 //! Frames: four bytes big-endian length (at most [`FRAME_BYTES_MAX`]), then one JSON value. The
 //! server speaks first with [`Hello`]; the client answers with its own. After that each
@@ -32,6 +32,11 @@ pub const REPORT_FAILURE: &str = "#report-failure-";
 /// The prefix of a transient attribute whose name ends in a resource id. The node sets it when an early monitor of that
 /// resource fails, and deletes it with the next regular monitor. Its value is the time, in milliseconds since 1970.
 pub const CRASHED: &str = "#crashed-";
+
+/// The prefix of a transient attribute whose name ends in a resource id. It is set while that resource is being
+/// restarted in place. It begins with [`CRASHED`], so that nodes of 0.4.0 also take it for a mark that only informs.
+#[doc(hidden)]
+pub const RESTARTING: &str = "#crashed-#restarting-";
 
 /// The beginning of the exit reason of a failure that is recorded after the resource has been restarted in place.
 pub const RESTARTED_IN_PLACE: &str = "restarted in place";

@@ -370,3 +370,18 @@ fn under_the_name_of_pcs_our_warnings_name_no_resource_or_node() {
     let masked = "\n*** is lost\n*** is drained\n*** lag\n'***' moves\n***:0 fails\nA disk is full\n";
     assert!(text.contains(&format!("{masked}More in 'rhapsody status'\n")), "{text}");
 }
+
+#[test]
+fn a_restart_in_place_is_shown_as_a_start() {
+    let mark = format!(
+        "<transient_attributes id='1'><instance_attributes id='t'><nvpair id='r' name='{}vip' value='1'/>\
+         </instance_attributes></transient_attributes><lrm id=",
+        rhapsody_protocol::RESTARTING
+    );
+    for resource in [VIP.to_owned(), format!("<clone id='c'>{VIP}</clone>")] {
+        let running = cib(OFF, &resource, &started("vip", "IPaddr2"), ONLINE);
+        let pending = |cib: &str| read(cib).resources[0].primitives().iter().find_map(|rsc| rsc.pending);
+        assert_eq!(pending(&running), None);
+        assert_eq!(pending(&running.replace("<lrm id=", &mark)), Some("Starting"));
+    }
+}

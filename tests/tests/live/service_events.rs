@@ -6,6 +6,7 @@ use rhapsody_tests::{Cluster, can_run_live, has};
 fn node_with(name: &str, resources: &[&str]) -> Cluster {
     let c = Cluster::boot_with(name, 1, &["--systemd", "--cluster"]);
     c.ok("n1", "rhapsody property set stonith-enabled=false");
+    c.ok("n1", "rhapsody resource defaults update early-monitor=auto");
     resources.iter().for_each(|resource| create(&c, resource));
     c
 }
@@ -88,13 +89,13 @@ fn watches_follow_probes_restarts_and_maintenance() {
 
 #[test]
 #[ignore = "make recovery"]
-fn the_regular_monitor_counts_a_crash_and_ends_a_restart_that_hangs() {
+fn the_regular_monitor_counts_a_crash_and_waits_for_a_slow_restart() {
     if !can_run_live() {
         return;
     }
     let c = node_with("events-count", &[]);
     let unit =
-        "[Service]\nExecStartPre=/bin/sh -c '! rm /run/hang || sleep 300'\nExecStart=/bin/sleep infinity";
+        "[Service]\nExecStartPre=/bin/sh -c '! rm /run/hang || sleep 25'\nExecStart=/bin/sleep infinity";
     c.ok("n1", &format!("echo \"{unit}\" >/etc/systemd/system/app.service && systemctl daemon-reload"));
     c.ok(
         "n1",
@@ -112,7 +113,9 @@ fn the_regular_monitor_counts_a_crash_and_ends_a_restart_that_hangs() {
     assert!(!log.contains("fail-over"), "{log}");
 
     c.ok("n1", "touch /run/hang && systemctl kill -s KILL app");
-    c.shows("n1", "crm_mon -1 -f", &["fail-count=2"]);
+    c.shows("n1", "rhapsody status", &["Starting n1"]);
+    c.ok("n1", "sleep 16 && test $(systemctl show -P ActiveState app) = activating");
+    c.shows("n1", "crm_mon -1 -f", &["fail-count=2", "Started n1"]);
     c.ok("n1", "rhapsody status wait 60 && systemctl is-active app && ! cibadmin -Q | grep crashed-app");
 }
 

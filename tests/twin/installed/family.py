@@ -70,11 +70,13 @@ def add_services(cib: Configuration, services: list[str], random: Random, db_int
 
     resources = cib.sections["resources"]
     shop = cib.add(resources, "group", id="shop")
+    # The restart in place is compared too. Only `store` has the default, and Pacemaker ignores the attribute.
+    cib.values(shop, "meta_attributes", early_monitor="auto")
     add_unit(shop, "db", db_interval_s)
     add_unit(shop, "app", 5)
     if "report" in services:
         report = add_unit(resources, "report", REPORT_INTERVAL_S)
-        cib.values(report, "meta_attributes", migration_threshold=REPORT_THRESHOLD)
+        cib.values(report, "meta_attributes", migration_threshold=REPORT_THRESHOLD, early_monitor="auto")
     if "store" in services:
         store = add_primitive(cib, resources, "store", {"class": "ocf", "provider": "twin", "type": "daemon"}, 5, 10)
         cib.values(store, "instance_attributes", pidfile="/run/store.pid")

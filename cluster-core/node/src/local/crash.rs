@@ -46,13 +46,15 @@ impl LocalOperations {
         }
     }
 
-    /// Reports the crash of each resource whose restart is incomplete when one of its monitors is due. The agent is not
-    /// asked again: for a half started service it may succeed, or hang.
+    /// Reports the crash of each resource whose restart has ended without success, once one of its monitors is due. The
+    /// agent is not asked again: for a half started service it may succeed, or hang.
     pub(super) fn report_incomplete_restarts(&mut self, cx: &mut Context) {
         let now = cx.now.mono_ms;
         let is_due = |monitor: &Recurring| monitor.due.is_some_and(|at| now >= at);
         let overdue = self.recurring.iter().filter(|(key, monitor)| {
-            monitor.has_incomplete_restart() && self.recurring_of(&key.resource).any(is_due)
+            monitor.has_incomplete_restart()
+                && self.recurring_of(&key.resource).any(is_due)
+                && !self.restarting().contains(key.resource.as_str())
         });
         for key in overdue.map(|(key, _)| key.clone()).collect::<Vec<_>>() {
             self.report_crash(cx, &key);
@@ -75,6 +77,23 @@ impl LocalOperations {
         self.publish_outcome(cx, outcome);
         self.remember_recurring(cx, key);
         self.unmark_crashed(cx, &key.resource);
+    }
+
+    /// Records the crash, and then the failure of its start in place, so that the cluster does not repeat that start.
+    pub(super) fn report_failed_start(&mut self, cx: &mut Context, key: &RecurringKey, start: Outcome) {
+        let history = self.state.resources.get(&key.resource);
+        let Some(last) = history.and_then(|history| history.last_op()).cloned() else { return };
+        cover!(FailedStartInPlaceReported);
+        self.report_crash(cx, key);
+        // The scheduler would retry a start that has failed with other parameters than the configured ones.
+        let OpRecord { digest, restart, secure, .. } = last.previous.as_deref().unwrap_or(&last).clone();
+        let failed =
+            self.renumbered(cx, &start.resource, OpRecord { digest, restart, secure, ..start.record });
+        self.publish_outcome(cx, failed);
+        // An ordered operation waits in the queue, and the start has taken the place of its record.
+        if last.is_pending() {
+            self.record_and_submit(cx, Outcome { record: last, failed: false, ..start });
+        }
     }
 
     /// Counts the crash of a resource that was restarted in place, and that the regular monitor has found running.

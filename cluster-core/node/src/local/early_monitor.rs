@@ -1,8 +1,8 @@
 //! Runs a recurring monitor ahead of its interval when the daemon reports an event of its service.
 //!
 //! The outcome must never be worse than waiting for the regular monitor, so an early failure is not reported to the
-//! cluster yet. It causes at most one [restart in place](super::restart). The regular monitor keeps its time, and
-//! [counts the crash](super::crash).
+//! cluster yet. It causes at most one [restart in place](super::restart), if the user has asked for that. The regular
+//! monitor keeps its time, and [counts the crash](super::crash).
 
 use super::{Context, LocalOperations, Reads};
 use crate::ocf::Task;
@@ -15,6 +15,19 @@ use std::collections::BTreeMap;
 /// A resource gets this many early monitors at once, and then one in each period.
 const BURST: u64 = 5;
 const PERIOD_MS: u64 = 2000;
+
+/// The values of the meta attribute `early-monitor`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Setting {
+    /// Events are ignored.
+    Off,
+    /// A crash is marked and logged. This is the default.
+    Detect,
+    /// The service is restarted in place, unless other resources depend on it.
+    Auto,
+    /// It is restarted in place even then.
+    On,
+}
 
 /// A request for an early run.
 #[derive(Debug, Clone)]
@@ -50,7 +63,7 @@ impl LocalOperations {
     /// Brings the resource's next monitor forward. A resource that is being stopped, or is in maintenance, has no
     /// recurring monitor, so none runs.
     pub fn handle_service_event(&mut self, cx: &mut Context, resource: &str, reason: String) {
-        if cx.early_monitor_setting(resource) == Some(false) {
+        if cx.early_monitor_setting(resource) == Setting::Off {
             return;
         }
         self.suspect_stray(cx, resource, &reason);
@@ -83,9 +96,14 @@ impl Reads<'_> {
         meta(self.cib(), primitive(self.cib(), resource)?, name, self.wall_s())
     }
 
-    /// The meta attribute `early-monitor`, if it is set.
-    pub(super) fn early_monitor_setting(&self, resource: &str) -> Option<bool> {
-        boolean::parse(&self.meta(resource, "early-monitor")?)
+    pub(super) fn early_monitor_setting(&self, resource: &str) -> Setting {
+        let value = self.meta(resource, "early-monitor").unwrap_or_default();
+        match boolean::parse(&value) {
+            Some(true) => Setting::On,
+            Some(false) => Setting::Off,
+            None if value.eq_ignore_ascii_case("auto") => Setting::Auto,
+            None => Setting::Detect,
+        }
     }
 }
 

@@ -189,9 +189,6 @@ impl LocalOperations {
         if intent.interval_ms > 0 {
             self.add_recurring(cx, intent);
         }
-        if intent.task == Task::Stop {
-            self.cancel_restart(cx, &intent.resource.id);
-        }
         self.enqueue_saved(cx, job);
     }
 
@@ -246,6 +243,7 @@ impl LocalOperations {
     /// Runs the timers that are due.
     pub fn tick(&mut self, cx: &mut Context) {
         self.report_incomplete_restarts(cx);
+        self.unmark_ended_restarts(cx);
         self.queue_due_recurring(cx);
         self.resume_delayed_queues(cx);
         self.tick_strays(cx);
@@ -259,7 +257,7 @@ impl LocalOperations {
         delays
             .chain(stray_checks)
             .filter(|at| *at > cx.now.mono_ms)
-            .chain(self.recurring.values().filter_map(Recurring::next_run))
+            .chain(self.next_runs().map(|(_, at)| at))
             .chain(self.self_fence_deadline())
             .chain(self.permits_deadline())
             .min()

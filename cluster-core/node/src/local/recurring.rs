@@ -279,15 +279,18 @@ impl LocalOperations {
         cx.submit(Entry::Forget { node, resource, slot: Some(slot), transition_key });
     }
 
+    /// When each recurring operation runs next, except those that wait for a restart in place.
+    pub(super) fn next_runs(&self) -> impl Iterator<Item = (&RecurringKey, u64)> {
+        let restarting = self.restarting();
+        let free = self.recurring.iter().filter(move |(key, _)| !restarting.contains(key.resource.as_str()));
+        free.filter_map(|(key, recurring)| Some((key, recurring.next_run()?)))
+    }
+
     /// Queues a run of each recurring operation that is due.
     pub(super) fn queue_due_recurring(&mut self, cx: &mut Context) {
         let now = cx.now.mono_ms;
-        let due: Vec<RecurringKey> = self
-            .recurring
-            .iter()
-            .filter(|(_, recurring)| recurring.next_run().is_some_and(|at| now >= at))
-            .map(|(key, _)| key.clone())
-            .collect();
+        let due: Vec<RecurringKey> =
+            self.next_runs().filter(|(_, at)| now >= *at).map(|(key, _)| key.clone()).collect();
         for key in due {
             let Some(recurring) = self.recurring.get_mut(&key) else { continue };
             // After a stall, or while a peer is silent, other nodes may be missing this node's heartbeats. Their power

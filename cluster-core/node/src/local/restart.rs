@@ -1,27 +1,25 @@
 //! The restart in place after an [early monitor](super::early_monitor) has failed.
 //!
 //! For the cluster the resource stays started here, so no other node starts it. The stop and the start belong to the
-//! monitor: they run in the resource's queue, and end when the regular monitor is due. That one
-//! [records the crash](super::crash), whether they have helped or not.
+//! monitor. They run in the resource's queue with their own timeouts, and nothing ends them earlier, because a service
+//! may be recovering its data. The regular monitor waits for them, and then [records the crash](super::crash).
 
 use super::crash::Crash;
+use super::early_monitor::Setting;
 use super::recurring::{Recurring, RecurringKey};
 use super::started::is_meta;
 use super::{Context, Job, LocalOperations, Mode, Purpose, Reads};
-use crate::coverage::cover;
 use crate::ocf::{ExecStatus, OcfCode, Task};
 use crate::replica::entry::{Intent, TIMEOUT_DEFAULT_MS};
 use crate::replica::status::OpRecord;
 use crate::resources::relations::{serialized, stop_order};
 use crate::resources::settings::{operations, parents, timeout_ms};
 use crate::resources::{base, primitive};
-use crate::{Cib, Executed, OpStatus, Output};
+use crate::{Cib, Executed, OpStatus};
 use rhapsody_cib::{Element, Score, boolean, duration};
-use rhapsody_protocol::EventData;
-use std::collections::BTreeMap;
-
-/// The time that a restart needs besides the start itself.
-const STOP_ALLOWANCE_MS: u64 = 500;
+use rhapsody_protocol::{EventData, RESTARTING};
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Bound;
 
 impl LocalOperations {
     /// Logs the failure of an early monitor, and begins the restart in place if that is allowed.
@@ -40,17 +38,23 @@ impl LocalOperations {
             monitor.crash = Some(Box::new(Crash { failure, start: None }));
             monitor.trigger = None;
             self.remember_recurring(cx, &key);
+            self.publish_attribute(cx, &format!("{RESTARTING}{}", key.resource), Some("1"));
             self.queue_restart_step(cx, job, Task::Stop);
         }
     }
 
-    /// Handles the result of the stop or the start. Neither goes into the history now.
+    /// Handles the result of the stop or the start.
     pub(super) fn on_restart_step(&mut self, cx: &mut Context, job: &Job, executed: &Executed) {
         let (id, task) = (&job.intent.resource.id, &job.intent.task);
         if executed.status == OpStatus::Cancelled {
             return;
         }
         let mut outcome = self.new_outcome(cx, job, executed);
+        outcome.record.key = format!("{id}_{task}_0");
+        let key = RecurringKey::for_intent(&job.intent);
+        if self.is_failed_start(cx, job, executed) {
+            return self.report_failed_start(cx, &key, outcome);
+        }
         if executed.code() != Some(OcfCode::Success) {
             let end =
                 if executed.status == OpStatus::Timeout { "has not ended in time" } else { "has failed" };
@@ -60,12 +64,10 @@ impl LocalOperations {
             let text = format!("{id} is left to its regular monitor: {cause}{detail}");
             return log_early_monitor(cx, job, &cause, &text);
         }
-        outcome.record.key = format!("{id}_{task}_0");
         cx.output(cx.operation_event(&outcome));
         if !self.is_restarting(job) {
             return;
         }
-        let key = RecurringKey::for_intent(&job.intent);
         if *task == Task::Stop {
             self.queue_restart_step(cx, job, Task::Start);
         } else if let Some(crash) = self.recurring.get_mut(&key).and_then(|monitor| monitor.crash.as_mut()) {
@@ -81,31 +83,42 @@ impl LocalOperations {
         self.is_current_monitor(step) && monitor.is_some_and(Recurring::has_incomplete_restart)
     }
 
-    /// Ends the running step, so that a stop which the cluster has ordered does not wait for it.
-    pub(super) fn cancel_restart(&self, cx: &mut Context, resource: &str) {
-        for step in self.running.values().filter(|job| job.is_restart() && job.intent.resource.id == resource)
-        {
-            cover!(RestartCancelledByStop);
-            cx.output(Output::Cancel(step.id));
+    /// Whether the step is a start whose failure counts like that of an ordered one. One that fails before the regular
+    /// monitor is due does not, because the cluster's own start would have come later, when the cause may be gone.
+    fn is_failed_start(&self, cx: &Reads, step: &Job, executed: &Executed) -> bool {
+        let has_failed_late = executed.code().is_some_and(|code| code != OcfCode::Success)
+            && self.is_monitor_due(cx, &step.intent.resource.id);
+        step.intent.task == Task::Start
+            && self.is_restarting(step)
+            && (executed.status == OpStatus::Timeout || has_failed_late)
+    }
+
+    /// Whether a regular monitor of the resource is due, or waits in its queue.
+    pub(super) fn is_monitor_due(&self, cx: &Reads, resource: &str) -> bool {
+        self.recurring_of(resource).any(|monitor| monitor.due.is_none_or(|at| cx.now.mono_ms >= at))
+    }
+
+    /// The resources whose stop or start in place is running or queued. Their monitors wait.
+    pub(super) fn restarting(&self) -> BTreeSet<&str> {
+        self.jobs().filter(|job| job.is_restart()).map(|job| job.intent.resource.id.as_str()).collect()
+    }
+
+    /// Deletes the mark [`RESTARTING`] of each resource whose restart has ended, in whatever way.
+    pub(super) fn unmark_ended_restarts(&mut self, cx: &mut Context) {
+        let from = self.state.attributes.range::<str, _>((Bound::Included(RESTARTING), Bound::Unbounded));
+        let marked = from.map_while(|(name, _)| Some((name, name.strip_prefix(RESTARTING)?)));
+        let ended = marked.filter(|(_, id)| !self.restarting().contains(id));
+        for name in ended.map(|(name, _)| name.clone()).collect::<Vec<_>>() {
+            self.publish_attribute(cx, &name, None);
         }
     }
 
-    /// The time until the next regular monitor of the resource; 0 if one is waiting in its queue.
-    fn time_left_ms(&self, cx: &Reads, resource: &str) -> u64 {
-        let next = self.recurring_of(resource).map(|monitor| monitor.due.unwrap_or(0)).min();
-        next.unwrap_or(0).saturating_sub(cx.now.mono_ms)
-    }
-
-    /// Queues the stop or start ahead of other jobs. It times out when the regular monitor is due.
+    /// Queues the stop or start ahead of other jobs.
     fn queue_restart_step(&mut self, cx: &mut Context, previous: &Job, task: Task) {
         let id = &previous.intent.resource.id;
         let configured_ms = primitive(cx.cib(), id)
             .and_then(|element| timeout_ms(cx.cib(), element, task.as_str(), cx.wall_s()));
-        let configured_ms = configured_ms.filter(|ms| *ms > 0).unwrap_or(TIMEOUT_DEFAULT_MS);
-        let timeout_ms = configured_ms.min(self.time_left_ms(cx, id));
-        if timeout_ms == 0 {
-            return;
-        }
+        let timeout_ms = configured_ms.filter(|ms| *ms > 0).unwrap_or(TIMEOUT_DEFAULT_MS);
         // The step has the meta attributes of the monitor, and the parameters with which the resource was started.
         let mut params = previous.intent.params.clone();
         params.retain(|name, _| is_meta(name) && name != "CRM_meta_interval");
@@ -114,8 +127,7 @@ impl LocalOperations {
         }
         params.insert("CRM_meta_in_place".to_owned(), "true".to_owned());
         params.insert("CRM_meta_name".to_owned(), task.to_string());
-        // Agents derive from this when to use force, so a shorter one would make them kill sooner.
-        params.insert("CRM_meta_timeout".to_owned(), configured_ms.to_string());
+        params.insert("CRM_meta_timeout".to_owned(), timeout_ms.to_string());
         let intent = Intent { task, interval_ms: 0, timeout_ms, params, ..previous.intent.clone() };
         let job = self.new_job(cx, intent, Purpose::Repeat, None);
         self.enqueue_first(cx, job);
@@ -139,7 +151,10 @@ impl LocalOperations {
     fn obstacle_to_restart(&self, cx: &Reads, job: &Job, failure: &OpRecord) -> Option<&'static str> {
         let (id, cib) = (&job.intent.resource.id, cx.cib());
         let Some(element) = primitive(cib, id) else { return Some("it is not configured") };
-        if self.recurring_of(id).any(|monitor| monitor.crash.is_some()) {
+        let setting = cx.early_monitor_setting(id);
+        if !matches!(setting, Setting::Auto | Setting::On) {
+            Some("its early-monitor does not ask for a restart")
+        } else if self.recurring_of(id).any(|monitor| monitor.crash.is_some()) {
             Some("it was restarted in this interval already")
         } else if self.recurring_of(id).any(|monitor| monitor.confirms_start) {
             // That monitor would see the new process, and pass a unit that never stays up.
@@ -154,11 +169,10 @@ impl LocalOperations {
             Some("it would reach its migration-threshold")
         } else if has_own_settings(cib, element, "start") || has_own_settings(cib, element, "stop") {
             Some("its start or stop has parameters or a delay")
-        } else if cx.early_monitor_setting(id) != Some(true) && has_dependents(cib, id, element) {
+        } else if setting == Setting::Auto && has_dependents(cib, id, element) {
             Some("other resources are ordered after it")
-        } else if self.time_left_ms(cx, id) <= self.last_start_ms(id) + STOP_ALLOWANCE_MS {
-            // The restart would be interrupted, and the cluster would begin it again.
-            Some("that is due before a restart could end")
+        } else if self.is_monitor_due(cx, id) {
+            Some("that is due now")
         } else {
             None
         }

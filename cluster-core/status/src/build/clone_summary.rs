@@ -38,7 +38,11 @@ fn instance_condition(cluster: &Cluster, instance: ResourceIdx) -> Condition {
 /// Chooses how an instance is listed. It is folded into a list of node names only if that loses no information.
 pub fn listing(cluster: &Cluster, clone: ResourceIdx, instance: ResourceIdx) -> Told {
     let state = &cluster.observed[instance];
-    if cluster.config[clone].unique || state.pending.is_some() {
+    let restarts = cluster
+        .config
+        .units_of(instance)
+        .any(|primitive| super::resources::is_restarting(cluster, primitive));
+    if cluster.config[clone].unique || state.pending.is_some() || restarts {
         return Told::InFull;
     }
     match instance_condition(cluster, instance) {

@@ -3,6 +3,7 @@
 use super::activity::{allowed_on, failed_probe, is_fully_active, is_partly_active, stopped_on};
 use super::clone_summary;
 use crate::types::{Bundle, Clone_, Entry, Group, Instance, PENDING_MONITOR, Place, Replica, Resource, Told};
+use rhapsody_protocol::RESTARTING;
 use rhapsody_scheduler::Cluster;
 use rhapsody_scheduler::config::{self, Config, Kind, NodeIdx, Origin, ResourceIdx, Role, Task};
 use rhapsody_scheduler::observe::{Observed, ResourceState};
@@ -29,6 +30,16 @@ fn pending_label(state: &ResourceState) -> Option<&'static str> {
         Task::Monitor => PENDING_MONITOR,
         Task::Reload | Task::Notify | Task::Other => return None,
     })
+}
+
+/// Whether the embedded engine is restarting the primitive in place, which its history does not show.
+pub(super) fn is_restarting(cluster: &Cluster, primitive: ResourceIdx) -> bool {
+    let name = printed_id(&cluster.config[primitive]);
+    let is_marked = |&node: &NodeIdx| {
+        let state = &cluster.observed[node];
+        state.online && state.attr(&format!("{RESTARTING}{name}")).is_some()
+    };
+    cluster.observed[primitive].active.iter().any(is_marked)
 }
 
 /// The node on which an inactive resource is shown: that of its pending operation, or else of its shutdown lock.
@@ -111,7 +122,8 @@ impl Builder<'_> {
             failure_ignored: state.failure_ignored,
             disabled: rsc.target_role == Some(Role::Stopped),
             capped: rsc.target_role == Some(Role::Unpromoted),
-            pending: pending_label(state),
+            pending: pending_label(state)
+                .or_else(|| is_restarting(self.cluster, index).then_some("Starting")),
             locked_to: state.lock.map(|lock| self.config[lock.node].name.to_string()),
             unclean: nodes.iter().any(|node| !node.online && node.unclean),
             probe_failure: self.probe_failure(index).map(str::to_owned),

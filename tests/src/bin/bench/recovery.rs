@@ -1,4 +1,5 @@
 //! Measures the recovery of a killed service under both engines, with the same agents and a monitor interval of 10 s.
+//! The restart in place is turned on.
 
 use crate::options::wants_peer;
 use crate::table::Table;
@@ -77,6 +78,7 @@ fn measure_engine(engine: &str, phases_ms: &[u64]) -> [Vec<Recovery>; SERVICES.l
         &format!("rhapsody cluster setup bench {} --engine {engine} --start --wait=180", lab.hosts()),
     );
     lab.ok("n1", "rhapsody property set stonith-enabled=false");
+    lab.ok("n1", "rhapsody resource defaults update early-monitor=auto");
     lab.write("n1", "/tmp/agent", AGENT);
     lab.write("n1", "/tmp/kill-service", include_str!("kill-service"));
     SERVICES.map(|service| {

@@ -3,15 +3,18 @@
 use crate::testing::{
     DEGRADED, ERROR, NOT_CONFIGURED, NOT_INSTALLED, NOT_RUNNING, SUCCESS, SingleNode, action,
 };
-use crate::{Executed, Input, OpStatus};
-use rhapsody_protocol::{REPORT_FAILURE, Request};
+use crate::{Executed, Input, OpStatus, OperationId};
+use rhapsody_protocol::{REPORT_FAILURE, RESTARTING, Request};
 
 const PLAIN: &str = "<primitive id='a'/>";
 const INTERVAL_MS: u64 = 20_000;
 
 /// A node on which these operations of `a` have succeeded.
 fn running(resources: &str, tasks: &[&str]) -> SingleNode {
-    let mut single = SingleNode::new(&format!("<resources>{resources}</resources>"));
+    let mut single = SingleNode::new(&format!(
+        "<resources>{resources}</resources><rsc_defaults><meta_attributes id='d'>\
+         <nvpair id='e' name='early-monitor' value='auto'/></meta_attributes></rsc_defaults>"
+    ));
     for task in tasks {
         single.run_transition(vec![action(1, task, "a", "")]);
         single.finish_last(SUCCESS);
@@ -207,38 +210,87 @@ fn after_a_failed_restart_the_crash_is_reported_when_the_monitor_is_due() {
 }
 
 #[test]
-fn a_restart_that_hangs_ends_when_any_monitor_is_due() {
+fn by_default_a_crash_is_only_marked() {
+    let mut single = SingleNode::new(&format!("<resources>{PLAIN}</resources>"));
+    for task in ["start", "monitor 20000"] {
+        single.run_transition(vec![action(1, task, "a", "")]);
+        single.finish_last(SUCCESS);
+    }
+    crash(&mut single, NOT_RUNNING);
+    assert!(single.executing.is_empty() && is_marked(&single) && !is_restarting(&single));
+    regular_monitor(&mut single, NOT_RUNNING);
+    assert!(fail_count(&single) == Some("1") && !is_marked(&single));
+}
+
+/// A node whose start in place has run for 50 s of its 90 s. Both monitors are overdue.
+fn recovering() -> (SingleNode, OperationId) {
     let operations = "<operations><op id='o' name='start' timeout='90s'/></operations>";
     let resource = format!("<primitive id='a'>{operations}</primitive>");
-    let mut single = running(&resource, &["start", "monitor 30000"]);
-    single.advance(20_000);
-    single.run_transition(vec![action(1, "monitor 20000", "a", "")]);
-    single.finish_last(SUCCESS);
+    let mut single = running(&resource, &["start", "monitor 30000", "monitor 20000"]);
     crash(&mut single, NOT_RUNNING);
     single.finish_last(SUCCESS);
     let start = single.executing.pop().unwrap();
-    assert!((5000..10_000).contains(&start.timeout_ms) && start.params["CRM_meta_timeout"] == "90000");
+    assert!(start.timeout_ms == 90_000 && start.params["CRM_meta_timeout"] == "90000");
     report_exit(&mut single);
-    single.advance(start.timeout_ms - 1);
-    assert_eq!(fail_count(&single), None);
-    single.advance(1);
-    assert_eq!(fail_count(&single), Some("1"));
-    // No monitor has queued up, and a start that ends too late changes nothing.
-    single.finish(start.id, OpStatus::Done, SUCCESS);
-    assert!(single.executing.is_empty() && !is_recovered(&single));
+    single.advance(50_000);
+    assert!(single.executing.is_empty() && is_restarting(&single) && fail_count(&single).is_none());
+    (single, start.id)
+}
+
+fn is_restarting(single: &SingleNode) -> bool {
+    single.node.cib().to_xml().contains(&format!("{RESTARTING}a"))
+}
+
+fn has_failed_start(single: &SingleNode) -> bool {
+    single.node.own_attribute("fail-count-a#start_0") == Some("INFINITY")
 }
 
 #[test]
-fn a_restart_begins_only_if_it_can_end_in_time() {
-    for (start_ms, restarts) in [(15_000, true), (25_000, false)] {
-        let mut single = running(PLAIN, &[]);
-        single.run_transition(vec![action(1, "start", "a", "")]);
-        let done = Executed::synthetic(single.executing.remove(0).id, OpStatus::Done, SUCCESS.into(), "");
-        single.handle(Input::Executed(Executed { exec_ms: start_ms, ..done }));
-        single.run_transition(vec![action(1, "monitor 20000", "a", "")]);
-        single.finish_last(SUCCESS);
-        crash(&mut single, NOT_RUNNING);
-        assert_eq!(!single.executing.is_empty(), restarts);
+fn the_monitors_wait_for_a_slow_restart_also_in_the_next_process() {
+    for process_crashes in [false, true] {
+        let (mut single, start) = recovering();
+        if process_crashes {
+            single = single.crash(&[start]);
+            single.advance(30_000);
+            assert!(single.executing.is_empty() && is_restarting(&single));
+        }
+        single.finish(start, OpStatus::Done, SUCCESS);
+        assert_eq!(single.finish_last(SUCCESS).task, "monitor");
+        assert!(fail_count(&single) == Some("1") && is_recovered(&single) && !is_restarting(&single));
+    }
+}
+
+#[test]
+fn a_start_that_times_out_or_fails_late_is_the_failed_start() {
+    for status in [OpStatus::Timeout, OpStatus::Done] {
+        let (mut single, start) = recovering();
+        let digest = single.history("a_last_0").unwrap()["op-digest"].clone();
+        single.finish(start, status, ERROR);
+        assert!(single.executing.is_empty() && !is_restarting(&single) && !is_marked(&single));
+        assert!(fail_count(&single) == Some("1") && has_failed_start(&single));
+        let failure = single.history("a_last_failure_0").unwrap();
+        assert_eq!([&failure["operation_key"], &failure["op-digest"]], ["a_start_0", &digest]);
+    }
+}
+
+#[test]
+fn a_start_whose_result_is_lost_has_not_failed() {
+    let (mut single, start) = recovering();
+    single.finish(start, OpStatus::Lost, ERROR);
+    assert!(fail_count(&single) == Some("1") && !has_failed_start(&single) && !is_restarting(&single));
+}
+
+#[test]
+fn an_ordered_stop_waits_for_the_start_and_stays_pending() {
+    for (status, rc) in [(OpStatus::Done, SUCCESS), (OpStatus::Timeout, ERROR)] {
+        let (mut single, start) = recovering();
+        single.run_transition(vec![action(1, "stop", "a", "")]);
+        assert!(single.executing.is_empty());
+        single.finish(start, status, rc);
+        let last = single.history("a_last_0").unwrap();
+        assert_eq!([&last["operation"], &last["op-status"]], ["stop", "-1"]);
+        assert_eq!(single.finish_last(SUCCESS).task, "stop");
+        assert!(single.executing.is_empty() && has_failed_start(&single) == (rc == ERROR));
     }
 }
 
@@ -313,6 +365,7 @@ fn anything_but_a_restart_of_this_resource_alone_waits_for_the_regular_monitor()
     for (resources, rc, restarts) in [
         (with_meta("migration-threshold", "1"), NOT_RUNNING, false),
         (with_meta("migration-threshold", "2"), NOT_RUNNING, true),
+        (with_meta("early-monitor", "detect"), NOT_RUNNING, false),
         (with_meta("is-managed", "false"), NOT_RUNNING, false),
         (with_meta("priority", "1"), NOT_INSTALLED, false),
         (on_fail("restart"), NOT_RUNNING, true),

@@ -32,8 +32,10 @@ pub fn create_service(work: &mut Work<'_>, mut request: CheckRequest) -> Result<
         service.create_member(work, "address", ADDRESS_AGENT, address_parameters(&address))?;
     }
     service.create_member(work, "unit", &format!("systemd:{unit}"), Attributes::new())?;
-    if !has_default_stickiness(&work.cib) {
-        service.set_meta(work, STICKINESS, GROUP_STICKINESS)?;
+    for (name, value) in [(STICKINESS, GROUP_STICKINESS), ("early-monitor", "auto")] {
+        if !has_default(&work.cib, name) {
+            service.set_meta(work, name, value)?;
+        }
     }
     service.set_meta(work, RETRY_START, "true")?;
     if request.options.is_empty() {
@@ -140,8 +142,7 @@ fn resources_of_unit(doc: &Document, unit: &str) -> Vec<String> {
     tree::primitives(doc).into_iter().filter(runs_unit).map(|primitive| tree::id(doc, primitive)).collect()
 }
 
-fn has_default_stickiness(doc: &Document) -> bool {
-    sections::get(doc, "rsc_defaults").is_some_and(|defaults| {
-        doc.descendants(defaults).any(|pair| doc.attr(pair, "name") == Some(STICKINESS))
-    })
+fn has_default(doc: &Document, name: &str) -> bool {
+    sections::get(doc, "rsc_defaults")
+        .is_some_and(|defaults| doc.descendants(defaults).any(|pair| doc.attr(pair, "name") == Some(name)))
 }

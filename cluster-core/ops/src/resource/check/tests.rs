@@ -148,6 +148,7 @@ fn a_new_service_fails_open_and_is_retried_but_steering_does_not_change() {
         .map(|id| value(&cib, id, "instance_attributes", "fail_open"));
     assert_eq!(fail_open, [Some("true".to_owned()), Some("false".to_owned()), None]);
     assert_eq!(value(&cib, "shop", "meta_attributes", "retry-start").unwrap(), "true");
+    assert_eq!(value(&cib, "shop", "meta_attributes", "early-monitor").unwrap(), "auto");
     assert_eq!(operation_option(&cib, "shop-check", "start", "timeout"), "62s");
 }
 

@@ -2,7 +2,7 @@
 
 use super::*;
 use rhapsody_cib::nvpair;
-use rhapsody_sim::world::defects::{Broken, Defect, crash};
+use rhapsody_sim::world::defects::{Broken, Defect, crash, crash_with_recovery};
 
 const COUNTED: &str = "fail-count-r1#monitor_10000";
 
@@ -31,9 +31,11 @@ fn refresh(world: &mut World) {
     world.request(0, Request::Refresh { resource: None, node: None, strict: false });
 }
 
-/// Makes every start hang from now until 12 s.
-fn hang_starts(world: &mut World) {
-    world.broken_agents.push(Broken { action: "start", machine: None, defect: Defect::Hangs, until: 12_000 });
+/// A cluster in which r1 crashes at this time, and then needs `recovery_ms` to start on its node. A start may take 5 s.
+fn recovering(seed: u64, at: u64, recovery_ms: u64) -> Plan {
+    let mut plan = crashing(seed, &[]);
+    plan.inject(at, "a service crashes", move |world| crash_with_recovery(world, "r1", recovery_ms));
+    plan
 }
 
 #[test]
@@ -88,35 +90,65 @@ fn crashes_in_different_intervals_reach_the_migration_threshold() {
 }
 
 #[test]
-fn a_restart_that_hangs_ends_when_the_monitor_is_due() {
+fn a_recovery_outlasts_the_monitor() {
     fn scenario(seed: u64) -> Result<(), String> {
-        let mut plan = crashing(seed, &[11_000]);
-        // The monitors begin again, so the next one is due at 14 s, and the timeout of the start ends at 16 s.
+        let mut plan = recovering(seed, 11_000, 4900);
+        // The monitors begin again, so the next one is due at 14 s.
         plan.inject(4000, "refresh", refresh);
-        plan.inject(10_900, "starts hang", hang_starts);
         let report = run(seed, plan, true);
-        let monitors = seen(&report, "r1_monitor_10000 on");
-        let due = monitors.iter().map(|(at, _)| at + 10.0).rfind(|at| *at < 20.0).unwrap_or(0.0);
-        let starts = after(&report, 11.0, "EXEC start r1");
-        let holds = matches!(starts[..], [11.0..12.0, second] if (due..due + 0.6).contains(&second));
-        must(&report, holds, &format!("r1 is recovered at {due}: {starts:?}"))
+        let (starts, counts) = (after(&report, 11.0, "EXEC start r1"), after(&report, 11.0, COUNTED));
+        let holds = matches!((&starts[..], &counts[..]), ([11.0..12.0], [15.9..18.0, ..]));
+        must(&report, holds, &format!("r1 starts once, and is counted then: {starts:?} {counts:?}"))
     }
-    check(scenario, "IncompleteRestartReported");
+    check(scenario, "RestartedCrashCounted");
 }
 
 #[test]
-fn a_move_does_not_wait_for_a_restart_that_hangs() {
+fn a_start_in_place_that_times_out_is_not_repeated() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = recovering(seed, 7000, 6000);
+        // A failure that is reported meanwhile, as by a health check, makes the cluster order a stop.
+        if seed.is_multiple_of(2) {
+            plan.inject(8000, "a failure is reported", |world| {
+                let (name, value) =
+                    (format!("{}r1", rhapsody_protocol::REPORT_FAILURE), Some("1".to_owned()));
+                world
+                    .request(host(world), Request::SetAttribute { node: None, name, value, dampen_ms: None });
+            });
+        }
+        let report = run(seed, plan, true);
+        let starts: Vec<_> =
+            seen(&report, "EXEC start r1").into_iter().filter(|(at, _)| (7.0..30.0).contains(at)).collect();
+        let holds = matches!(starts[..], [(7.0..8.0, home), (12.0..13.0, spare)] if spare != home);
+        must(&report, holds, &format!("r1 moves after the timeout: {starts:?}"))
+    }
+    check(scenario, "FailedStartInPlaceReported");
+}
+
+#[test]
+fn a_move_waits_for_a_recovery() {
+    for seed in seeds() {
+        let mut plan = recovering(seed, 7000, 4000);
+        plan.inject(7500, "standby", |world| standby(world, host(world), true));
+        let report = run(seed, plan, true);
+        let starts = after(&report, 7.0, "EXEC start r1");
+        let holds = matches!(starts[..], [_, 11.0..12.0]) && seen(&report, COUNTED).is_empty();
+        must(&report, holds, &format!("r1 moves when it has started: {starts:?}")).unwrap();
+    }
+}
+
+#[test]
+fn a_restart_that_fails_at_once_is_repeated_after_the_regular_monitor() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = crashing(seed, &[7000]);
-        plan.inject(6900, "starts hang", hang_starts);
-        plan.inject(7500, "standby", |world| {
-            world.broken_agents.clear();
-            standby(world, host(world), true);
+        plan.inject(6900, "starts fail", |world| {
+            let broken = Broken { action: "start", machine: None, defect: Defect::Fails, until: 8000 };
+            world.broken_agents.push(broken);
         });
         let report = run(seed, plan, true);
         let starts = after(&report, 7.0, "EXEC start r1");
-        let holds = matches!(starts[..], [_, 7.5..8.5]) && seen(&report, COUNTED).is_empty();
-        must(&report, holds, &format!("r1 moves at once, and nothing is counted: {starts:?}"))
+        let holds = matches!(starts[..], [7.0..8.0, 10.0..17.0]) && seen(&report, "r1#start_0").is_empty();
+        must(&report, holds, &format!("r1 is started again, and is not banned: {starts:?}"))
     }
-    check(scenario, "RestartCancelledByStop");
+    check(scenario, "IncompleteRestartReported");
 }

@@ -97,8 +97,12 @@ async fn look(ctx: &Ctx, view: Arc<View>) -> Done<Option<i64>> {
 
 /// Distinguishes the runs of a service on a node. It changes with a restart in place too.
 fn mark(view: &View, instance: &Instance) -> String {
-    let crash = view.attribute(instance.node, &format!("{CRASHED}{}", instance.id));
-    format!("{} {}", view.running_since(instance), crash.unwrap_or_default())
+    format!("{} {}", view.running_since(instance), crash(view, instance).unwrap_or_default())
+}
+
+/// The mark of a crash that the regular monitor has yet to count. The service may be down, or still recovering.
+fn crash<'a>(view: &'a View, instance: &Instance) -> Option<&'a str> {
+    view.attribute(instance.node, &format!("{CRASHED}{}", instance.id))
 }
 
 /// Applies the failures, starts and stops on this node to the records.
@@ -119,7 +123,9 @@ pub(super) fn follow(records: &mut Records, view: &View, here: &str) {
             record.failed_start = Some((failure.time, view.describe_failure(&failure)));
         }
     }
-    for id in failing_checks(view, here) {
+    let crashed =
+        view.instances().filter(|instance| instance.node == here && crash(view, instance).is_some());
+    for id in failing_checks(view, here).into_iter().chain(crashed.map(|instance| instance.id.to_owned())) {
         records.get_mut(&id).into_iter().for_each(Record::end_proof);
     }
     let running: BTreeMap<&str, i64> = view
@@ -166,6 +172,7 @@ pub(super) fn pending(records: &Records, view: &View, here: &str) -> Vec<Pending
     let is_watched = |instance: &Instance| {
         instance.node == here
             && !failing.contains(instance.id)
+            && crash(view, instance).is_none()
             && view.cluster.observed[instance.primitive].managed
             && view.is_monitored(instance)
     };

@@ -198,6 +198,16 @@ fn a_failed_start_stays_on_record_after_a_cleanup_until_the_service_starts_there
 }
 
 #[test]
+fn a_crash_ends_the_proof_before_a_monitor_has_counted_it() {
+    let mut node = Node::new();
+    node.prove();
+    let crashed = edited(&cluster(WEB, ""), |cib| set_transient(cib, "n1", "#crashed-web", "1000"));
+    recorder::follow(&mut node.records, &crashed, "n1");
+    assert!(matches!(node.proof(&Usage::default()), Proof::Ended(_)));
+    assert!(recorder::pending(&node.records, &crashed, "n1").is_empty());
+}
+
+#[test]
 fn a_check_that_is_down_proves_nothing() {
     let check = "<primitive id='c' class='ocf' provider='rhapsody' type='ServiceCheck'><meta_attributes id='cm'>\
                  <nvpair id='cc' name='container' value='web'/></meta_attributes></primitive>";
