@@ -196,16 +196,16 @@ impl Declaration {
 #[macro_export]
 macro_rules! commands {
     ($schemas:ident, $visibility:vis mod $module:ident;
-     $($id:ident $name:literal $permission:ident: $request:ty => $response:ty
+     $($(#[$attribute:meta])* $id:ident $name:literal $permission:ident: $request:ty => $response:ty
         { effect: $effect:ident $(, $key:ident $(: $value:expr)?)* };)*) => {
-        $(pub const $id: $crate::Call<$request, $response> = $crate::Call::new($name);)*
+        $($(#[$attribute])* pub const $id: $crate::Call<$request, $response> = $crate::Call::new($name);)*
         pub static $schemas: &[$crate::Schemas] = &[$($crate::Schemas::of($id)),*];
         $visibility mod $module {
             #[allow(unused_imports)]
             use $crate::{Claim, Waits::*};
             use $crate::{Declaration, Effect, Permission, Signature};
 
-            $(pub const $id: Declaration =
+            $($(#[$attribute])* pub const $id: Declaration =
                 Declaration::new(Signature::of(super::$id, Permission::$permission), Effect::$effect)
                     $(.$key($($value)?))*;)*
             #[allow(dead_code)]

@@ -1,7 +1,7 @@
 //! `node return`: ends a standby. The next node may be drained once this node's instances are back.
 
-use crate::drain::{active_drain, undo};
 use crate::consent::Consent;
+use crate::drain::{active_drain, undo};
 use crate::follow::{Pace, Progress, follow};
 use crate::gate::{self, Change, Step};
 use crate::preferences::{self, OF_DRAIN, Preference, Terms};

@@ -306,8 +306,10 @@ commands! {
         rolling::RehearsalRequest => Vec<rolling::RehearsedMove> { effect: Action, claims: Claim::Rehearsal };
     CLUSTER_REHEARSE "rhapsody.cluster.rehearse" Write:
         rolling::Rehearse => Vec<rolling::RehearsedMove> { effect: Action, waits: Idle, claims: Claim::Rehearsal };
+    #[doc(hidden)]
     CLUSTER_REHEARSAL_END "rhapsody.cluster.rehearsal_end" Write:
         rolling::RehearsalEnd => () { effect: Action, waits: Idle };
+    #[doc(hidden)]
     CLUSTER_PLANNED_WAIT "rhapsody.cluster.planned_wait" Write:
         rolling::WaitOf => Option<String> { effect: Read, internal };
     CLUSTER_SURVEY_PART "rhapsody.cluster.survey_part" Superuser:

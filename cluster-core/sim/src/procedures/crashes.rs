@@ -86,6 +86,10 @@ pub fn run(seed: u64, bug: Option<&'static str>, log: bool) -> (Report, Option<S
         plan.extra_resources = plan.extra_resources.replace(&set, &format!("{set}{threshold}"));
     }
     let database = Database::new(plan.nodes, rng.percent(50));
+    if database.leaves_gaps {
+        let of_type = |agent| format!(r#"id="{PROMOTABLE}" class="ocf" provider="heartbeat" type="{agent}""#);
+        plan.extra_resources = plan.extra_resources.replace(&of_type("Dummy"), &of_type("mysql"));
+    }
     let crashes = Crashes { after_effects: Some(rng.below(effects)), ..Crashes::default() };
     let fault = (if rng.percent(30) { rng.below(effects) } else { u64::MAX }, *rng.pick(&FAULTS));
 

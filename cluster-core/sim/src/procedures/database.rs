@@ -6,8 +6,8 @@ use super::site::Site;
 use crate::machine::{Machine, node_name};
 use crate::topics::arrangements::{CRASHED, PROMOTABLE, PROMOTED, PROMOTION_SCORE, replica_score};
 use crate::world::World;
-use rhapsody_cib::Cib;
-use rhapsody_procedures::{Comparison, View, records};
+use rhapsody_cib::{Cib, nvpair};
+use rhapsody_procedures::{Comparison, View, gaps, records};
 use rhapsody_protocol::Request;
 use std::collections::BTreeSet;
 
@@ -32,6 +32,10 @@ pub struct Database {
     promoted_at: u64,
     /// A failure has ended the last primary, or has happened since its demotion.
     has_failed: bool,
+    /// When the running promotion has last tried to store its position.
+    announced_at: Option<u64>,
+    /// The value that it stores, until a node has it.
+    announcement: Option<String>,
 }
 
 #[derive(Default)]
@@ -72,6 +76,8 @@ impl Database {
             last_primary: None,
             promoted_at: 0,
             has_failed: false,
+            announced_at: None,
+            announcement: None,
         }
     }
 
@@ -115,6 +121,7 @@ impl Database {
     pub fn advance(site: &mut Site) {
         let Some(mut database) = site.database.take() else { return };
         database.note_failures(&site.world);
+        database.announce_promotion(&mut site.world);
         let primary = site.world.machines.iter().position(is_primary);
         if let Some(m) = primary.filter(|_| database.primary != primary) {
             database.promote(site, m);
@@ -142,6 +149,32 @@ impl Database {
         for (instance, machine) in self.instances.iter_mut().zip(&world.machines) {
             self.has_failed |= instance.was_up && !machine.powered;
             instance.was_up = machine.is_up();
+        }
+    }
+
+    /// The agent `mysql` stores each promotion in a cluster property.
+    fn announce_promotion(&mut self, world: &mut World) {
+        let is_promoting =
+            |machine: &Machine| is_running(machine, "promote") && machine.active.contains(PROMOTED);
+        match world.machines.iter().position(is_promoting).filter(|_| self.leaves_gaps) {
+            Some(m) if self.announced_at.is_none() => {
+                self.announcement = Some(format!("n{}|binlog|{}", m + 1, world.now));
+                self.announced_at = Some(0);
+            }
+            None if self.announcement.is_none() => self.announced_at = None,
+            _ => {}
+        }
+        let (Some(value), Some(m)) = (self.announcement.clone(), world.first_quorate()) else { return };
+        let name = format!("{PROMOTABLE}{}", gaps::PROMOTION_SUFFIX);
+        if world.machines[m].node().is_some_and(|node| node.configuration().property(&name) == Some(&value)) {
+            self.announcement = None;
+        } else if self.announced_at.is_some_and(|at| world.now >= at + WRITE_INTERVAL_MS) {
+            self.announced_at = Some(world.now);
+            world.change(m, |cib| {
+                let crm_config = cib.crm_config_mut();
+                let properties = nvpair::block_mut(cib, crm_config, "cluster_property_set");
+                nvpair::set(cib, properties, &name, &value);
+            });
         }
     }
 

@@ -11,7 +11,7 @@ use rhapsody_node::Input;
 use rhapsody_procedures::files::{Action, Entry, Nodes, Order, Outcome, Reply};
 use rhapsody_procedures::records::restored::{self, Seen};
 use rhapsody_procedures::runner::{Cluster, Files, Inhibitors, Lock, Machine, Pending, Process, Survey};
-use rhapsody_procedures::{Answer, Comparison, Ctx, Done, Listener, Runner, Stop, TICK, View, Watch};
+use rhapsody_procedures::{Answer, Comparison, Ctx, Done, Listener, Runner, Stop, TICK, View, Watch, gaps};
 use rhapsody_protocol::{ConfigVersion, CoreError, FenceEvent, Request, Response};
 use rhapsody_readiness::Finding;
 use rhapsody_scheduler::config::Agent;
@@ -122,6 +122,23 @@ impl Pcsd {
                     watch.while_running(&self, Some((admin_epoch, epoch))).await
                 }
                 None => watch.while_stopped(&self),
+            }
+        }
+    }
+
+    /// Keeps the history of the replicas, as pcsd does for the agent `mysql`.
+    pub async fn record_gaps(self) {
+        let mut seen = None;
+        loop {
+            self.pause(TICK / 2).await;
+            let version = with(|site| site.world.machines[self.m].node().map(|node| node.cib_key()));
+            if std::mem::replace(&mut seen, version) != version
+                && let Some(view) =
+                    with(|site| site.view(self.m)).filter(|view| view.is_online(&node_name(self.m)))
+                && let Some(new) = gaps::update(&view)
+                && !matches!(submit(self.m, &view.cib, &new).await, Some(Response::Applied { .. }))
+            {
+                seen = None;
             }
         }
     }

@@ -187,7 +187,11 @@ impl Site {
             } else if host.boot.is_none() && machine.powered && now >= host.starts_at {
                 host.boot = Some(machine.boot);
                 let pcsd = Pcsd::new(m, host.generation, None);
+                let recorder = Pcsd::new(m, host.generation, None);
                 self.spawn(m, Box::pin(pcsd.watch()));
+                if self.database.as_ref().is_some_and(|database| database.leaves_gaps) {
+                    self.spawn(m, Box::pin(recorder.record_gaps()));
+                }
             }
         }
     }
