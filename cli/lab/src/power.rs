@@ -74,8 +74,7 @@ fn cut_power(dir: &Dir, mut state: State, node: &str) -> Result<u64> {
     let link_result = net::set_link(&state, node, false);
     let link_down_us = monotonic_us();
     init.signal(Signal::KILL);
-    process::visitors(init).into_iter().for_each(|nsenter| nsenter.signal(Signal::KILL));
-    if !init.wait_dead(KILL_TIMEOUT) {
+    if !await_exit(init) {
         bail!("node {node} still has processes {} s after its power was cut", KILL_TIMEOUT.as_secs());
     }
     link_result?;
@@ -83,6 +82,16 @@ fn cut_power(dir: &Dir, mut state: State, node: &str) -> Result<u64> {
     record_power_off(dir, &mut state, node)?;
     firewall::apply(&state)?;
     Ok(link_down_us)
+}
+
+/// Waits for a killed PID 1, which cannot exit until the child of each `nsenter` is reaped. A stopped `nsenter` is therefore
+/// continued. If it were killed, its child would be left to the host's init, which may reap late or never.
+fn await_exit(init: Process) -> bool {
+    const ROUNDS: u32 = 50;
+    (0..ROUNDS).any(|_| {
+        process::visitors(init).into_iter().for_each(|nsenter| nsenter.signal(Signal::CONT));
+        init.wait_dead(KILL_TIMEOUT / ROUNDS)
+    })
 }
 
 fn record_power_off(dir: &Dir, state: &mut State, node: &str) -> Result<()> {

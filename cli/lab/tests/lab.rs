@@ -113,6 +113,28 @@ fn up_succeeds_with_a_closed_stdout() {
 
 #[test]
 #[ignore = "needs root with namespaces: make test-system"]
+fn a_power_cut_does_not_depend_on_the_init_of_the_host() {
+    // It adopts the orphans of its command (PR_SET_CHILD_SUBREAPER), and never reaps them.
+    const IDLE_INIT: &str = "import ctypes, subprocess, sys, time\n\
+                             ctypes.CDLL(None).prctl(36, 1, 0, 0, 0)\n\
+                             subprocess.Popen(sys.argv[1:])\n\
+                             time.sleep(60)";
+    let Some(lab) = lab("a_power_cut_does_not_depend_on_the_init_of_the_host", 1) else {
+        return;
+    };
+    let enter = lab.command("n1").unwrap();
+    let mut init = std::process::Command::new("python3");
+    init.args(["-c", IDLE_INIT]).arg(enter.get_program()).args(enter.get_args());
+    let mut init = init.args(["sh", "-c", "touch /run/entered; sleep 60"]).spawn().unwrap();
+    run(&lab, "n1", "timeout 30 sh -c 'until [ -e /run/entered ]; do sleep 0.1; done'");
+    let result = lab.crash("n1");
+    init.kill().unwrap();
+    init.wait().unwrap();
+    result.unwrap();
+}
+
+#[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn a_power_cut_keeps_the_disk_and_nothing_else() {
     let Some(lab) = lab("a_power_cut_keeps_the_disk_and_nothing_else", 2) else {
         return;
