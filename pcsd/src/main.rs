@@ -166,6 +166,7 @@ fn start_background_tasks(app: &Arc<App>) {
     tokio::spawn(commands::readiness::monitor::run(app.clone()));
     tokio::spawn(commands::readiness::spares::runs::recorder::run(app.clone()));
     tokio::spawn(commands::alerts::watch::run(app.clone()));
+    tokio::spawn(commands::fence_loops::run(app.clone()));
     tokio::spawn(commands::rolling::watch(app.clone()));
     tokio::spawn(commands::resource::retry::run(app.clone()));
     commands::resource::undo_log::recover(app);

@@ -108,6 +108,7 @@ test_paf_primary() {
   ! says old-promotion-score n1 rhapsody cluster check || fail "a warning for a cluster that is not enabled at boot"
   ok n1 rhapsody cluster enable --all
   expect 'old-promotion-score@postgres' n1 rhapsody cluster check
+  expect 'fenced-at-boot@postgres' n1 rhapsody cluster check
   boot=$(boot_of n1) before=$(timeline)
   on n1 systemctl reboot
   await on n1 grep -v "$boot" /proc/sys/kernel/random/boot_id

@@ -46,8 +46,10 @@ impl Alert {
 
     /// Whether the alert is to be sent: pcsd's always are, and the engine's only with `events=all`.
     fn is_selected(&self) -> bool {
-        matches!(self.event_field("kind"), "failover" | "service" | "readiness" | "maintenance" | "test")
-            || self.option("events").is_some_and(|events| events.eq_ignore_ascii_case("all"))
+        matches!(
+            self.event_field("kind"),
+            "failover" | "service" | "readiness" | "maintenance" | "fencing-loop" | "test"
+        ) || self.option("events").is_some_and(|events| events.eq_ignore_ascii_case("all"))
     }
 
     /// The message for a human reader.

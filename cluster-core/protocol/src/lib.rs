@@ -293,7 +293,7 @@ pub struct FenceEvent {
     pub delegate: Option<String>,
     /// When it ended, in seconds since 1970.
     pub completed: Option<i64>,
-    /// Why it failed.
+    /// Why it failed, or else why it was ordered.
     pub reason: Option<String>,
 }
 

@@ -1,4 +1,5 @@
 //! Formats the journal as a log: one short line for an event, in whole sentences.
+//! Hidden items are for our other crates, and can change.
 //!
 //! The journal (`rhapsody_protocol::Event`) has every step with its fields, and most matter only for debugging.
 //! [`Story`] picks those that an operator needs. The system's journal, the `logfile` of corosync.conf and
@@ -88,9 +89,6 @@ impl Story {
             }
             data => Vec::from_iter(self.single_line(data, &event.text)),
         };
-        // A failover's end is logged only at the end of a transition, because only that event gives its true time. One
-        // that has timed out is therefore discarded first, so that `observe` does not return it.
-        self.failovers.expire(event.wall_ms);
         for failover in self.failovers.observe(event) {
             match failover.duration_ms {
                 // The failover begins with this event.
@@ -100,6 +98,10 @@ impl Story {
                 }
                 Some(_) if ends_transition => {
                     lines.push(failover_end_line(self.last_failover.insert(failover)))
+                }
+                // No event has marked its end, so this line comes late, and before those of the present event.
+                Some(_) if failover.outage_ms().is_some() => {
+                    lines.insert(0, failover_end_line(self.last_failover.insert(failover)))
                 }
                 Some(_) => {}
             }
@@ -277,7 +279,9 @@ fn failover_end_line(failover: &Failover) -> Line {
     let locations = failover.places();
     if failover.not_recovered.is_empty() {
         let running = if locations.is_empty() { locations } else { format!(": {locations}") };
-        return line(Priority::Notice, format!("Fail-over is complete after {duration}{running}."));
+        let outage = failover.outage_ms().filter(|ms| Some(*ms) > failover.duration_ms);
+        let outage = outage.map(|ms| format!(" The outage lasted {}.", seconds(ms))).unwrap_or_default();
+        return line(Priority::Notice, format!("Fail-over is complete after {duration}{running}.{outage}"));
     }
     let missing = Vec::from_iter(failover.not_recovered.iter().map(String::as_str)).join(", ");
     let running = if locations.is_empty() { locations } else { format!("; running: {locations}") };

@@ -76,6 +76,7 @@ fn warning_problem(context: &Context, cluster: Cluster, warning: &Warning) -> Op
         "NOT_READY" | "NOT_PROVEN" => return None,
         HIDDEN_BY_ACLS => Problem::new(Tone::Idle, text, html! {}),
         NO_QUORUM => quorum_problem(context, cluster, &text),
+        "FENCING_REPEATS" => Problem::new(Tone::Bad, text, log_link()),
         "NO_STONITH" => {
             Problem::new(Tone::Bad, "No resource starts until the cluster has a fence device.", add_device())
         }

@@ -1,8 +1,9 @@
 //! `stonith history`. The core keeps the history for the whole cluster.
 
-use super::{Ctx, Done, cluster};
+use super::{Ctx, Done, cluster, fence_loops};
 use rhapsody_api::core::{Event, EventData, FenceEvent};
 use rhapsody_api::messages;
+use rhapsody_cib::{Cib, acl, secrets};
 use rhapsody_host::fence_marks::FenceMarks;
 use rhapsody_rest::Nothing;
 use rhapsody_rest::fencing::{CleanHistory, ForgetHistory};
@@ -12,7 +13,17 @@ use std::collections::BTreeSet;
 const SKEW_S: u64 = 30;
 
 pub async fn show(ctx: &Ctx, _: Nothing) -> Done<Vec<FenceEvent>> {
-    ctx.app.engine().fence_history().await.map_err(|error| cluster::refused(ctx, &error))
+    let mut history =
+        ctx.app.engine().fence_history().await.map_err(|error| cluster::refused(ctx, &error))?;
+    if history.iter().any(|event| event.reason.is_none())
+        && let Ok(snapshot) = ctx.app.engine().snapshot().await
+        && let Ok(mut cib) = Cib::parse(&snapshot.cib)
+        // The reasons come from the journal, which ACLs do not filter.
+        && (ctx.user.is_superuser() || !acl::enabled(&cib))
+    {
+        fence_loops::add_reasons(&ctx.app, &mut history, &secrets::hide(&mut cib));
+    }
+    Ok(history)
 }
 
 /// Removes the entries of one node, or of all.

@@ -21,6 +21,7 @@ mod core;
 mod dr;
 pub mod engine;
 mod fence_history;
+pub mod fence_loops;
 mod fence_test;
 mod handlers;
 pub mod hosts;

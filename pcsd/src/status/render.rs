@@ -73,6 +73,7 @@ impl Inputs {
         let whole = Cib::parse(&self.snapshot.cib)
             .map_err(|error| EngineError::Failed(format!("the live CIB cannot be read: {error}")))?;
         let element_count = acl_filter::count_elements(&whole);
+        let fence_loops = commands::fence_loops::warnings(app, &whole);
         let is_for_all = !acl::enabled(&whole) && !secrets::of_nodes(&whole);
         let cib = if is_for_all { whole } else { visible_part(app, user, whole)? };
 
@@ -81,6 +82,7 @@ impl Inputs {
             status.seen_in_part();
         } else {
             status.warnings.extend(super::absent_nodes::warnings(app, &cib));
+            status.warnings.extend(fence_loops);
             // The path of a secret names its resource.
             status.warnings.extend(crate::state_files::warnings(app));
             status.warnings.extend(self.readiness_warning.take());

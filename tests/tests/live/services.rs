@@ -208,6 +208,45 @@ fn a_power_cut_is_one_message(engine: &str) {
     std::fs::remove_file(file).unwrap();
 }
 
+/// Starts a receiver of webhooks on the client. Returns the command that prints its messages there.
+fn receive_messages(c: &Cluster) -> String {
+    let file = c.temp("messages").display().to_string();
+    c.ok(
+        "client",
+        &format!(": > {file}; setsid timeout 900 /usr/bin/python3 -c '{RECEIVER}' {file} > /dev/null 2>&1 &"),
+    );
+    c.ok("n1", "rhapsody alert create id=chat path=/usr/lib/rhapsody/alerts/webhook");
+    c.ok("n1", "rhapsody alert recipient add chat id=room value=http://10.77.0.250:8000/hook/key");
+    format!("cat {file}")
+}
+
+fn a_failed_deployment_has_the_outage_of_its_client(engine: &str) {
+    let Some(c) = cluster("deploy", engine) else { return };
+    let messages = receive_messages(&c);
+    let home = create_shop(&c);
+    let spare = c.other_than(&[&home]);
+    c.ok("n1", "rhapsody resource update shop start_timeout=20s --wait=120");
+    c.ok(&spare, "echo broken > /srv/shop/health");
+    let client = c.spawn(
+        "client",
+        &format!(
+            "works() {{ curl -fs -m 1 http://{VIP}:8080/health | grep -q fine; }}; while works; do sleep 0.2; done; \
+             began=$(date +%s); for _ in $(seq 600); do works && break; sleep 0.2; done; echo $(($(date +%s) - began))"
+        ),
+    );
+    c.on("n1", &format!("rhapsody resource move shop {spare}"));
+    let seen_s: f64 =
+        String::from_utf8_lossy(&client.wait_with_output().unwrap().stdout).trim().parse().unwrap();
+    let reported_s: f64 =
+        rhapsody_tests::until("the message about the return", Duration::from_secs(90), || {
+            let text = c.ok("client", &messages);
+            let after = text.split_once(" after ").and_then(|(_, rest)| rest.split(' ').next()?.parse().ok());
+            after.ok_or(text)
+        });
+    assert!(seen_s > 20.0 && (reported_s - seen_s).abs() < 8.0, "{seen_s} s: {}", c.ok("client", &messages));
+    std::fs::remove_file(c.temp("messages")).unwrap();
+}
+
 macro_rules! on_both_engines {
     ($($test:ident),*) => {$(
         mod $test {
@@ -226,7 +265,13 @@ macro_rules! on_both_engines {
     )*};
 }
 
-on_both_engines!(a_check_recovers_a_hung_service, a_check_steers_an_address, a_power_cut_is_one_message);
+on_both_engines!(
+    a_check_recovers_a_hung_service,
+    a_check_steers_an_address,
+    a_power_cut_is_one_message,
+    a_failed_deployment_has_the_outage_of_its_client
+);
 
 mod copies;
+mod fence_loops;
 mod outages;

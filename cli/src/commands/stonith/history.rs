@@ -4,7 +4,7 @@ use crate::Done;
 use crate::commands::{no_arguments, usage};
 use crate::context::Context;
 use crate::failure::Failure;
-use rhapsody_api::core::FenceEvent;
+use rhapsody_api::core::{FenceEvent, FenceState};
 use rhapsody_rest as rest;
 use rhapsody_rest::Nothing;
 use rhapsody_rest::fencing::CleanHistory;
@@ -16,7 +16,13 @@ pub fn show(context: &mut Context, words: &[String]) -> Done {
     let selected: Vec<&FenceEvent> =
         history.iter().filter(|event| node.is_none_or(|node| node == event.target)).collect();
     for event in &selected {
-        context.line(FenceWords { technical: true, last: false }.tell(event, &history));
+        let mut line = FenceWords { technical: true, last: false }.tell(event, &history);
+        // Scripts read the output of pcs, which has no reason.
+        if let Some(reason) = event.reason.as_ref().filter(|_| !crate::version::is_called_pcs()) {
+            let label = if event.state == FenceState::Failed { "error" } else { "reason" };
+            line += &format!(", {label}='{}'", rhapsody_text::printable::line(reason));
+        }
+        context.line(line);
     }
     context.line(fencings_found(selected.len()));
     Ok(())

@@ -4,14 +4,37 @@ use super::operation::FenceOperation;
 use super::{Context, Fencer, Reads};
 use crate::NodeId;
 use crate::fencing::wire::{Call, FenceAction};
+use crate::ocf::{ExecStatus, LAST_FAILURE_SLOT};
 use crate::replica::entry::Entry;
 use crate::replica::fencings::Key;
+use crate::resources::base;
 use rhapsody_protocol::{EventData, FenceEvent, FenceState};
 
 /// The names of clients and delegates, as Pacemaker's history shows them.
 const CLIENT_CLUSTER: &str = "rhapsody-core";
 const CLIENT_ADMIN: &str = "stonith_admin";
 const DELEGATE_MANUAL: &str = "a human";
+/// The history is part of every view change, so an agent's words are cut to this length.
+const REASON_CHARS_MAX: usize = 200;
+
+impl Reads<'_> {
+    /// Adds the failed operation and the agent's words to the scheduler's reason, if that blames a resource. The fencing
+    /// erases both from the status.
+    pub(super) fn explain(&self, target: &str, reason: &str) -> String {
+        let with_failure = || {
+            let id = reason.strip_suffix(" failed there")?;
+            let histories = &self.state_of(self.id_of(target)?)?.resources;
+            let failure = histories.get(id).or(histories.get(base(id)))?.ops.get(LAST_FAILURE_SLOT)?;
+            let words = match failure.exit_reason.trim_end_matches('.') {
+                _ if failure.status == ExecStatus::Timeout => "timed out".to_owned(),
+                "" => format!("exit code {}", failure.rc),
+                words => words.chars().take(REASON_CHARS_MAX).collect(),
+            };
+            Some(format!("the {} of {} has failed there ({words})", failure.task, base(id)))
+        };
+        with_failure().unwrap_or_else(|| reason.to_owned())
+    }
+}
 
 impl Fencer {
     /// Records a pending operation, and returns its number. `requested_on` is the client's node; `None` for a
@@ -22,6 +45,7 @@ impl Fencer {
         target: &str,
         action: &str,
         requested_on: Option<NodeId>,
+        reason: Option<&str>,
     ) -> u64 {
         let number = self.next_id(cx.config.incarnation);
         let event = FenceEvent {
@@ -29,6 +53,7 @@ impl Fencer {
             action: action.to_owned(),
             client: if requested_on.is_some() { CLIENT_ADMIN } else { CLIENT_CLUSTER }.to_owned(),
             origin: cx.name(requested_on.unwrap_or(cx.me())),
+            reason: reason.map(str::to_owned),
             ..FenceEvent::default()
         };
         self.publish(cx, number, Some(event));
@@ -62,7 +87,7 @@ impl Fencer {
 
     /// The delegate records an operation whose owner is gone, usually because it was the target.
     pub(super) fn record_for_owner(&mut self, cx: &mut Context, call: &Call, took_ms: u64) {
-        let number = self.record_start(cx, &call.target, call.action.as_str(), None);
+        let number = self.record_start(cx, &call.target, call.action.as_str(), None, None);
         self.record_success(cx, number, cx.me());
         self.log_success(cx, &call.target, call.action, &call.device, took_ms);
     }
@@ -83,7 +108,8 @@ impl Fencer {
 
     /// Records an administrator's confirmation that the target is down.
     pub fn record_confirmation(&mut self, cx: &mut Context, target: &str, requested_on: NodeId) {
-        let number = self.record_start(cx, target, FenceAction::Off.as_str(), Some(requested_on));
+        let reason = Some("an administrator has confirmed that the node is down");
+        let number = self.record_start(cx, target, FenceAction::Off.as_str(), Some(requested_on), reason);
         self.record_end(cx, number, |event| FenceEvent {
             state: FenceState::Success,
             delegate: Some(DELEGATE_MANUAL.to_owned()),

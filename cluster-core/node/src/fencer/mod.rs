@@ -171,7 +171,8 @@ impl Fencer {
         let Some(target) = transition_action.node.clone() else { return };
         let action = FenceAction::of(transition_action);
         let mut order = FenceOrder { for_transition: true, ..FenceOrder::new(&target, action) };
-        order.reason = transition_action.reason.clone().unwrap_or_else(|| "the cluster needs it".to_owned());
+        order.reason =
+            cx.explain(&target, transition_action.reason.as_deref().unwrap_or("the cluster needs it"));
         if action == FenceAction::On {
             for (name, meta) in DIGESTS {
                 let value = transition_action.meta(meta).filter(|digests| !digests.is_empty());

@@ -24,7 +24,7 @@ pub(super) struct FenceOrder {
     pub origin: Option<Origin>,
     /// The delay before the first device is used.
     pub wait_ms: u64,
-    /// The reason, for the log.
+    /// The reason, for the log and the history.
     pub reason: String,
     /// The attributes to set on the target after unfencing.
     pub attributes: Vec<(String, Option<String>)>,
@@ -194,7 +194,8 @@ impl Fencer {
         self.begun += 1;
         log_start(cx, &order);
         let client_node = order.origin.as_ref().map(|origin| origin.node);
-        let number = self.record_start(cx, &order.target, order.action.as_str(), client_node);
+        let number =
+            self.record_start(cx, &order.target, order.action.as_str(), client_node, Some(&order.reason));
         self.operations.push(FenceOperation {
             number,
             target_was_lost: member_incarnation.is_none(),

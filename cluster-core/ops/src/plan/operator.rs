@@ -39,9 +39,15 @@ impl fmt::Display for LeftOut {
     }
 }
 
+/// The beginning of the id of a ban by which pcsd has ended the repeated fencing of a node.
+#[doc(hidden)]
+pub const FENCING_BAN_PREFIX: &str = "fencing-ban-";
+
 /// Whether the id is that of a location constraint of a ban, a move or a running command.
 pub fn is_temporary_constraint(id: &str) -> bool {
-    move_constraints::is_ban_or_preference(id) || rhapsody_cib::ids::for_now_by(id).is_some()
+    move_constraints::is_ban_or_preference(id)
+        || id.starts_with(FENCING_BAN_PREFIX)
+        || rhapsody_cib::ids::for_now_by(id).is_some()
 }
 
 /// Whether the id is that of a property set in which agents record their state, such as `redis_replication`.

@@ -1,14 +1,17 @@
 //! Finds failovers in a node's events, and times their phases. The log, the CLI, the API and the console all use it.
 //!
-//! A failover begins when a node is lost, when a recurring monitor fails, or when a transition follows an attribute
-//! that bans resources from its node. A crash that was already repaired by a restart in place begins none.
+//! A failover begins when a node is lost, when a recurring monitor fails, when a resource that was just stopped fails to
+//! start, or when a transition follows an attribute that bans resources from its node.
+//! A crash that was already repaired by a restart in place begins none.
 //!
 //! A cause that arises during a failover is a part of it. A failover ends with the transition that completes it. If
-//! there is none, it ends when the cluster has stopped working on it.
+//! there is none, it ends when the cluster has stopped working on it, or when the lost node returns. Its time ends with
+//! its last recovery, so it is the record of the outage.
 
 mod failing_checks;
 mod open;
 mod relapse;
+mod stops;
 #[cfg(test)]
 mod tests;
 mod tracker;
@@ -35,7 +38,7 @@ pub struct Failover {
     /// The rule expression that bans resources from the node.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub threshold: Option<String>,
-    /// Milliseconds since 1970: the lost node's last message, or when the failure was noticed.
+    /// Milliseconds since 1970: the lost node's last message, the stop before a failed start, or when the failure was noticed.
     pub started_ms: u64,
     /// When the health check that caused it began to fail, if that was before `started_ms`.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -108,6 +111,19 @@ impl Failover {
     /// When it ended, in milliseconds since 1970.
     pub fn ended_ms(&self) -> Option<u64> {
         Some(self.started_ms.saturating_add(self.duration_ms?))
+    }
+
+    /// When the outage began. A health check fails several times before the cluster reacts.
+    #[doc(hidden)]
+    pub fn outage_began_ms(&self) -> u64 {
+        self.first_failed_check_ms.unwrap_or(self.started_ms)
+    }
+
+    /// For how long the recovered resources were down; `None` while it is in progress, or if there are none.
+    #[doc(hidden)]
+    pub fn outage_ms(&self) -> Option<u64> {
+        let ended_ms = self.ended_ms().filter(|_| !self.recovered.is_empty())?;
+        Some(ended_ms.saturating_sub(self.outage_began_ms()))
     }
 
     /// Where the resources run now, such as "vip on n2, db promoted on n3".

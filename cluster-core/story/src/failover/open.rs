@@ -36,6 +36,8 @@ pub(super) struct OpenFailover {
     /// The resources that failed or were stopped; starts of other resources do not count as recovery. `None` once a
     /// node is lost, because the events do not say what ran there.
     affected: Option<BTreeSet<String>>,
+    /// When the last resource was recovered.
+    recovered_ms: Option<u64>,
 }
 
 /// The result of an operation that changes a resource's role.
@@ -56,6 +58,7 @@ impl OpenFailover {
             operations: BTreeSet::new(),
             unclean: BTreeSet::new(),
             affected: Some(BTreeSet::new()),
+            recovered_ms: None,
         }
     }
 
@@ -87,6 +90,33 @@ impl OpenFailover {
         !self.in_transition
             && self.operations.is_empty()
             && now_ms.saturating_sub(self.last_event_ms) >= REACTION_MS
+    }
+
+    /// Whether the event is the return of the lost node after the recovery. What happens on it then is another matter.
+    pub fn is_ended_by_return(&self, data: &EventData) -> bool {
+        let EventData::ViewInstalled { members, before: Some(before), .. } = data else { return false };
+        let node = &self.failover.node;
+        members.contains(node) && !before.contains(node) && self.is_recovered() && self.operations.is_empty()
+    }
+
+    fn is_recovered(&self) -> bool {
+        !self.failover.recovered.is_empty() && self.failover.not_recovered.is_empty()
+    }
+
+    /// The final record. If all is recovered, the later work of the cluster is no part of the outage.
+    pub fn end(self) -> Failover {
+        let recovered_ms = self.recovered_ms.filter(|_| self.is_recovered());
+        let mut failover = self.failover;
+        if let Some(length_ms) = recovered_ms.map(|ms| ms.saturating_sub(failover.started_ms)) {
+            let last = failover.phases.iter().position(|phase| {
+                phase.name == "recovery" && phase.start_ms + phase.duration_ms >= length_ms
+            });
+            failover.phases.truncate(last.map_or(usize::MAX, |index| index + 1));
+            if let Some(last) = failover.phases.last_mut() {
+                last.duration_ms = last.duration_ms.min(length_ms.saturating_sub(last.start_ms));
+            }
+        }
+        Failover { duration_ms: Some(failover.elapsed_ms()), ..failover }
     }
 
     pub fn has_transition(&self) -> bool {
@@ -154,18 +184,26 @@ impl OpenFailover {
         if !self.is_affected(&result.resource) {
             return;
         }
-        self.failover.extend_phase("recovery", now_ms);
+        // The failed start that has begun the failover is no part of its recovery.
+        if self.has_transition || !result.failed {
+            self.failover.extend_phase("recovery", now_ms);
+        }
         if brings_up(&result.operation) {
-            self.record_activation(result);
+            self.record_activation(result, now_ms);
         } else if result.operation == "stop" {
             self.record_stop(result);
         }
     }
 
     /// Records the result of a start, a promotion or an incoming migration.
-    fn record_activation(&mut self, result: OperationResult) {
+    fn record_activation(&mut self, result: OperationResult, now_ms: u64) {
         let OperationResult { node, resource, operation, failed } = result;
         let failover = &mut self.failover;
+        // Another instance must not hide the node of the promoted one, and its result is no part of the outage.
+        if operation != "promote" && failover.promoted.contains(&resource) {
+            failover.not_recovered.remove(without_instance(&resource));
+            return;
+        }
         if failed {
             failover.not_recovered.insert(without_instance(&resource).to_owned());
             return;
@@ -173,11 +211,9 @@ impl OpenFailover {
         failover.not_recovered.remove(without_instance(&resource));
         if operation == "promote" {
             failover.promoted.insert(resource.clone());
-            failover.recovered.insert(resource, node);
-        } else if !failover.promoted.contains(&resource) {
-            // The start of another instance must not hide the node of the promoted one.
-            failover.recovered.insert(resource, node);
         }
+        failover.recovered.insert(resource, node);
+        self.recovered_ms = Some(now_ms);
     }
 
     fn record_stop(&mut self, result: OperationResult) {

@@ -263,3 +263,66 @@ fn a_failover_knows_the_first_failure_in_a_row_of_its_check() {
     assert_eq!(first_failure(&[(10, Some("2/3 a")), (20, Some("1/3 b"))]), Some(20));
     assert_eq!(first_failure(&[(10, Some("1/3 a")), (20, None)]), None);
 }
+
+fn started(resource: &str, operation: &str, node: &str) -> EventData {
+    let (node, resource, operation) = (node.into(), resource.into(), operation.into());
+    EventData::OperationStarted { node, resource, operation, interval_ms: Some(0), view: None }
+}
+
+#[test]
+fn a_failed_deployment_is_an_outage_from_its_stop() {
+    let (_, ended) = track([
+        (0, TRANSITION_START),
+        (1000, succeeded("check", "stop", "n1")),
+        (1100, succeeded("web", "stop", "n1")),
+        (2000, succeeded("web", "start", "n2")),
+        (2001, started("check", "start", "n2")),
+        (62_000, failed("check", "start", "n2")),
+        (62_010, TRANSITION_START),
+        (62_020, succeeded("check", "stop", "n2")),
+        (63_000, succeeded("web", "stop", "n2")),
+        (64_000, succeeded("web", "start", "n1")),
+        (64_001, started("check", "start", "n1")),
+        (79_000, succeeded("check", "start", "n1")),
+        (79_010, TRANSITION_END),
+    ]);
+    assert_eq!(
+        (ended[0].outage_ms(), recovered(&ended[0])),
+        (Some(78_000), vec!["check n1".into(), "web n1".into()])
+    );
+    let phases: Vec<_> = ended[0].phases.iter().map(|phase| phase.name).collect();
+    assert_eq!(phases, ["detection", "scheduling", "recovery"]);
+}
+
+#[test]
+fn a_failed_start_of_what_was_not_running_is_no_failover() {
+    let (stop, start) = (succeeded("web", "stop", "n1"), failed("web", "start", "n1"));
+    for events in [
+        vec![(0, start.clone()), (10, stop.clone()), (20, failed("web", "start", "n2"))],
+        vec![(0, stop.clone()), (10, TRANSITION_END), (20, start.clone())],
+        vec![(0, stop.clone()), (60_000, started("web", "start", "n1")), (60_010, start.clone())],
+    ] {
+        let (tracker, ended) = track(events);
+        assert!(tracker.current().is_none() && ended.is_empty());
+    }
+}
+
+#[test]
+fn the_further_fencing_of_a_returning_node_is_no_part_of_the_outage() {
+    let fenced = || EventData::Fenced { node: "n2".into() };
+    let (gone, back) = (|| view(&["n1", "n2"], &["n1"]), || view(&["n1"], &["n1", "n2"]));
+    // The node returns before the promotion, or only after it. No transition has an end.
+    let early = vec![(30_000, back()), (31_000, failed("db", "stop", "n2")), (31_010, TRANSITION_START)];
+    for early_return in [vec![], early] {
+        let first = [(0, gone()), (5, TRANSITION_START), (20_000, fenced())];
+        let rest = [
+            (53_000, succeeded("db", "promote", "n1")),
+            (60_000, fenced()),
+            (61_000, gone()),
+            (90_000, back()),
+            (91_000, failed("db", "stop", "n2")),
+        ];
+        let (_, ended) = track(first.into_iter().chain(early_return).chain(rest));
+        assert_eq!((ended[0].outage_ms(), ended[0].phases.last().unwrap().name), (Some(53_000), "recovery"));
+    }
+}

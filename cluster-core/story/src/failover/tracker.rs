@@ -2,6 +2,7 @@
 
 use super::failing_checks::FailingChecks;
 use super::open::OpenFailover;
+use super::stops::Stops;
 use super::{Failover, FailoverCause};
 use rhapsody_protocol::{Detection, Event, EventData};
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,6 +24,7 @@ pub struct Tracker {
     /// that runs nothing.
     crossed: Option<Failover>,
     failing_checks: FailingChecks,
+    stops: Stops,
 }
 
 #[derive(Debug)]
@@ -46,11 +48,12 @@ impl Tracker {
         let (data, now_ms) = (event.data(), event.wall_ms);
         let mut ended_or_begun = Vec::from_iter(self.expire(now_ms));
         self.failing_checks.observe(&data, now_ms);
-        let cause = self.track_cause(event, &data);
+        let cause = self.track_failed_start(event, &data).or_else(|| self.track_cause(event, &data));
         // Once the cluster has stopped working on a failover, the transitions that follow a new cause or a change of the
         // configuration are not part of it. It is ended here, so that their starts do not count as its recovery.
         let is_settled = self.open.as_ref().is_some_and(|open| open.is_settled(now_ms));
-        if is_settled && (cause.is_some() || changes_configuration(&data)) {
+        let is_over = self.open.as_ref().is_some_and(|open| open.is_ended_by_return(&data));
+        if is_over || (is_settled && (cause.is_some() || changes_configuration(&data))) {
             ended_or_begun.extend(self.end());
         }
         if let Some(cause) = cause {
@@ -90,8 +93,21 @@ impl Tracker {
     }
 
     fn end(&mut self) -> Option<Failover> {
-        let failover = self.open.take()?.failover;
-        Some(Failover { duration_ms: Some(failover.elapsed_ms()), ..failover })
+        Some(self.open.take()?.end())
+    }
+
+    /// Returns the failover that a failed start begins, if it leaves a resource down that was being moved or restarted.
+    fn track_failed_start(&mut self, event: &Event, data: &EventData) -> Option<Failover> {
+        let stopped_ms = self.stops.observe(data, event.wall_ms).filter(|_| self.open.is_none())?;
+        let EventData::OperationDone { node, resource, reason, .. } = data else { return None };
+        let mut failover = Failover {
+            resource: Some(resource.clone()),
+            started_ms: stopped_ms,
+            failure_reason: reason.clone().filter(|reason| !reason.is_empty()),
+            ..Failover::new(event, FailoverCause::ResourceFailed, node)
+        };
+        failover.extend_phase("detection", event.wall_ms);
+        Some(failover)
     }
 
     /// Updates the state that causes are derived from, and returns the failover that this event would begin.

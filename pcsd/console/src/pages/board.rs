@@ -169,6 +169,9 @@ fn empty_node(cluster: Cluster, node: &Node) -> Markup {
             @if let Some(seconds) = last_fencing.and_then(|event| event.completed) {
                 small { "Last fenced: " (time(seconds as u64)) }
             }
+            @if let Some(reason) = last_fencing.and_then(|event| event.reason.as_ref()) {
+                small { "Reason: " (reason) }
+            }
         }
     }
 }

@@ -71,6 +71,9 @@ pub fn timeline(context: &Context, failover: &Failover, detected_by: Option<&str
             Some(Detection::Timeout) => { p.muted { "It was silent until the timeout." } }
             _ => {}
         }
+        @if let Some(outage_ms) = failover.outage_ms().filter(|ms| Some(*ms) > failover.duration_ms) {
+            p.muted { "The outage lasted " (duration(outage_ms)) ", from the first failed check." }
+        }
         @if !failover.recovered.is_empty() { (recovered_resources(failover)) }
     }
 }

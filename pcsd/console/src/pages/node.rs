@@ -56,11 +56,12 @@ fn fencing_table(status: &Status, node: &str) -> Markup {
             tr {
                 td { @if let Some(seconds) = event.completed { (time(seconds as u64)) } }
                 td { (event.action) }
-                td { (event.state.as_str()) @if let Some(reason) = &event.reason { small { (reason) } } }
+                td { (event.state.as_str()) }
+                td { @if let Some(reason) = &event.reason { (reason) } }
             }
         }
     };
-    table("Fencing actions", &["Time", "Action", "Result"], rows)
+    table("Fencing actions", &["Time", "Action", "Result", "Reason"], rows)
 }
 
 /// Renders a node's addresses, with the state of each link as seen from the node that serves the console.

@@ -1,7 +1,7 @@
 //! Follows the outage of each service from its first failed check to its return, and words it.
 
 use super::services::{Cause, Services, State};
-use rhapsody_story::failover::STAY_UP_MS;
+use rhapsody_story::failover::{Failover, STAY_UP_MS};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,6 +9,8 @@ use std::collections::{BTreeMap, BTreeSet};
 const STEADY_MS: u64 = 15_000;
 /// A failed operation explains an outage unless it is this much older. The clocks of nodes may differ.
 const FAILURE_LEAD_MS: u64 = 30_000;
+/// A change of state is noticed within this time.
+const SAMPLING_MS: u64 = 10_000;
 /// A message describes at most this many services that are down, and as many that are back.
 const NAMED_MAX: usize = 5;
 
@@ -58,7 +60,7 @@ impl Outages {
         have_worked.retain(|id| !matches!(services.states.get(id), None | Some(State::Unwatched)));
         self.outages.retain(|id, outage| match services.states.get(id) {
             None => false,
-            Some(State::Up { .. }) => outage.is_announced,
+            Some(State::Up { .. }) => outage.is_announced || outage.was_long(now_ms),
             // Its cause would count as old if the outage began again after a maintenance.
             Some(State::Unwatched) => outage.is_announced || outage.cause.is_some(),
             Some(State::Doubtful | State::Down { .. }) => true,
@@ -91,13 +93,39 @@ impl Outages {
         self.services = services;
     }
 
-    /// Dates the outages that were noticed during a failover from its cause, which was earlier.
-    pub fn backdate(&mut self, began_ms: u64, is_affected: impl Fn(&str) -> bool) {
-        for (_, outage) in
-            self.outages.iter_mut().filter(|(id, outage)| !outage.is_announced && is_affected(id))
-        {
-            outage.since_ms = outage.since_ms.min(Some(began_ms));
-        }
+    /// Takes the times from the failover, which the log and the console show too. The states here are only sampled.
+    /// An outage that it has ended, and of which the recipients know nothing, is left to its message.
+    pub fn adopt(&mut self, failover: &Failover) {
+        let owners = &self.services.owners;
+        let failed = failover.resource.as_ref().and_then(|resource| owners.get(resource));
+        let recovered: BTreeSet<&String> =
+            failover.recovered.keys().filter_map(|id| owners.get(id)).collect();
+        self.outages.retain(|id, outage| {
+            if !outage.is_announced && failed.is_none_or(|service| service == id) {
+                outage.since_ms = outage.since_ms.min(Some(failover.outage_began_ms()));
+            }
+            let (Some(back_ms), Some(ended_ms), true) =
+                (outage.back_ms, failover.ended_ms(), recovered.contains(id))
+            else {
+                return true;
+            };
+            // A check may pass only long after its service has started.
+            if back_ms > ended_ms + SAMPLING_MS {
+                return true;
+            }
+            outage.back_ms = Some(back_ms.min(ended_ms));
+            outage.is_announced
+        });
+    }
+
+    /// Whether a service is down or in doubt, or a node has yet to be fenced.
+    pub fn has_trouble(&self) -> bool {
+        self.services.awaits_fencing
+            || self
+                .services
+                .states
+                .values()
+                .any(|state| matches!(state, State::Down { .. } | State::Doubtful))
     }
 
     /// Notes that a message has called this resource lost, so that the return of its service gets one too.
@@ -156,7 +184,13 @@ impl Outages {
                 |word: &str| duration_ms.map(|ms| format!(" {word} {}", duration(ms))).unwrap_or_default();
             match self.services.states.get(id) {
                 Some(State::Up { places }) => {
-                    back.push(format!("{id} is back on {places}{}", time("after")));
+                    let unknown_cause = outage.cause.as_ref().filter(|_| !outage.is_announced);
+                    let cause = unknown_cause.map(|cause| format!(". It was down: {}", cause.text));
+                    back.push(format!(
+                        "{id} is back on {places}{}{}",
+                        time("after"),
+                        cause.unwrap_or_default()
+                    ));
                     news.back.push(json!({"service": id, "duration_ms": duration_ms}));
                 }
                 Some(State::Down { is_running, .. })
@@ -190,6 +224,12 @@ impl Outages {
 }
 
 impl Outage {
+    /// Whether a fault has kept the service down for long enough to deserve a message, even if it showed only late.
+    fn was_long(&self, now_ms: u64) -> bool {
+        let back_ms = self.back_ms.unwrap_or(now_ms);
+        self.cause.is_some() && self.since_ms.is_some_and(|since_ms| back_ms >= since_ms + STEADY_MS)
+    }
+
     fn note_cause(&mut self, cause: Option<&Cause>, has_worked: bool, now_ms: u64) {
         let is_old = |cause: &Cause| {
             cause
@@ -274,6 +314,12 @@ pub mod tests {
             messages(states),
             ["140: shop is down for 30 s: broken", "190: shop is back on n1 after 70 s"]
         );
+    }
+
+    #[test]
+    fn a_long_outage_whose_cause_shows_late_is_reported_at_its_end() {
+        let states = [up(), down(""), down(""), down(""), down("broken"), up(), up(), up()];
+        assert_eq!(messages(states), ["160: shop is back on n1 after 40 s. It was down: broken"]);
     }
 
     #[test]

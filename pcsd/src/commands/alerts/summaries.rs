@@ -3,9 +3,10 @@
 use super::outages::{News, Outages};
 use super::programs::Message;
 use super::services::Services;
+use crate::commands::fence_loops::Notice;
 use rhapsody_story::failover::{Failover, STAY_UP_MS};
 use serde_json::{Value, json};
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 
 /// A failover that takes this long may be stuck, for example at fencing, and is reported before its end.
 const OVERDUE_MS: u64 = 60_000;
@@ -37,6 +38,8 @@ pub struct Summaries {
     differs_since_ms: Option<u64>,
     /// The messages about overdue maintenance that have been handled. It is `None` before the first configuration.
     overdue_maintenance: Option<Vec<String>>,
+    /// The keys of the fencing loops and bans that have been handled. It is `None` before the first configuration.
+    fence_loops: Option<BTreeSet<String>>,
     /// The times of the messages that count against [`BURST_MAX`].
     sent_ms: VecDeque<u64>,
     queued: Option<Queued>,
@@ -78,9 +81,16 @@ impl Summaries {
     /// is still to come.
     pub fn has_service_news(&self, pending: Option<&Failover>, now_ms: u64) -> bool {
         let is_stuck = |failover: &Failover| {
-            failover.duration_ms.is_none() && self.overdue_id.as_ref() == Some(&failover.id)
+            failover.duration_ms.is_none()
+                && self.overdue_id.as_ref() == Some(&failover.id)
+                && !self.lacks_only_its_end(failover)
         };
         pending.is_none_or(is_stuck) && self.outages.has_news(now_ms)
+    }
+
+    /// Whether all runs again, although no event has ended the failover yet. Its message follows when it times out.
+    fn lacks_only_its_end(&self, failover: &Failover) -> bool {
+        failover.duration_ms.is_none() && !failover.recovered.is_empty() && !self.outages.has_trouble()
     }
 
     /// Queues the message for an outage or a return.
@@ -96,16 +106,13 @@ impl Summaries {
             Some(_) => self.since_ms = failover.started_ms + 1,
             None => self.overdue_id = Some(failover.id.clone()),
         }
-        if failover.resource.as_ref().is_some_and(|resource| self.outages.is_known_down(resource)) {
+        if self.lacks_only_its_end(failover)
+            || failover.resource.as_ref().is_some_and(|resource| self.outages.is_known_down(resource))
+        {
             return;
         }
-        let began_ms = failover.first_failed_check_ms.unwrap_or(failover.started_ms);
-        let service = failover
-            .resource
-            .as_ref()
-            .and_then(|resource| self.outages.services().owners.get(resource))
-            .cloned();
-        self.outages.backdate(began_ms, |id| service.as_ref().is_none_or(|service| service == id));
+        let began_ms = failover.outage_began_ms();
+        self.outages.adopt(failover);
         let news = self.outages.announce(true, now_ms);
         let reason = failover
             .failure_reason
@@ -207,6 +214,23 @@ impl Summaries {
         }
     }
 
+    /// Queues a message for new fencing loops and bans, and returns whether there are any. The bans that existed when this
+    /// pcsd began have had theirs.
+    pub fn handle_fence_loops(&mut self, notices: Vec<Notice>) -> bool {
+        let handled = self.fence_loops.replace(notices.iter().map(|notice| notice.key.clone()).collect());
+        let is_new = |notice: &Notice| match &handled {
+            Some(handled) => !handled.contains(&notice.key),
+            None => !notice.is_ban(),
+        };
+        let texts: Vec<String> =
+            notices.into_iter().filter(is_new).map(|notice| notice.warning.text).collect();
+        let has_news = !texts.is_empty();
+        if has_news {
+            self.enqueue("fencing-loop", News::default(), texts, json!({}));
+        }
+        has_news
+    }
+
     /// Queues a message that begins with `news`.
     fn enqueue(&mut self, kind: &'static str, news: News, sentences: Vec<String>, mut details: Value) {
         let sentences: Vec<&str> =
@@ -303,6 +327,44 @@ mod tests {
         assert_eq!(sends(&["n2 is overdue"]).unwrap(), "Cluster web: n2 is overdue.");
         assert_eq!(sends(&["n2 is overdue"]), None);
         assert_eq!(sends(&[]), None);
+    }
+
+    #[test]
+    fn a_ban_is_sent_once() {
+        let mut summaries = Summaries::new("web".to_owned(), 0);
+        let mut sends = |keys: &[&str]| {
+            let notice = |key: &&str| Notice {
+                key: key.to_string(),
+                warning: rhapsody_status::Warning { code: "FENCING_BAN", text: format!("{key} is banned") },
+            };
+            summaries.handle_fence_loops(keys.iter().map(notice).collect());
+            summaries.next_message(0).map(|message| message.text)
+        };
+        assert_eq!(sends(&["old"]), None);
+        assert_eq!(sends(&["old", "db"]).unwrap(), "Cluster web: db is banned.");
+        assert_eq!(sends(&["old", "db"]), None);
+    }
+
+    #[test]
+    fn a_failover_that_only_lacks_its_end_is_reported_once_with_its_own_time() {
+        let mut summaries = Summaries::new("web".to_owned(), 0);
+        for (state, now_ms) in [(up(), 0), (down("broken"), 12_000), (up(), 40_000)] {
+            summaries.observe(shop(state), now_ms);
+        }
+        let mut failover = failed_check(&["unit"], &[]);
+        let duration_ms = failover.duration_ms.take();
+        summaries.handle_failover(&failover, None, 95_000);
+        assert!(!summaries.has_message(95_000) && !summaries.has_service_news(Some(&failover), 95_000));
+        failover.duration_ms = duration_ms;
+        summaries.handle_failover(&failover, None, 155_000);
+        assert!(
+            summaries
+                .next_message(155_000)
+                .unwrap()
+                .text
+                .ends_with("Running again after 22.0 s: unit on n1.")
+        );
+        assert!(!summaries.has_service_news(None, 170_000));
     }
 
     #[test]

@@ -6,7 +6,7 @@ use super::services::Services;
 use super::summaries::{ReadinessVerdict, Summaries};
 use crate::app::App;
 use crate::cluster_files;
-use crate::commands::readiness;
+use crate::commands::{fence_loops, readiness};
 use crate::http::v1::events::Hub;
 use rhapsody_agents_run::alerts::Target;
 use rhapsody_cib::Cib;
@@ -79,6 +79,7 @@ impl Watch {
             return;
         };
         let epochs = version.map(configuration_epochs);
+        let mut loops = None;
         if self.is_inspection_due(epochs) {
             let Ok(snapshot) = app.engine().snapshot().await else { return };
             let cib = if mentions_alerts(&snapshot.cib) { parse(snapshot.cib).await } else { None };
@@ -86,9 +87,20 @@ impl Watch {
             self.start_or_stop_summaries(app, cib.as_ref(), tick_start_ms);
             if let Some((summaries, cib)) = self.summaries.as_mut().zip(cib) {
                 summaries.handle_maintenance(records::overdue(&cib), now_ms());
+                loops = Some(fence_loops::notices(app, &cib));
             }
+        } else if self.summaries.is_some() && fence_loops::has_recent_loop(app) {
+            loops = current_cib(app).await.map(|cib| fence_loops::notices(app, &cib));
         }
-        self.summarize(app, version).await;
+        // The queue has room for one message, so any other waits for the next tick.
+        if !self
+            .summaries
+            .as_mut()
+            .zip(loops)
+            .is_some_and(|(summaries, loops)| summaries.handle_fence_loops(loops))
+        {
+            self.summarize(app, version).await;
+        }
         self.send(app).await;
     }
 

@@ -34,7 +34,7 @@ pub async fn probe(app: &App, candidates: &[Candidate], evidence: &mut NodeEvide
     evidence.findings.extend(name_warnings);
     evidence.findings.extend(missing_addresses(app, &here));
     evidence.findings.extend(full_disks(app, &here));
-    evidence.findings.extend(old_promotion_scores(app, candidates));
+    evidence.findings.extend(risks_of_paf_at_boot(app, candidates));
     evidence.certificates = certificates(app);
     add_sbd_state(app, here, evidence);
     if app.engine().capabilities().external_daemons && conf.is_some_and(|conf| conf.witness().is_some()) {
@@ -109,10 +109,18 @@ fn full_disk(here: &str, name: &str, directory: &Path) -> Option<Finding> {
     Some(warning(format!("{name}-disk-full@{here}"), text, "make room there"))
 }
 
-/// Warns about PAF resources if the cluster starts at boot. PAF stores its promotion scores in the configuration, and
-/// only a monitor of the new primary lowers the old primary's score.
-fn old_promotion_scores(app: &App, candidates: &[Candidate]) -> Vec<Finding> {
-    let finding = |Candidate { id, .. }: &Candidate| {
+/// Warns about PAF resources if the cluster starts at boot.
+fn risks_of_paf_at_boot(app: &App, candidates: &[Candidate]) -> Vec<Finding> {
+    let fenced_at_boot = |Candidate { id, .. }: &Candidate| {
+        let text = format!(
+            "The cluster starts at boot, and the agent of {id} cannot stop a server that has lost its power. Such a \
+             node is fenced at each boot. The embedded engine ends that after two boots, if {id} runs on another node"
+        );
+        let fix = "run 'rhapsody cluster disable --all', so that such a node stays out until it is repaired";
+        warning(format!("fenced-at-boot@{id}"), text, fix)
+    };
+    // PAF stores its promotion scores in the configuration, and only a monitor of the new primary lowers the old one's.
+    let old_score = |Candidate { id, .. }: &Candidate| {
         let text = format!(
             "The cluster starts at boot, so a rebooted primary of {id} can come back with its old promotion \
              score, and its successor is then demoted for a moment"
@@ -122,7 +130,7 @@ fn old_promotion_scores(app: &App, candidates: &[Candidate]) -> Vec<Finding> {
         warning(format!("old-promotion-score@{id}"), text, fix)
     };
     let is_affected = |candidate: &&Candidate| candidate.agent.name == PAF_AGENT && app.engine().is_enabled();
-    candidates.iter().filter(is_affected).map(finding).collect()
+    candidates.iter().filter(is_affected).flat_map(|paf| [fenced_at_boot(paf), old_score(paf)]).collect()
 }
 
 /// The expiry times of pcsd's certificate and of the one for the witness.

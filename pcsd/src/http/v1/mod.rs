@@ -39,7 +39,7 @@ pub use dispatch::router;
 #[derive(Default)]
 pub struct State {
     views: view::Cache,
-    events: events::Hub,
+    pub events: events::Hub,
     idempotency: idempotency::Store,
     requests: metrics::Requests,
 }

@@ -134,6 +134,7 @@ async fn compute(app: Arc<App>, user: User, with_secrets: bool) -> Result<View, 
     let computing = tokio::task::spawn_blocking(move || {
         let whole = Cib::parse(&snapshot.cib).map_err(messages::cib_load_error)?;
         let element_count = acl_filter::count_elements(&whole);
+        let fence_loops = crate::commands::fence_loops::warnings(&app, &whole);
         let only_for = acl::enabled(&whole).then(|| user.clone());
         // Collect the secrets of the whole CIB, so that they can also be masked in events and in the output of agents.
         let hidden_secrets = if with_secrets { BTreeSet::new() } else { secrets::hide(&mut whole.clone()) };
@@ -155,6 +156,8 @@ async fn compute(app: Arc<App>, user: User, with_secrets: bool) -> Result<View, 
             status.seen_in_part();
         } else {
             status.warnings.extend(crate::status::absent_nodes::warnings(&app, &cib));
+            status.warnings.extend(fence_loops);
+            crate::commands::fence_loops::add_reasons(&app, &mut status.fencing, &hidden_secrets);
         }
         Ok(View {
             version: versions::of_cib(&cib),

@@ -3,15 +3,16 @@
 use super::ClusterEvent;
 use super::log::Log;
 use crate::app::App;
+use crate::commands::fence_loops::Record;
 use crate::http::v1::lock;
-use rhapsody_api::core::Event;
+use rhapsody_api::core::{Event, EventData};
 use rhapsody_engine::Subscription;
 use rhapsody_story::failover::{Failover, Tracker};
 use std::cell::Cell;
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, Once};
 use std::time::Duration;
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 
 /// The interval at which an idle hub ends overdue failovers, and at which it tries to subscribe again.
 const TICK: Duration = Duration::from_secs(1);
@@ -38,6 +39,9 @@ pub struct Hub {
     /// journal has been read for the first time, which [`Hub::get`] waits for.
     pub(super) published: watch::Sender<bool>,
     failovers: Mutex<Failovers>,
+    fencings: Mutex<Record>,
+    /// Is notified of each successful fencing.
+    pub fenced: Notify,
     start: Once,
 }
 
@@ -54,6 +58,8 @@ impl Default for Hub {
             log: Mutex::default(),
             published: Default::default(),
             failovers: Mutex::default(),
+            fencings: Mutex::default(),
+            fenced: Notify::new(),
             start: Once::new(),
         }
     }
@@ -72,6 +78,11 @@ impl Hub {
     pub fn failovers(&self) -> Vec<Failover> {
         let failovers = lock(&self.failovers);
         failovers.tracker.current().into_iter().chain(&failovers.ended).cloned().collect()
+    }
+
+    /// The record is empty until the hub has started.
+    pub fn read_fencings<T>(&self, read: impl FnOnce(&Record) -> T) -> T {
+        read(&lock(&self.fencings))
     }
 
     pub fn listener_count(&self) -> usize {
@@ -111,6 +122,10 @@ impl Hub {
     /// Sends an event of the engine to the listeners, followed by the starts and ends of failovers that it implies.
     fn publish(&self, mut event: Event) {
         crate::event_filter::mask_attribute(&mut event);
+        lock(&self.fencings).observe(&event);
+        if matches!(event.data(), EventData::Fenced { .. }) {
+            self.fenced.notify_one();
+        }
         self.expire_failover(event.wall_ms);
         let failovers = self.track(event.wall_ms, |tracker| tracker.observe(&event));
         self.push(event.into());

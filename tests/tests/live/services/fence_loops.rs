@@ -1,0 +1,126 @@
+//! A node that boots into a failed stop.
+
+use super::{cluster, receive_messages};
+use rhapsody_tests::{Cluster, until};
+use std::time::Duration;
+
+/// The file on disk says that the store is open, and the one in /run that it runs. With only the first, it has crashed.
+const STORE: &str = r#"#!/bin/sh
+case $1 in
+meta-data) exec echo '<resource-agent name="store"><version>1.0</version><parameters/><actions/></resource-agent>' ;;
+validate-all) exit 0 ;;
+esac
+[ ! -e /srv/open ] || [ -e /run/store ] || { echo 'ocf-exit-reason:it has crashed' >&2; exit 1; }
+case $1 in
+start) touch /run/store /srv/open ;;
+stop) rm -f /srv/open /run/store ;;
+monitor) [ -e /run/store ] || exit 7 ;;
+esac
+"#;
+
+/// Two nodes that start at boot, and have the agent `ocf:site:store`.
+fn site(name: &str, engine: &str) -> Option<Cluster> {
+    let c = cluster(name, engine)?;
+    for node in c.nodes() {
+        c.write(node, "/tmp/store", STORE);
+        c.ok(node, "install -D /tmp/store /usr/lib/ocf/resource.d/site/store");
+    }
+    c.ok("n1", "rhapsody cluster enable --all");
+    Some(c)
+}
+
+fn await_warning(c: &Cluster, node: &str, words: &str) {
+    until(words, Duration::from_secs(300), || {
+        let status = c.on(node, "rhapsody status").all();
+        if status.contains(words) { Ok(()) } else { Err(status) }
+    });
+}
+
+fn cycle_power_of_site(c: &Cluster) {
+    for action in ["crash", "boot"] {
+        // A node may be fenced meanwhile.
+        c.nodes().iter().for_each(|node| drop(c.lab(&[action, node])));
+    }
+}
+
+#[test]
+#[ignore = "takes minutes; run by 'make services'"]
+fn a_group_is_banned_until_it_is_repaired() {
+    let Some(c) = site("loop-group", "embedded") else { return };
+    let messages = receive_messages(&c);
+    for command in [
+        "resource create first ocf:rhapsody:Dummy --group db --disabled",
+        "resource create store ocf:site:store op monitor interval=10s --group db",
+        "resource create other ocf:rhapsody:Dummy",
+        "constraint location db prefers n2=50",
+        "constraint location other prefers n2=50",
+        "resource enable first --wait=60",
+    ] {
+        c.ok("n1", &format!("rhapsody {command}"));
+    }
+    c.shows("n2", "ls /run/store", &["/run/store"]);
+    c.must(&["crash", "n2"]);
+    let ban = "db is banned from n2, which was fenced repeatedly because the stop of store failed there (it has crashed)";
+    await_warning(&c, "n1", ban);
+    let is_steady = |v: &rhapsody_tests::View| v.running("other") == ["n2"] && v.running("store") == ["n1"];
+    c.see("n1", "n2 serves the rest", 120, is_steady);
+    await_warning(&c, "n2", ban);
+    let reason = "reason='the stop of store has failed there (it has crashed)'";
+    c.shows("n2", "rhapsody stonith history", &[reason, reason, "reason='peer is no longer", "3 events"]);
+    c.shows("client", &messages, &[ban]);
+    assert_eq!(c.ok("client", &messages).lines().filter(|line| line.contains("is banned")).count(), 1);
+
+    // The ban outlasts a power failure of the site, in which n1 has no store to lose.
+    c.ok("n1", "rhapsody resource disable store --wait=60");
+    cycle_power_of_site(&c);
+    await_warning(&c, "n1", ban);
+    c.ok("n1", "rhapsody resource enable store");
+    c.see("n1", "the site is back", 120, is_steady);
+
+    c.ok("n2", "rm /srv/open && rhapsody constraint delete fencing-ban-db-on-n2");
+    c.see("n1", "the group returns", 120, |v| v.running("store") == ["n2"]);
+    c.ok("n1", "! rhapsody status | grep -E 'banned|fenced'");
+    std::fs::remove_file(c.temp("messages")).unwrap();
+}
+
+#[test]
+#[ignore = "takes minutes; run by 'make services'"]
+fn a_fault_on_all_nodes_bans_none() {
+    let Some(c) = site("loop-site", "embedded") else { return };
+    c.ok("n1", "rhapsody resource create store ocf:site:store op monitor interval=10s clone --wait=60");
+    cycle_power_of_site(&c);
+    let fencings = || {
+        c.nodes()
+            .iter()
+            .map(|node| {
+                c.on(node, "grep -c '\"code\":\"fenced\"' /var/log/rhapsody/journal.jsonl")
+                    .stdout
+                    .trim()
+                    .parse()
+                    .unwrap_or(0)
+            })
+            .sum::<u32>()
+    };
+    until("five fencings", Duration::from_secs(400), || {
+        if fencings() >= 5 { Ok(()) } else { Err(String::new()) }
+    });
+    for node in c.nodes() {
+        c.shows(node, "rm -f /srv/open && sync && echo repaired", &["repaired"]);
+    }
+    c.see("n1", "the clone runs on both nodes", 300, |v| v.running("store").len() == 2);
+}
+
+#[test]
+#[ignore = "takes minutes; run by 'make services'"]
+fn pacemaker_gets_a_warning() {
+    let Some(c) = site("loop", "pacemaker") else { return };
+    c.ok("n1", "rhapsody resource create store ocf:site:store op monitor interval=10s clone --wait=60");
+    c.must(&["crash", "n2"]);
+    await_warning(&c, "n1", "times in a row, because the stop of store fails there (it has crashed)");
+    c.shows(
+        "n1",
+        "rhapsody stonith history",
+        &["reason='the stop of store has failed there (it has crashed)'"],
+    );
+    c.ok("n1", "! rhapsody constraint --full | grep fencing-ban");
+}
