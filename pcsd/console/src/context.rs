@@ -30,6 +30,12 @@ pub trait Backend {
     fn not_recovered(&self, _started_ms: u64) -> Vec<String> {
         Vec::new()
     }
+
+    /// The length of the outage that the failover which began at this time has ended.
+    #[doc(hidden)]
+    fn outage_ms(&self, _started_ms: u64) -> Option<u64> {
+        None
+    }
 }
 
 /// How a [`Backend`] runs a command.

@@ -1,4 +1,5 @@
 //! The web console: HTML pages and dialogs as functions of the cluster's state.
+//! Hidden items are for pcsd, and can change.
 //!
 //! This crate does no I/O and keeps no state. pcsd authenticates a request and calls [`page`] or [`dialog`]. Every
 //! change is a command of the API, which the [`Backend`] runs with the user's permissions. The script in `assets/`

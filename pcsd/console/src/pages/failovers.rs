@@ -58,6 +58,7 @@ pub fn page(context: &Context) -> Result<Page, Error> {
 /// Renders one failover. `detected_by` is as in [`crate::Backend::failovers_with_detection`].
 pub fn timeline(context: &Context, failover: &Failover, detected_by: Option<&str>) -> Markup {
     let detection = detected_by.and_then(Detection::parse);
+    let outage_ms = context.backend.outage_ms(failover.started_ms);
     html! {
         div.heading {
             b { (cause(failover, detection)) }
@@ -71,7 +72,7 @@ pub fn timeline(context: &Context, failover: &Failover, detected_by: Option<&str
             Some(Detection::Timeout) => { p.muted { "It was silent until the timeout." } }
             _ => {}
         }
-        @if let Some(outage_ms) = failover.outage_ms().filter(|ms| Some(*ms) > failover.duration_ms) {
+        @if let Some(outage_ms) = outage_ms.filter(|ms| Some(*ms) > failover.duration_ms) {
             p.muted { "The outage lasted " (duration(outage_ms)) ", from the first failed check." }
         }
         @if !failover.recovered.is_empty() { (recovered_resources(failover)) }

@@ -102,6 +102,11 @@ impl Backend for Commands {
         Ok(self.failovers_with_detection()?.into_iter().map(|(failover, _)| failover).collect())
     }
 
+    fn outage_ms(&self, started_ms: u64) -> Option<u64> {
+        let failovers = self.runtime.block_on(events::failovers(&self.app, &self.user)).ok()?;
+        failovers.iter().find(|failover| failover.started_ms == started_ms)?.outage_ms()
+    }
+
     fn not_recovered(&self, started_ms: u64) -> Vec<String> {
         let failovers = self.runtime.block_on(events::failovers(&self.app, &self.user)).unwrap_or_default();
         failovers
