@@ -89,10 +89,6 @@ impl Roles {
         self.primaries.iter().any(|primary| primary.id == id)
     }
 
-    pub fn is_empty(&self) -> bool {
-        self.primaries.is_empty()
-    }
-
     /// Returns a clause about a primitive that has been promoted on another node since, or may have been.
     pub fn moved(&self, view: &View) -> Option<String> {
         let Run { id, node: home, .. } =
