@@ -4,11 +4,18 @@ use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
 use tempfile::TempDir;
 
-const CIB: &str = "echo '<cib><configuration><resources><primitive id=\"web\"><meta_attributes>\
-                   <nvpair name=\"migration-threshold\" value=\"1\"/></meta_attributes></primitive></resources>\
-                   </configuration><status><node_state id=\"1\" uname=\"n1\"/></status></cib>'";
-const STAYS: &str = "echo 'Transition Summary:'; echo '* Stop web ( n1 )'";
-const MOVES: &str = "echo 'Transition Summary:'; echo '* Move web ( n1 -> n2 )'";
+/// The file `budget` has the check's budget, `run` the call of the service's start, and `n2` the history of that node.
+const CIB: &str = r#"cat <<END
+<cib><configuration><nodes><node id='1' uname='n1'><instance_attributes>
+$(test -e budget && echo "<nvpair name='rhapsody-budget-c' value='$(cat budget)'/>")
+</instance_attributes></node></nodes><resources><primitive id='web'><meta_attributes>
+<nvpair name='migration-threshold' value='9'/></meta_attributes></primitive></resources></configuration><status>
+<node_state id='1' uname='n1'><lrm_rsc_op id='web_last_0' call-id='$(cat run)'/></node_state>
+<node_state id='2' uname='n2'>$(cat n2)</node_state><node_state id='3' uname='n3'/></status></cib>
+END"#;
+/// A ban sends the service to n3, or else to n2.
+const SCHEDULER: &str = r##"echo 'Transition Summary:'; case $(grep -c 'name="fail-count-web.*INFINITY') in
+0) echo '* Recover web ( n1 )';; 1) echo '* Move web ( n1 -> n3 )';; *) echo '* Move web ( n1 -> n2 )';; esac"##;
 const HANGS: &str = "exec sleep 20";
 
 /// A node with the check `c` of `web`, which passes while the file `good` exists.
@@ -23,6 +30,8 @@ impl Node {
         node.install("cibadmin", CIB);
         node.install("crm_simulate", scheduler);
         node.install("attrd_updater", "echo \"$*\" >> updates");
+        node.install("crm_attribute", "echo \"$8\" > budget; echo stored >> updates");
+        node.write("run", "1");
         node.install("crm_resource", "exit 1");
         node.install("crm_failcount", "echo value=0");
         node
@@ -35,6 +44,16 @@ impl Node {
         writer.args(["-c", "printf '#!/bin/sh\\n%s\\n' \"$1\" > \"$0\""]).arg(&path).arg(script);
         assert!(writer.status().unwrap().success());
         std::fs::set_permissions(path, PermissionsExt::from_mode(0o755)).unwrap();
+    }
+
+    fn write(&self, name: &str, text: &str) {
+        std::fs::write(self.directory.path().join(name), text).unwrap();
+    }
+
+    /// Stops the check, as the cluster does for a remedy. `run` tells whether it has restarted the service.
+    fn stop(&self, run: &str) {
+        assert!(self.succeeds("stop", "20000"));
+        self.write("run", run);
     }
 
     fn start_passing(&self) {
@@ -69,42 +88,76 @@ impl Node {
 }
 
 #[test]
-fn a_start_without_an_answer_stays_open_and_the_service_leaves_once_there_is_one() {
-    for scheduler in [HANGS, "exit 1"] {
-        let node = Node::new("ServiceCheck", scheduler);
-        assert!(node.succeeds("start", "2000"), "{scheduler}");
-        node.install("crm_simulate", MOVES);
-        assert!(!node.succeeds("monitor", "20000"));
-        assert!(
-            node.updates().contains("fail-count-c#monitor_10000 --update INFINITY"),
-            "{}",
-            node.updates()
-        );
+fn a_start_that_does_not_pass_needs_no_answer_from_the_cluster() {
+    for script in [HANGS, "exit 1"] {
+        let node = Node::new("ServiceCheck", script);
+        for tool in ["cibadmin", "crm_failcount", "attrd_updater", "crm_resource"] {
+            node.install(tool, script);
+        }
+        assert!(node.succeeds("start", "2000"), "{script}");
     }
 }
 
 #[test]
 fn a_monitor_without_an_answer_asks_again() {
-    for (tool, script) in [("crm_simulate", HANGS), ("cibadmin", "exit 1")] {
-        let node = Node::new("ServiceCheck", MOVES);
+    for (tool, script) in [("crm_simulate", HANGS), ("cibadmin", "exit 1"), ("crm_attribute", "exit 1")] {
+        let node = Node::new("ServiceCheck", SCHEDULER);
         node.start_passing();
         node.install(tool, script);
         assert!(node.succeeds("monitor", "2000"), "{tool}");
         node.install("cibadmin", CIB);
-        node.install("crm_simulate", MOVES);
+        node.install("crm_simulate", SCHEDULER);
+        node.install("crm_attribute", "true");
         assert!(!node.succeeds("monitor", "20000"), "{tool}");
     }
 }
 
 #[test]
-fn an_open_check_that_is_started_again_does_not_wait_for_its_service() {
-    let node = Node::new("ServiceCheck", STAYS);
+fn a_pass_after_the_restart_earns_no_second_one() {
+    let node = Node::new("ServiceCheck", SCHEDULER);
+    node.start_passing();
+    assert!(!node.succeeds("monitor", "20000") && !node.succeeds("monitor", "20000"));
+    assert!(node.updates().matches("stored").count() == 1 && !node.updates().contains("INFINITY"));
+    node.stop("2");
+    node.start_passing();
+    assert!(!node.succeeds("monitor", "20000"));
+    assert!(
+        node.updates().contains("--node n1 --name fail-count-c#move_0 --update INFINITY"),
+        "{}",
+        node.updates()
+    );
+}
+
+#[test]
+fn a_restart_that_the_cluster_has_lost_is_ordered_again() {
+    let node = Node::new("ServiceCheck", SCHEDULER);
+    node.start_passing();
+    assert!(!node.succeeds("monitor", "20000"));
+    node.stop("1");
+    assert!(node.succeeds("start", "2000") && !node.succeeds("monitor", "20000"));
+    assert!(!node.updates().contains("INFINITY"), "{}", node.updates());
+}
+
+#[test]
+fn a_spent_budget_only_reports() {
+    let node = Node::new("ServiceCheck", SCHEDULER);
+    node.write("budget", r#"{"restarted":true,"tried":["n2","n3"]}"#);
     node.start_passing();
     assert!(node.succeeds("monitor", "20000"));
-    node.install("crm_simulate", MOVES);
-    // A start that waited would end with the verdict that the service can move.
-    assert!(node.succeeds("start", "20000"));
-    assert!(!node.succeeds("monitor", "20000"));
+    assert!(node.updates().contains("#check-failing-c --update 1/1"), "{}", node.updates());
+    // A cleanup starts the check again without a stop, and refills the budget.
+    node.write("budget", "{}");
+    assert!(node.succeeds("start", "600000") && !node.succeeds("monitor", "20000"));
+}
+
+#[test]
+fn a_service_that_does_not_pass_returns_to_the_node_that_it_came_from() {
+    let node = Node::new("ServiceCheck", SCHEDULER);
+    let now = std::time::UNIX_EPOCH.elapsed().unwrap().as_secs();
+    node.write("n2", &format!("<lrm_rsc_op id='c_last_0' operation='stop' last-rc-change='{now}'/>"));
+    assert!(node.succeeds("start", "2000") && !node.succeeds("monitor", "20000"));
+    let is_banned = |name| node.updates().contains(&format!("--node {name} --name fail-count-c#move_0"));
+    assert_eq!(["n1", "n2", "n3"].map(is_banned), [true, false, true]);
 }
 
 #[test]

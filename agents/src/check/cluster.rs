@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 /// A monitor makes several calls, and they must fit into its timeout.
 const TOOL_TIMEOUT: Duration = Duration::from_secs(3);
-/// Reading the CIB and running the scheduler take longer in a large or busy cluster.
+/// Reading or changing the CIB and running the scheduler take longer in a large or busy cluster.
 const QUESTION_TIMEOUT: Duration = Duration::from_secs(10);
 /// The spellings of false in the CIB.
 const FALSE_VALUES: [&str; 5] = ["false", "no", "n", "off", "0"];
@@ -18,8 +18,8 @@ const FALSE_VALUES: [&str; 5] = ["false", "no", "n", "off", "0"];
 static DEADLINE: OnceLock<Instant> = OnceLock::new();
 
 /// Keeps slow tools from running into the operation's timeout, which would count as a failure of the service.
-pub fn end_calls_within(timeout: Duration) {
-    let _ = DEADLINE.set(Instant::now() + timeout - (timeout / 8).min(Duration::from_millis(500)));
+pub fn end_calls_at(deadline: Instant) {
+    let _ = DEADLINE.set(deadline);
 }
 
 pub fn run_tool(name: &str, args: &[&str]) -> Result<String, String> {
@@ -28,6 +28,9 @@ pub fn run_tool(name: &str, args: &[&str]) -> Result<String, String> {
 
 fn run_with_input(name: &str, args: &[&str], input: &str, timeout: Duration) -> Result<String, String> {
     let left = DEADLINE.get().map_or(timeout, |deadline| deadline.saturating_duration_since(Instant::now()));
+    if left.is_zero() {
+        return Err(format!("no time is left for {name}"));
+    }
     let mut command = Command::new(name);
     child::run(command.args(args).stdout(Stdio::piped()).stderr(Stdio::null()), input, timeout.min(left))
 }
@@ -67,9 +70,24 @@ pub fn attribute_in<'a>(cib: &'a Cib, node: &str, name: &str) -> Option<&'a str>
     nvpair::value(cib, attributes, "instance_attributes", name).filter(|value| !value.is_empty())
 }
 
-/// Clears the failures of a resource on a node. Returns whether that worked.
-pub fn clean_up(resource: &str, node: &str) -> bool {
-    logged(run_tool("crm_resource", &["--cleanup", "--resource", resource, "--node", node])).is_some()
+/// The nodes that are not known to be offline.
+pub fn online_nodes(cib: &Cib) -> impl Iterator<Item = &str> {
+    let states = cib.status().into_iter().flat_map(|status| cib.children_named(status, "node_state"));
+    let online = states.filter(|state| !matches!(cib.attr(*state, "crmd"), Some("offline" | "0")));
+    online.filter_map(|state| cib.attr(state, "uname"))
+}
+
+/// The record of a resource's last start, stop or probe on a node.
+pub fn last_operation(cib: &Cib, node: &str, resource: &str) -> Option<Element> {
+    let id = format!("{resource}_last_0");
+    cib.descendants(cib.node_state(node)?).find(|element| cib.attr(*element, "id") == Some(&id))
+}
+
+/// Clears the failures of a resource on a node, or those of one operation.
+pub fn clean_up(resource: &str, node: &str, operation: Option<&str>) {
+    let mut args = vec!["--cleanup", "--resource", resource, "--node", node];
+    args.extend(operation.into_iter().flat_map(|operation| ["--operation", operation]));
+    logged(run_with_input("crm_resource", &args, "", QUESTION_TIMEOUT));
 }
 
 /// The nodes and values in the output of `attrd_updater --query`, which escapes nothing.
@@ -85,9 +103,23 @@ pub fn own_attribute(name: &str) -> Option<String> {
     parse_attributes(&output).next().map(|(_, value)| value.to_owned())
 }
 
-/// Returns whether that worked.
-pub fn delete_attribute_on(node: &str, name: &str) -> bool {
-    logged(run_tool("attrd_updater", &["--name", name, "--node", node, "--delete"])).is_some()
+/// The arguments that set an attribute, or delete it.
+fn change<'a>(name: &'a str, value: Option<&'a str>) -> Vec<&'a str> {
+    match value {
+        Some(value) => vec!["--name", name, "--update", value],
+        None => vec!["--name", name, "--delete"],
+    }
+}
+
+/// Like [`set_attribute`], for any node.
+pub fn set_attribute_on(node: &str, name: &str, value: Option<&str>) -> bool {
+    logged(run_tool("attrd_updater", &[vec!["--node", node], change(name, value)].concat())).is_some()
+}
+
+/// Like [`set_attribute_on`], for an attribute in the configuration.
+pub fn set_permanent_attribute(node: &str, name: &str, value: Option<&str>) -> bool {
+    let args = [vec!["--type", "nodes", "--node", node], change(name, value)].concat();
+    logged(run_with_input("crm_attribute", &args, "", QUESTION_TIMEOUT)).is_some()
 }
 
 /// Sets an attribute of this node that stays out of the CIB. Returns whether that worked.
@@ -97,11 +129,7 @@ pub fn set_private_attribute(name: &str, value: &str) -> bool {
 
 /// Sets a transient attribute of this node; `None` deletes it. Returns whether that worked.
 pub fn set_attribute(name: &str, value: Option<&str>) -> bool {
-    let args = match value {
-        Some(value) => vec!["--name", name, "--update", value],
-        None => vec!["--name", name, "--delete"],
-    };
-    logged(run_tool("attrd_updater", &args)).is_some()
+    logged(run_tool("attrd_updater", &change(name, value))).is_some()
 }
 
 /// The resource's fail count on this node; `None` if the query fails.
@@ -125,28 +153,19 @@ fn meta_attribute(resource: &str, name: &str) -> Option<String> {
 }
 
 /// Watches a resource's fail count on this node.
-pub struct FailCountWatch<'a> {
-    resource: &'a str,
+pub struct FailCountWatch {
+    resource: String,
     /// The result of the first query that succeeded.
     first_count: Option<u64>,
-    next_query: Instant,
 }
 
-impl<'a> FailCountWatch<'a> {
-    const QUERY_INTERVAL: Duration = Duration::from_secs(2);
-
-    pub fn new(resource: &'a str) -> Self {
-        FailCountWatch { resource, first_count: None, next_query: Instant::now() }
+impl FailCountWatch {
+    pub fn new(resource: String) -> Self {
+        FailCountWatch { resource, first_count: None }
     }
 
-    /// Queries the fail count, and returns whether it has risen since the first successful query. Returns false if the
-    /// query fails, and without querying if the last query was less than `QUERY_INTERVAL` ago.
-    pub fn poll_increase(&mut self) -> bool {
-        if Instant::now() < self.next_query {
-            return false;
-        }
-        let count = fail_count(self.resource);
-        self.next_query = Instant::now() + Self::QUERY_INTERVAL;
-        count.is_some_and(|count| count > *self.first_count.get_or_insert(count))
+    /// Whether the fail count has risen since the first successful query. False if the query fails.
+    pub fn has_risen(&mut self) -> bool {
+        fail_count(&self.resource).is_some_and(|count| count > *self.first_count.get_or_insert(count))
     }
 }

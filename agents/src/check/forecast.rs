@@ -1,41 +1,73 @@
 //! Asks the engine's scheduler what a check's failure would do. Only it knows whether another node could take over,
 //! given standby, maintenance, constraints and earlier failures. Each answer is `None` if the scheduler gives none.
 
+use super::budget::Fate;
 use super::cluster;
 use super::record::now_ms;
-use super::state::State;
-use rhapsody_cib::{Cib, ClusterOptions, constraints, nvpair};
+use rhapsody_cib::{Cib, Element, boolean, constraints, nvpair};
 
 const THRESHOLD: &str = "migration-threshold";
 
-/// Whether the service would move, if its check failed to start on `node`. The nodes on which the check has failed
-/// already do not count, even if their ban has expired; otherwise the service could go round for ever.
-pub fn can_move(mut cib: Cib, service: &str, check: &str, node: &str) -> Option<bool> {
-    fail_start(&mut cib, service, check, node);
+/// The node to which the service would move if it were banned from these nodes, if there is one.
+pub fn destination<'a>(
+    mut cib: Cib,
+    service: &str,
+    banned: impl Iterator<Item = &'a String>,
+) -> Option<Option<String>> {
+    banned.for_each(|node| add_failures(&mut cib, service, node, "INFINITY"));
     let actions = actions(&cluster::simulate(&cib)?);
-    Some(actions.iter().any(|action| action.resource == service && action.changes_node))
+    Some(
+        actions.into_iter().filter(|action| action.resource == service).find_map(|action| action.destination),
+    )
 }
 
-fn fail_start(cib: &mut Cib, service: &str, check: &str, node: &str) {
-    let is_fatal = ClusterOptions::at(cib, (now_ms() / 1000) as i64).flag("start-failure-is-fatal");
-    // With a threshold, repeated failures get there too.
-    let count = if is_fatal || has_threshold(cib) { "INFINITY" } else { "1" };
-    for (other, notice) in notices(cib, check) {
-        if other != node && State::is_notice_of_down(&notice) {
-            add_failures(cib, service, &other, "INFINITY");
-        }
-    }
-    add_failures(cib, service, node, count);
-}
-
-/// Whether one more failure on `node` would reach the service's threshold, and stop it for lack of another node.
-pub fn would_stop(mut cib: Cib, service: &str, node: &str) -> Option<bool> {
+/// What one more failure on `node` would do to the service.
+pub fn fate(mut cib: Cib, service: &str, node: &str) -> Option<Fate> {
     if !has_threshold(&cib) {
-        return Some(false);
+        return Some(Fate::Stays);
     }
     add_failures(&mut cib, service, node, "1");
-    let actions = actions(&cluster::simulate(&cib)?);
-    Some(actions.iter().any(|action| action.resource == service && action.verb == "Stop"))
+    Some(match actions(&cluster::simulate(&cib)?).into_iter().find(|action| action.resource == service) {
+        Some(action) if action.verb == "Stop" => Fate::Stops,
+        Some(action) if action.destination.is_some() => Fate::Moves,
+        _ => Fate::Stays,
+    })
+}
+
+pub fn moves_anything(cib: &Cib) -> Option<bool> {
+    Some(actions(&cluster::simulate(cib)?).iter().any(|action| action.destination.is_some()))
+}
+
+/// The failures on a node that a move may clear, by resource and operation: those of the check, and the failed starts of
+/// the service's group that have `retry-start=true`.
+pub fn obstacles(cib: &Cib, service: &str, check: &str, node: &str) -> Vec<(String, Option<&'static str>)> {
+    let is_retried = |owner: Element| {
+        nvpair::value(cib, owner, "meta_attributes", "retry-start").is_some_and(boolean::is_true)
+    };
+    let primitive = cluster::resource(cib, service);
+    let group =
+        primitive.and_then(|primitive| cib.parent(primitive)).filter(|parent| cib.name(*parent) == "group");
+    let members =
+        group.map_or(Vec::from_iter(primitive), |group| cib.children_named(group, "primitive").collect());
+    let retried = members.into_iter().filter(|member| is_retried(*member) || group.is_some_and(is_retried));
+    let starts = retried.filter_map(|member| Some((cib.attr(member, "id")?, Some("start"))));
+    let failed = starts
+        .chain([(check, None)])
+        .filter(|(id, operation)| !fail_counts(cib, id, node, *operation).is_empty());
+    failed.map(|(id, operation)| (id.to_owned(), operation)).collect()
+}
+
+/// Removes only the fail counts. What the history of a failure forbids, as with an `on-fail`, stays forbidden.
+pub fn forget_failures(cib: &mut Cib, resource: &str, node: &str, operation: Option<&str>) {
+    for pair in fail_counts(cib, resource, node, operation) {
+        cib.remove(pair);
+    }
+}
+
+fn fail_counts(cib: &Cib, resource: &str, node: &str, operation: Option<&str>) -> Vec<Element> {
+    let prefix = format!("fail-count-{resource}#{}", operation.unwrap_or_default());
+    let elements = cib.node_state(node).into_iter().flat_map(|state| cib.descendants(state));
+    elements.filter(|pair| cib.attr(*pair, "name").is_some_and(|name| name.starts_with(&prefix))).collect()
 }
 
 /// Whether a resource that this NodeCheck steers can run only if `node` counts as passing. `is_banned` is the node's
@@ -102,7 +134,8 @@ struct Action {
     verb: String,
     /// Without the number of an instance.
     resource: String,
-    changes_node: bool,
+    /// The new node, if it changes.
+    destination: Option<String>,
 }
 
 /// The actions that are not blocked.
@@ -113,7 +146,9 @@ fn actions(output: &str) -> Vec<Action> {
         let ["*", verb, instance, ..] = words[..] else { return None };
         let resource = instance.split(':').next()?.to_owned();
         let is_blocked = matches!(words.last(), Some(&("blocked" | "(blocked)")));
-        (!is_blocked).then(|| Action { verb: verb.to_owned(), resource, changes_node: words.contains(&"->") })
+        let destination =
+            words.iter().skip_while(|word| **word != "->").nth(1).map(|node| (*node).to_owned());
+        (!is_blocked).then(|| Action { verb: verb.to_owned(), resource, destination })
     };
     summary.lines().filter_map(parse).collect()
 }
@@ -127,33 +162,28 @@ mod tests {
         let output = "  * web (lsb:web): Started n1\n\nTransition Summary:\n  * Move  web  ( n1 -> n2 )\n  \
                       * Stop  db:1  ( n1 )  due to node availability\n  * Move  mail  ( n1 -> n2 )  blocked\n  \
                       * Start  ftp  ( n2 )  due to no quorum (blocked)\n";
-        let action = |verb: &str, resource: &str, changes_node| Action {
+        let action = |verb: &str, resource: &str, to: Option<&str>| Action {
             verb: verb.to_owned(),
             resource: resource.to_owned(),
-            changes_node,
+            destination: to.map(str::to_owned),
         };
-        assert_eq!(actions(output), [action("Move", "web", true), action("Stop", "db", false)]);
-    }
-
-    /// The fail counts that a failed start on n1 adds to n1, n2 and n3. The check is down on n2, and not yet on n3.
-    fn counts(properties: &str) -> [Option<String>; 3] {
-        let mut cib = Cib::parse(&format!(
-            "<cib><configuration><crm_config><cluster_property_set id='o'>{properties}</cluster_property_set>\
-             </crm_config></configuration><status><node_state id='1' uname='n1'/>\
-             <node_state id='2' uname='n2'/><node_state id='3' uname='n3'/></status></cib>"
-        ))
-        .unwrap();
-        set_attribute(&mut cib, "n2", "#check-failing-c", "3/3 no answer");
-        set_attribute(&mut cib, "n3", "#check-failing-c", "2/3 no answer");
-        fail_start(&mut cib, "web", "c", "n1");
-        ["n1", "n2", "n3"]
-            .map(|node| cluster::attribute_in(&cib, node, "fail-count-web#forecast_0").map(str::to_owned))
+        assert_eq!(actions(output), [action("Move", "web", Some("n2")), action("Stop", "db", None)]);
     }
 
     #[test]
-    fn a_node_on_which_the_check_is_down_is_no_way_out() {
-        assert_eq!(counts(""), [Some("INFINITY".to_owned()), Some("INFINITY".to_owned()), None]);
-        let lenient = counts("<nvpair id='f' name='start-failure-is-fatal' value='false'/>");
-        assert_eq!(lenient[0].as_deref(), Some("1"));
+    fn a_move_clears_only_the_failures_of_the_check_and_retried_starts() {
+        let mut cib = Cib::parse(
+            "<cib><configuration><resources><group id='g'><primitive id='address'/><primitive id='web'>\
+             <meta_attributes><nvpair name='retry-start' value='true'/></meta_attributes></primitive></group>\
+             </resources></configuration><status><node_state id='2' uname='n2'/></status></cib>",
+        )
+        .unwrap();
+        for operation in ["address#start_0", "web#monitor_10000", "web#start_0", "c#move_0"] {
+            set_attribute(&mut cib, "n2", &format!("fail-count-{operation}"), "INFINITY");
+        }
+        let found = obstacles(&cib, "web", "c", "n2");
+        assert_eq!(found, [("web".to_owned(), Some("start")), ("c".to_owned(), None)]);
+        found.iter().for_each(|(id, operation)| forget_failures(&mut cib, id, "n2", *operation));
+        assert_eq!(cib.to_xml().matches("name=\"fail-count-").count(), 2);
     }
 }

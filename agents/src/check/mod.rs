@@ -6,27 +6,38 @@
 //!
 //! A probe does not run the check, and a stop always succeeds, so that a check cannot get a node fenced.
 
+mod budget;
 mod cluster;
 mod forecast;
 mod metadata;
+mod monitor;
 mod node;
 mod record;
+mod remedy;
 mod restart;
-mod service;
+mod start;
 mod state;
 mod target;
 mod tls;
 
 use crate::ocf::{Env, Exit, Failure, Outcome};
 use record::{Record, Store, now_ms};
+use rustix::time::{ClockId, clock_gettime};
 use state::Limits;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use target::Target;
 
 // The defaults of the parameters `timeout`, `fall` and `rise`.
 const DEFAULT_ATTEMPT_TIMEOUT: Duration = Duration::from_secs(5);
 const DEFAULT_FALL: u32 = 3;
 const DEFAULT_RISE: u32 = 2;
+
+/// The unit of the times in `/proc`.
+const TICK_MS: u64 = 10;
+/// A greater age of this process is taken for an error, as in a container with a virtual uptime.
+const LOADING_MAX: Duration = Duration::from_secs(30);
+/// The timeout of `start` in the metadata.
+const DEFAULT_START_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// How often a check that is down asks the scheduler whether another node could take over.
 const ASK_INTERVAL: Duration = Duration::from_secs(10);
@@ -38,11 +49,23 @@ enum Kind {
 }
 
 pub fn service_check(action: &str, env: &Env) -> Outcome {
-    Check { kind: Kind::Service, env }.run(action)
+    Check { kind: Kind::Service, env, began: process_start() }.run(action)
 }
 
 pub fn node_check(action: &str, env: &Env) -> Outcome {
-    Check { kind: Kind::Node, env }.run(action)
+    Check { kind: Kind::Node, env, began: process_start() }.run(action)
+}
+
+/// When this process was created. The operation's timeout runs from then, and a busy node takes seconds to load a program.
+fn process_start() -> Instant {
+    let age = || {
+        let status = std::fs::read_to_string("/proc/self/stat").ok()?;
+        let ticks: u64 = status.rsplit_once(')')?.1.split_whitespace().nth(19)?.parse().ok()?;
+        let uptime = Duration::try_from(clock_gettime(ClockId::Boottime)).ok()?;
+        uptime.checked_sub(Duration::from_millis(ticks.checked_mul(TICK_MS)?))
+    };
+    let now = Instant::now();
+    age().filter(|age| *age < LOADING_MAX).and_then(|age| now.checked_sub(age)).unwrap_or(now)
 }
 
 /// The parameters of a check.
@@ -51,7 +74,7 @@ struct Settings {
     /// The timeout of one attempt.
     timeout: Duration,
     limits: Limits,
-    /// Whether the check leaves its resource running on the last node.
+    /// Whether the check leaves its resource running if no remedy helps.
     fails_open: bool,
 }
 
@@ -89,12 +112,15 @@ fn read_count(env: &Env, name: &str, default: u32) -> Result<u32, Failure> {
 struct Check<'a> {
     kind: Kind,
     env: &'a Env,
+    began: Instant,
 }
 
 impl Check<'_> {
     fn run(&self, action: &str) -> Outcome {
         if let Some(timeout) = self.env.operation_timeout() {
-            cluster::end_calls_within(timeout);
+            // The rest is for a process that is slow to end. A start spends most of its time waiting.
+            let rest = if action == "start" { Duration::from_millis(1500) } else { Duration::from_secs(5) };
+            cluster::end_calls_at(self.began + timeout - rest.min(timeout / 6));
         }
         // Read on demand, because a probe and a stop must work with invalid parameters.
         let settings = || Settings::read(self.env, self.kind);
@@ -103,12 +129,12 @@ impl Check<'_> {
             "validate-all" | "reload-agent" => drop(settings()?),
             "test" => settings()?.attempt().map_err(Failure::generic)?,
             "start" if self.kind == Kind::Node => node::start(self, &settings()?),
-            "start" => service::start(self, &settings()?)?,
+            "start" => start::start(self, &settings()?)?,
             "stop" => self.stop(),
             "monitor" if self.env.is_probe() && !self.store().file.exists() => return Ok(Exit::NotRunning),
             "monitor" if self.env.is_probe() => {}
             "monitor" if self.kind == Kind::Node => node::monitor(self, &settings()?),
-            "monitor" => service::monitor(self, &settings()?)?,
+            "monitor" => monitor::monitor(self, &settings()?)?,
             _ => {
                 let supported = "start, stop, monitor, test, reload-agent, validate-all and meta-data";
                 return Err(Failure::unimplemented("A check", action, supported));

@@ -1,5 +1,6 @@
 //! What a check remembers between its calls, and where that is kept.
 
+use super::budget::Results;
 use super::cluster;
 use super::state::State;
 use std::fs;
@@ -10,12 +11,16 @@ use std::time::{Duration, SystemTime};
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Record {
     pub state: State,
-    /// Whether the check is down, and lets its resource run nevertheless.
+    /// Whether a NodeCheck is down, and lets its resource run nevertheless.
     pub is_open: bool,
-    pub passed_at_ms: u64,
-    /// The end of the time for starting, after the service was restarted without its check.
-    pub starting_until_ms: u64,
-    /// When the scheduler was last asked whether another node could take over.
+    pub results: Results,
+    /// How long the start has waited for its pass.
+    pub needed_ms: Option<u64>,
+    /// Whether a remedy has led to this run of the service.
+    pub follows_remedy: bool,
+    /// Whether the budget was seen to be full, so that passes need not look at it.
+    pub is_budget_full: bool,
+    /// When the cluster was last asked what to do.
     pub asked_at_ms: u64,
     pub published_at_ms: u64,
     /// The published expiry of the service's certificate.
@@ -33,37 +38,61 @@ pub fn is_within(span: Duration, time_ms: u64) -> bool {
 }
 
 impl Record {
-    /// Version 0.3.0 saved only the state. A damaged text yields the default record.
+    /// Version 0.3.0 saved only the state, and 0.4.0 nothing before the semicolon. A damaged text yields the default.
     fn parse(text: &str) -> Record {
-        Record::try_parse(text).unwrap_or_else(|| Record { state: State::parse(text), ..Record::default() })
+        Record::try_parse(text)
+            .or_else(|| Record::try_parse(&format!("0 0 - false false ; {text}")))
+            .unwrap_or_else(|| Record { state: State::parse(text), ..Record::default() })
     }
 
     fn try_parse(text: &str) -> Option<Record> {
-        let mut fields = text.splitn(7, ' ');
+        let fields: Vec<&str> = text.splitn(13, ' ').collect();
+        let [
+            started,
+            up,
+            needed,
+            follows,
+            full,
+            ";",
+            passed,
+            starting,
+            asked,
+            published,
+            expiry,
+            open,
+            state,
+        ] = fields[..]
+        else {
+            return None;
+        };
         Some(Record {
-            passed_at_ms: fields.next()?.parse().ok()?,
-            starting_until_ms: fields.next()?.parse().ok()?,
-            asked_at_ms: fields.next()?.parse().ok()?,
-            published_at_ms: fields.next()?.parse().ok()?,
-            expiry_s: fields.next()?.parse().ok()?,
-            is_open: fields.next()?.parse().ok()?,
-            state: State::parse(fields.next()?),
+            results: Results {
+                started_at_ms: started.parse().ok()?,
+                up_since_ms: up.parse().ok()?,
+                passed_at_ms: passed.parse().ok()?,
+                starting_until_ms: starting.parse().ok()?,
+            },
+            needed_ms: needed.parse().ok(),
+            follows_remedy: follows.parse().ok()?,
+            is_budget_full: full.parse().ok()?,
+            asked_at_ms: asked.parse().ok()?,
+            published_at_ms: published.parse().ok()?,
+            expiry_s: expiry.parse().ok()?,
+            is_open: open.parse().ok()?,
+            state: State::parse(state),
         })
     }
 
     fn to_text(&self) -> String {
         let Record {
-            state,
-            is_open,
-            passed_at_ms,
-            starting_until_ms,
-            asked_at_ms,
-            published_at_ms,
-            expiry_s,
+            is_open, follows_remedy, is_budget_full, asked_at_ms, published_at_ms, expiry_s, ..
         } = self;
-        let state = state.to_text();
+        let Results { started_at_ms, starting_until_ms, passed_at_ms, up_since_ms } = self.results;
+        let needed = self.needed_ms.map_or("-".to_owned(), |ms| ms.to_string());
+        let state = self.state.to_text();
         format!(
-            "{passed_at_ms} {starting_until_ms} {asked_at_ms} {published_at_ms} {expiry_s} {is_open} {state}"
+            "{started_at_ms} {up_since_ms} {needed} {follows_remedy} {is_budget_full} ; \
+             {passed_at_ms} {starting_until_ms} {asked_at_ms} {published_at_ms} {expiry_s} {is_open} {state}"
         )
     }
 }
@@ -102,7 +131,9 @@ mod tests {
     #[test]
     fn a_record_is_read_as_it_was_written() {
         let state = State::parse("true 0 true 3/3 HTTP status 503");
-        let record = Record { state, is_open: true, passed_at_ms: 1, expiry_s: 5, ..Record::default() };
+        let results = Results { started_at_ms: 1, starting_until_ms: 2, passed_at_ms: 3, up_since_ms: 4 };
+        let record =
+            Record { state, is_open: true, results, needed_ms: Some(6), expiry_s: 5, ..Record::default() };
         assert_eq!(Record::parse(&record.to_text()), record);
     }
 
@@ -110,6 +141,8 @@ mod tests {
     fn the_count_of_an_older_agent_goes_on() {
         let record = Record::parse("false 2 true 2/3 no answer within 5s");
         assert_eq!(record.state.to_text(), "false 2 true 2/3 no answer within 5s");
+        let record = Record::parse("7 0 0 8 0 false false 2 true 2/3 a ; b c d e f");
+        assert_eq!((record.results.passed_at_ms, record.state.notice.as_str()), (7, "2/3 a ; b c d e f"));
         assert_eq!(Record::parse("1 2 many"), Record::default());
     }
 }

@@ -1,8 +1,8 @@
 //! Finds out whether a service was restarted while its check kept running: in place by the embedded engine, or by
 //! systemd or an administrator.
 
-use super::cluster;
 use super::record::now_ms;
+use super::{DEFAULT_START_TIMEOUT, cluster};
 use rhapsody_cib::{Cib, Element, duration};
 use rustix::time::{ClockId, clock_gettime};
 use std::time::Duration;
@@ -42,10 +42,12 @@ fn unit_started_ms(unit: &str) -> Option<u64> {
 }
 
 /// The timeout of the check's start operation, which a monitor is not told.
-pub fn start_timeout(cib: &Cib, check: &str) -> Option<Duration> {
-    let operations = cib.child(cluster::resource(cib, check)?, "operations")?;
-    let start = cib.children(operations).find(|op| cib.attr(*op, "name") == Some("start"))?;
-    duration::parse_ms(cib.attr(start, "timeout")?).map(Duration::from_millis)
+pub fn start_timeout(cib: &Cib, check: &str) -> Duration {
+    let operations = cluster::resource(cib, check).and_then(|check| cib.child(check, "operations"));
+    let start =
+        operations.and_then(|all| cib.children(all).find(|op| cib.attr(*op, "name") == Some("start")));
+    let timeout_ms = start.and_then(|start| duration::parse_ms(cib.attr(start, "timeout")?));
+    timeout_ms.map_or(DEFAULT_START_TIMEOUT, Duration::from_millis)
 }
 
 #[cfg(test)]
@@ -72,6 +74,6 @@ mod tests {
         assert_eq!(latest(marked), Some(7200));
         assert_eq!(latest(&failure("restarted in place: killed")), Some(8000));
         assert_eq!(latest(&failure("killed")), None);
-        assert_eq!(start_timeout(&cib(""), "c"), Some(Duration::from_secs(120)));
+        assert_eq!(start_timeout(&cib(""), "c"), Duration::from_secs(120));
     }
 }

@@ -46,12 +46,6 @@ impl State {
         State { is_down: true, notice: format!("{fall}/{fall} {reason}"), ..State::default() }
     }
 
-    /// Whether a published notice counts `fall` failures.
-    pub fn is_notice_of_down(notice: &str) -> bool {
-        let count = notice.split(' ').next().and_then(|count| count.split_once('/'));
-        count.is_some_and(|(failures, fall)| failures == fall)
-    }
-
     /// Whether one more failure makes it `fall` in a row.
     pub fn is_one_from(&self, fall: u32) -> bool {
         !self.is_down && self.streak == fall - 1

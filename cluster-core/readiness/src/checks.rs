@@ -47,10 +47,22 @@ pub fn fails_open(cib: &Cib, check: Element) -> bool {
         && responses.all(|response| response.starts_with("restart"))
 }
 
+/// The node attributes in which checks keep what their remedies have used, with the id of each check.
+#[doc(hidden)]
+pub fn budgets(cib: &Cib) -> impl Iterator<Item = (&str, Element)> {
+    let nodes =
+        cib.child(cib.root(), "configuration").and_then(|configuration| cib.child(configuration, "nodes"));
+    let pairs = nodes.into_iter().flat_map(|nodes| cib.descendants(nodes));
+    pairs.filter_map(|pair| Some((cib.attr(pair, "name")?.strip_prefix("rhapsody-budget-")?, pair)))
+}
+
 pub(crate) fn findings(cib: &Cib, now: i64) -> Vec<Finding> {
     let mut findings = Vec::new();
     for FailingCheck { id, node, text, .. } in failing(cib).into_iter().filter(|check| check.is_down) {
-        let fix = format!("look at the service on {node}, and at what it depends on");
+        let mut fix = format!("look at the service on {node}, and at what it depends on");
+        if budgets(cib).any(|(check, _)| check == id) {
+            fix += &format!("; 'rhapsody resource cleanup {id}' lets the check restart and move it again");
+        }
         findings.push(Finding { error: true, ..warning(format!("check-fails@{id}"), text, fix) });
     }
     for (id, check) in checks(cib) {

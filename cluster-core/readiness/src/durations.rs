@@ -1,12 +1,13 @@
 //! Reads the durations of operations from the history, and warns about those that are close to their timeout.
 
+use crate::checks;
 use crate::findings::warning;
 use crate::probes::{GENERIC_ERROR, Obstacle};
 use rhapsody_api::readiness::Finding;
 use rhapsody_cib::Cib;
 use rhapsody_scheduler::observe::{Verdict, without_instance};
 use rhapsody_scheduler::{Cluster, Input};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// An operation that has used this share of its timeout gets a warning.
 const CLOSE_PERCENT: u64 = 80;
@@ -37,9 +38,16 @@ impl Durations {
         let Cluster { config, observed, now } = cluster;
         let input = Input::new(cib, *now);
         let mut durations = Durations::default();
+        let service_checks =
+            checks::checks(cib).filter(|(_, check)| checks::service_of(cib, *check).is_some());
+        let waiting: BTreeSet<&str> = service_checks.map(|(id, _)| id).collect();
         for primitive in config.units() {
             let records = observed[primitive].histories.iter().flat_map(|history| observed.records(history));
             for record in records.filter(|record| record.result == Verdict::Done && !record.is_probe()) {
+                // A check's start lasts for as long as it waits, perhaps for a backend. No start needs that time.
+                if record.name(cib) == "start" && waiting.contains(config[primitive].name.as_str()) {
+                    continue;
+                }
                 let exec_time = cib.attr(record.element, "exec-time");
                 let Some(took_ms) = exec_time.and_then(|ms| ms.parse::<u32>().ok()) else { continue };
                 let measurement = Measurement {

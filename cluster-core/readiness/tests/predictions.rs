@@ -845,6 +845,23 @@ fn a_check_that_fails_open_loses_no_service() {
 }
 
 #[test]
+fn the_time_that_a_check_has_waited_is_not_that_of_a_start() {
+    let cluster = Cluster::with(|c| {
+        c.resources += &health_check("ServiceCheck", true, "{meta_attributes container=svc}")
+    });
+    let mut cib = cluster.cib();
+    let before = check(&cib, &cluster.site(), Scope::Infrastructure);
+    let start =
+        cib.descendants(cib.root()).find(|e| cib.attr(*e, "operation_key") == Some("c_start_0")).unwrap();
+    cib.set_attr(start, "exec-time", "19000");
+    let after = check(&cib, &cluster.site(), Scope::Infrastructure);
+    assert_eq!(
+        format!("{:?}", (after.findings, after.failures)),
+        format!("{:?}", (before.findings, before.failures))
+    );
+}
+
+#[test]
 fn steering_that_fails_open_loses_no_service() {
     let steered = |fails_open| {
         Cluster::with(|c| {

@@ -229,4 +229,5 @@ macro_rules! on_both_engines {
 on_both_engines!(a_check_recovers_a_hung_service, a_check_steers_an_address, a_power_cut_is_one_message);
 
 mod copies;
+mod events;
 mod outages;

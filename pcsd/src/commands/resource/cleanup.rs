@@ -1,7 +1,7 @@
 //! `resource cleanup` and `resource refresh`.
 
-use super::active_nodes;
 use super::awaited::Expectation;
+use super::{active_nodes, budget};
 use crate::commands::cluster::{check_acls, refused};
 use crate::commands::engine::guard;
 use crate::commands::preview::Scenario;
@@ -12,6 +12,7 @@ use rhapsody_engine::{AttributeUpdate, Scope, node_state};
 use rhapsody_ops::awaited::Wish;
 use rhapsody_ops::objects::Kind;
 use rhapsody_ops::resource::{check, tree};
+use rhapsody_readiness::checks::budgets;
 use rhapsody_rest::resource::{Cleaned, Cleanup, Refresh};
 
 pub async fn cleanup(ctx: &Ctx, params: Cleanup) -> Done<Cleaned> {
@@ -30,11 +31,12 @@ pub async fn cleanup(ctx: &Ctx, params: Cleanup) -> Done<Cleaned> {
     let checks =
         resource.as_deref().filter(|_| !strict).map(|id| checks_within(&cib, id)).unwrap_or_default();
     remove_marks(ctx, &cib, resource.as_deref(), &checks, node.as_deref()).await;
-    for resource in [resource].into_iter().chain(checks.into_iter().map(Some)) {
+    for resource in [resource.clone()].into_iter().chain(checks.into_iter().map(Some)) {
         let scope = Scope { resource, node: node.clone(), strict };
         let cleaned = ctx.app.engine().cleanup(scope, operation.clone(), interval_ms).await;
         cleaned.map_err(|error| refused(ctx, &error))?;
     }
+    budget::refill(ctx, resource.as_deref()).await;
     Ok(report_success(ctx, message))
 }
 
@@ -63,8 +65,8 @@ fn checks_within(cib: &Cib, id: &str) -> Vec<String> {
     checks.map(|health_check| tree::id(cib, health_check)).collect()
 }
 
-/// Deletes the notices that the covered checks have left on nodes where they no longer run. A check that fails open
-/// does not send its service to a node with such a mark.
+/// Deletes the notices that the covered checks have left on nodes where they no longer run. A check of version
+/// 0.4.0 does not send its service to a node with such a mark.
 async fn remove_marks(
     ctx: &Ctx,
     cib: &Cib,
@@ -80,7 +82,6 @@ async fn remove_marks(
             if is_covered && !active_nodes(cib, id).contains(node) {
                 let (node, name) = (Some(node.to_owned()), name.to_owned());
                 let update = AttributeUpdate { node, name, value: None, dampen_ms: None };
-                // The next pass of the check deletes it too.
                 let _ = ctx.app.engine().set_attribute(update).await;
             }
         }
@@ -131,6 +132,9 @@ pub async fn has_nothing_to_clean(ctx: &Ctx, params: Cleanup) -> Done<bool> {
     let resource = params.resource.as_deref();
     let mut ids = covered_primitives(&cib, resource, params.strict);
     ids.extend(resource.filter(|_| !params.strict).map(|id| checks_within(&cib, id)).unwrap_or_default());
+    if budgets(&cib).any(|(check, _)| ids.iter().any(|id| id == check)) {
+        return Ok(false);
+    }
     let is_covered = |element: Element| {
         let marked = cib.attr(element, "name").and_then(|name| name.strip_prefix("#check-failing-"));
         let failed =

@@ -5,6 +5,7 @@
 
 mod adoption;
 pub mod awaited;
+mod budget;
 pub mod cleanup;
 pub mod moving;
 pub mod relocate;

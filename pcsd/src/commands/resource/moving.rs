@@ -5,14 +5,16 @@ use super::awaited::Expectation;
 use super::cleanup::forget_failures;
 use super::undo_log::UndoEntry;
 use super::{
-    Consequences, Roles, Step, Trial, constraint_ids, effects_of, nodes_in_roles, primitives_of, simulate,
+    Consequences, Roles, Step, Trial, budget, constraint_ids, effects_of, nodes_in_roles, primitives_of,
+    retry, simulate,
 };
+use crate::cluster_files::own_name;
 use crate::commands::cib::current;
 use crate::commands::preview::Scenario;
 use crate::commands::rolling::advice;
 use crate::commands::{Ctx, Done, Stop, commit, wait};
 use rhapsody_api::{Message, messages};
-use rhapsody_cib::Cib;
+use rhapsody_cib::{Cib, ids};
 use rhapsody_engine::node_state;
 use rhapsody_host::unix_seconds;
 use rhapsody_ops::awaited::Wish;
@@ -22,6 +24,9 @@ use rhapsody_rest::resource::{Cleanup, Move};
 use rhapsody_rest::wait::Wait;
 use rhapsody_status::effects;
 use std::collections::BTreeSet;
+
+/// Stronger than an ordinary preference, and too weak to keep the resource from its target.
+const WAY_BACK_SCORE: &str = "10000";
 
 pub async fn autoclean(ctx: &Ctx, params: Move) -> Done {
     let wait = Wait::seconds(params.wait_timeout);
@@ -47,13 +52,47 @@ pub async fn autoclean(ctx: &Ctx, params: Move) -> Done {
 
 async fn move_with_constraint(ctx: &Ctx, params: &Move, wait: Wait) -> Done {
     advice::warn(ctx, &move_step(params)).await;
-    let undo = add_constraint(ctx, params).await?;
+    let (undo, old) = add_constraint(ctx, params).await?;
     ctx.info(messages::resource_move_constraint_created_for_now(&params.resource_id));
-    let arrived = wait::idle(ctx, wait).await;
+    let arrived = arrive(ctx, params, &old, wait).await;
     // The constraint is temporary, so it is removed after a failure too.
     undo.roll_back(ctx).await?;
     ctx.info(messages::resource_move_constraint_removed(&params.resource_id));
     arrived
+}
+
+/// An administrator's move overrides what the resource's checks have found so far.
+async fn arrive(ctx: &Ctx, params: &Move, old: &Cib, wait: Wait) -> Done {
+    if !budget::checks_of(old, &params.resource_id).is_empty() {
+        budget::refill(ctx, Some(&params.resource_id)).await;
+    }
+    if let Some(node) = &params.node {
+        retry::lift_bans(ctx, old, &params.resource_id, node).await?;
+    }
+    wait::idle(ctx, wait).await
+}
+
+/// The trial of a move, as it is after [`arrive`] has lifted the bans.
+fn without_bans(trial: &Trial, params: &Move) -> Trial {
+    let lifted = params.node.as_ref().map(|node| retry::without_bans(&trial.new, &params.resource_id, node));
+    Trial { old: trial.old.clone(), new: lifted.unwrap_or_else(|| trial.new.clone()), reports: Vec::new() }
+}
+
+/// Makes a resource with a check prefer its present node to all but the target, so that it returns there if it does
+/// not start or pass. Returns the id of that temporary constraint.
+fn add_way_back(trial: &mut Trial, params: &Move, here: &str) -> Option<String> {
+    let (Trial { old, new, .. }, id) = (trial, &params.resource_id);
+    params.node.as_ref().filter(|_| !budget::checks_of(old, id).is_empty())?;
+    let node = nodes_of_moved_role(old, params).pop_first()?;
+    let constraint_id = ids::for_now(&format!("cli-return-{id}"), old.version().epoch, here);
+    let section = new.constraints()?;
+    let location = new.append(section, "rsc_location");
+    for (name, value) in
+        [("id", constraint_id.as_str()), ("rsc", id), ("node", &node), ("score", WAY_BACK_SCORE)]
+    {
+        new.set_attr(location, name, value);
+    }
+    Some(constraint_id)
 }
 
 /// Whether the request names a node, and the resource is there already.
@@ -66,19 +105,21 @@ pub async fn preview(ctx: &Ctx, old: &Cib, params: Move) -> Done<Scenario> {
     if ctx.reports.may_be_repeated && is_on_target(old, &params) {
         return Ok(Scenario::new(old.clone()));
     }
-    let trial = Trial::run(ctx, &move_step(&params)).await?;
+    let trial = without_bans(&Trial::run(ctx, &move_step(&params)).await?, &params);
     check(ctx, &params, &trial).await?;
     Ok(Scenario::new(trial.new))
 }
 
-/// Checks the move and adds its temporary constraint.
-async fn add_constraint(ctx: &Ctx, params: &Move) -> Done<UndoEntry> {
+/// Checks the move and adds its temporary constraints. Returns the CIB before that too.
+async fn add_constraint(ctx: &Ctx, params: &Move) -> Done<(UndoEntry, Cib)> {
     let step = move_step(params);
     for attempt in commit::attempts() {
-        let trial = Trial::run(ctx, &step).await?;
-        let constraint_id = check(ctx, params, &trial).await?;
-        if let Some(undo) = UndoEntry::apply_trial(ctx, trial, &constraint_id, attempt).await? {
-            return Ok(undo);
+        let mut trial = Trial::run(ctx, &step).await?;
+        let lifted = without_bans(&trial, params);
+        let constraint_id = check(ctx, params, &lifted).await?;
+        let way_back = add_way_back(&mut trial, params, &own_name(&ctx.app));
+        if let Some(undo) = UndoEntry::apply_trial(ctx, trial, &constraint_id, way_back, attempt).await? {
+            return Ok((undo, lifted.old));
         }
     }
     Err(Stop)

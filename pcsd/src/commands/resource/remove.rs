@@ -2,7 +2,7 @@
 //! still exists, so a group stops in reverse order, and a promoted instance is demoted with its notifications.
 
 use super::stopping::StopLease;
-use super::{Step, Trial, active_nodes, apply_step};
+use super::{Step, Trial, active_nodes, apply_step, budget};
 use crate::commands::cib::current;
 use crate::commands::{Ctx, Done, Stop, addresses, conf, live};
 use rhapsody_api::{Report, messages};
@@ -32,7 +32,12 @@ pub async fn run(ctx: &Ctx, name: &str, params: Value) -> Done<Value> {
     if !request.dry_run && stops_first(&request.step.params) {
         stop_first(ctx, &request.step).await?;
     }
-    request.run(ctx).await
+    let is_dry_run = request.dry_run;
+    let result = request.run(ctx).await?;
+    if !is_dry_run {
+        budget::forget_deleted(ctx).await;
+    }
+    Ok(result)
 }
 
 /// Stops resources that the caller will then remove by replacing the whole configuration, as crm, `batch` and `apply`

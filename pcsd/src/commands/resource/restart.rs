@@ -3,7 +3,7 @@
 use super::awaited::Expectation;
 use super::stopping::StopLease;
 use super::undo_log::UndoEntry;
-use super::{Step, Trial, active_nodes, retry};
+use super::{Step, Trial, active_nodes, budget, retry};
 use crate::commands::cib::{self, current};
 use crate::commands::preview::Scenario;
 use crate::commands::{Ctx, Done, wait};
@@ -116,6 +116,7 @@ async fn stop_everywhere(ctx: &Ctx, cib: &Cib, id: &str, wait: Wait) -> Done<BTr
         primitives.iter().filter(|id| !active_nodes(cib, id).is_empty()).cloned().collect();
     let lease = StopLease::for_restart(primitives.into_iter().chain([id.to_owned()]).collect(), cib);
     let not_stopped = lease.stop(ctx, &running, wait::at_most(wait)).await;
+    budget::refill(ctx, Some(id)).await;
     let retried = retry::anticipate(ctx, cib, id).await;
     lease.release(ctx).await?;
     retried?;

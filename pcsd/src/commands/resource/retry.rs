@@ -4,11 +4,8 @@
 //! That concerns the failed starts of a resource with `retry-start=true`, and the failures of a check with
 //! `fail_open=true`. A `failure-timeout` would not do: it also lifts the ban of a bad node while the service runs well
 //! on another.
-//!
-//! [`stuck`] does the same for a service that runs, and whose check has failed open.
 
 mod plan;
-mod stuck;
 #[cfg(test)]
 pub(super) mod tests;
 
@@ -20,12 +17,11 @@ use crate::commands::sink::Sink;
 use crate::commands::{Ctx, Done, cib, cluster};
 use plan::{Clearing, Retry};
 use rhapsody_cib::Cib;
-use rhapsody_engine::{AttributeUpdate, Scope, VersionKey, node_state};
+use rhapsody_engine::{Scope, VersionKey, node_state};
 use rhapsody_ops::resource::check::{FAIL_OPEN, RETRY_START};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
-use stuck::{MARK_PREFIX, Spare};
 use tokio::time::Instant;
 
 const TICK: Duration = Duration::from_secs(1);
@@ -58,7 +54,6 @@ struct Watch {
     has_none: bool,
     next_due: Option<Instant>,
     outages: BTreeMap<String, Outage>,
-    stuck: stuck::Outages,
 }
 
 /// Runs for as long as pcsd does.
@@ -69,8 +64,7 @@ pub async fn run(app: Arc<App>) {
         tokio::time::sleep_until(watch.next_due.filter(|due| *due > now).map_or(tick, |due| due.min(tick)))
             .await;
         let Ok(version) = app.engine().version().await else {
-            // The failures of an outage must not pass for old ones after the engine was slow.
-            watch = Watch { stuck: watch.stuck, ..Watch::default() };
+            watch = Watch::default();
             continue;
         };
         if watch.is_current(version) {
@@ -94,24 +88,24 @@ impl Watch {
         let text = cib::snapshot(ctx).await?.cib;
         self.has_none = !text.contains(RETRY_START) && !text.contains(FAIL_OPEN);
         self.next_due = None;
-        if self.has_none || !(text.contains("fail-count-") || text.contains(MARK_PREFIX)) {
-            self.stuck = stuck::Outages::default();
+        if self.has_none || !text.contains("fail-count-") {
             return Ok(());
         }
         let here = crate::cluster_files::own_name(&ctx.app);
         let find = move || {
             let cib = Cib::parse(&text).map_err(|error| error.to_string())?;
-            Ok((plan::retries(&cib), stuck::surveys(&cib), node_state::dc(&cib) == Some(here.as_str())))
+            Ok((plan::retries(&cib), node_state::dc(&cib) == Some(here.as_str())))
         };
-        let (retries, surveys, is_dc) = simulate(ctx, find).await?;
+        let (retries, is_dc) = simulate(ctx, find).await?;
         let now = Instant::now();
         let lag = if is_dc { Duration::ZERO } else { TAKEOVER_DELAY };
         self.outages.retain(|_, outage| now < outage.due + OUTAGE_GAP);
-        for Retry { service, failures, clearings } in retries {
-            let outage = self.outages.entry(service.clone()).or_insert(Outage {
+        for Retry { service, failures, clearings, is_of_checks } in retries {
+            // A check's ban is no reason to leave a service down, so the first one is lifted without a pause.
+            let outage = self.outages.entry(service.clone()).or_insert_with(|| Outage {
                 began: now,
-                failures: Vec::new(),
-                due: now,
+                failures: if is_of_checks { failures.clone() } else { Vec::new() },
+                due: now + lag,
             });
             let is_due = outage.failures == failures && now >= outage.due;
             if is_due || outage.failures != failures {
@@ -128,31 +122,8 @@ impl Watch {
                 }
             }
         }
-        for (due, spare) in self.stuck.plan(surveys, now) {
-            let is_due = now >= due + lag;
-            // A clearing that fails changes no version, and must be repeated all the same.
-            let next = if is_due { now + DELAY_MIN } else { due + lag };
-            self.next_due = self.next_due.into_iter().chain([next]).min();
-            if is_due {
-                tracing::info!("giving {} another chance, because {} still fails", spare.node, spare.check);
-                if reopen(ctx, spare).await.is_err() {
-                    tracing::warn!("cannot clear the failures on that node");
-                }
-            }
-        }
         Ok(())
     }
-}
-
-async fn reopen(ctx: &Ctx, Spare { check, node, clearings, .. }: Spare) -> Done {
-    clear(ctx, clearings).await?;
-    let mark = AttributeUpdate {
-        node: Some(node),
-        name: format!("{MARK_PREFIX}{check}"),
-        value: None,
-        dampen_ms: None,
-    };
-    ctx.app.engine().set_attribute(mark).await.map_err(|error| cluster::refused(ctx, &error))
 }
 
 /// Makes at once the retry that is pending for `id`, if there is one. `cib` is the state before its restart.
@@ -161,6 +132,17 @@ pub(super) async fn anticipate(ctx: &Ctx, cib: &Cib, id: &str) -> Done {
     let retries = simulate(ctx, move || Ok(plan::retries(&cib))).await?;
     let Some(retry) = retries.into_iter().find(|retry| retry.service == id) else { return Ok(()) };
     clear(ctx, retry.clearings).await
+}
+
+/// Lifts the bans that the checks of a resource have put on a node.
+pub(super) async fn lift_bans(ctx: &Ctx, cib: &Cib, id: &str, node: &str) -> Done {
+    let bans = plan::bans(cib, id, node);
+    if bans.is_empty() { Ok(()) } else { clear(ctx, bans).await }
+}
+
+/// The CIB after [`lift_bans`].
+pub(super) fn without_bans(cib: &Cib, id: &str, node: &str) -> Cib {
+    plan::cleared(cib, &plan::bans(cib, id, node))
 }
 
 async fn clear(ctx: &Ctx, clearings: Vec<Clearing>) -> Done {

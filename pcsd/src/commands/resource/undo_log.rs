@@ -36,7 +36,7 @@ impl UndoEntry {
     pub(super) async fn add_constraint(ctx: &Ctx, step: &Step, id: &str) -> Done<UndoEntry> {
         for attempt in commit::attempts() {
             let trial = Trial::run(ctx, step).await?;
-            if let Some(undo) = UndoEntry::apply_trial(ctx, trial, id, attempt).await? {
+            if let Some(undo) = UndoEntry::apply_trial(ctx, trial, id, None, attempt).await? {
                 return Ok(undo);
             }
         }
@@ -47,11 +47,12 @@ impl UndoEntry {
     /// may retry.
     ///
     /// The constraint gets a unique id, because an administrator may have created a permanent one with the usual id, or
-    /// may do so before the rollback.
+    /// may do so before the rollback. `companion` is a further temporary constraint, whose id is unique already.
     pub(super) async fn apply_trial(
         ctx: &Ctx,
         trial: Trial,
         id: &str,
+        companion: Option<String>,
         attempt: Attempt,
     ) -> Done<Option<UndoEntry>> {
         let Trial { old, mut new, .. } = trial;
@@ -64,7 +65,10 @@ impl UndoEntry {
         if let Some((section, permanent)) = new.constraints().zip(ids::find(&old, id)) {
             new.copy_from(section, usize::MAX, &old, permanent);
         }
-        let undo = UndoEntry::record(ctx, Step::remove_constraints(vec![unique_id]));
+        let undo = UndoEntry::record(
+            ctx,
+            Step::remove_constraints([unique_id].into_iter().chain(companion).collect()),
+        );
         if commit::apply(ctx, &old, new, attempt).await? {
             return Ok(Some(undo));
         }

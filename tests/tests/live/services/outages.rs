@@ -66,18 +66,22 @@ fn site(name: &str, engine: &str, check_options: &str) -> Option<Cluster> {
     Some(c)
 }
 
-fn rhapsody(c: &Cluster, words: &str) -> String {
+pub fn rhapsody(c: &Cluster, words: &str) -> String {
     c.ok("n1", &format!("rhapsody {words} 2>&1"))
 }
 
-fn everywhere(c: &Cluster, command: &str) {
+pub fn everywhere(c: &Cluster, command: &str) {
     c.on_each(|node| drop(c.ok(node, command)));
 }
 
-/// The starts of `checked` on all nodes, since the last call.
+/// The starts of a unit on all nodes, since the last call.
+pub fn take_starts_of(c: &Cluster, unit: &str) -> usize {
+    let take = format!("cd /srv; touch starts-{unit}; cat starts-{unit}; rm starts-{unit}");
+    c.nodes().iter().map(|node| c.ok(node, &take).lines().count()).sum()
+}
+
 fn take_starts(c: &Cluster) -> usize {
-    let take = "touch /srv/starts-checked; cat /srv/starts-checked; rm /srv/starts-checked";
-    c.nodes().iter().map(|node| c.ok(node, take).lines().count()).sum()
+    take_starts_of(c, "checked")
 }
 
 /// What a client has seen, in seconds from the beginning of a fault.
@@ -178,6 +182,7 @@ fn a_service_stays_on_its_last_node(engine: &str) {
     runs_on(first);
     passes();
     c.ok(second, "rm /srv/bad");
+    rhapsody(&c, "resource cleanup checked");
 
     // A bad node is left as soon as there is another, even if the threshold was reached before.
     rhapsody(&c, "resource meta checked-unit migration-threshold=1");
@@ -206,7 +211,9 @@ fn a_service_stays_on_its_last_node(engine: &str) {
     everywhere(&c, "touch /srv/database");
     passes();
 
-    // The pass lifts the bans at once.
+    // The check's ban does not stand in the way of a move.
+    rhapsody(&c, "resource cleanup checked");
+    rhapsody(&c, "status wait 60");
     rhapsody(&c, "resource meta checked-check failure-timeout=5min");
     // The restart may have changed the node.
     let banned = holder(&c, "checked-unit");
@@ -248,7 +255,10 @@ fn a_service_reaches_a_repaired_node(engine: &str) {
 
     only_bad(first);
     answers_from(second, 60, "a hang, without a ban");
-    c.refused("n1", &format!("rhapsody resource move checked {first}"), &["fail count of 'checked-check'"]);
+    c.refused("n1", &format!("rhapsody resource move checked {first}"), &["checked-check"]);
+    answers_from(second, 10, "a move to a node that does not pass");
+    // This refills the budget, and leaves the ban.
+    rhapsody(&c, "resource restart checked");
     only_bad(second);
     answers_from(first, 60, "a hang, with the check's old ban");
 
@@ -279,6 +289,43 @@ fn a_service_reaches_a_repaired_node(engine: &str) {
     fails_on(second);
     rhapsody(&c, "resource cleanup checked");
     answers_from(first, 30, "a cleanup");
+}
+
+/// A preferred node does not get the service back, and a restart of the whole cluster does not refill the budget.
+fn a_spent_budget_stays_spent(engine: &str) {
+    let Some(c) = site("spent", engine, "interval=1s timeout=1s start_timeout=10s") else { return };
+    let has_budget =
+        || c.ok("n1", "cibadmin --query --scope nodes").contains("rhapsody-budget-checked-check");
+    let first = &holder(&c, "checked-unit");
+    let second = &c.other_than(&[first]);
+    rhapsody(&c, &format!("constraint location checked prefers {first}=5000"));
+    everywhere(&c, "rm /srv/database");
+    c.shows(
+        "n1",
+        "rhapsody cluster check",
+        &[&format!("checked-check fails on {second}"), "resource cleanup"],
+    );
+    take_starts(&c);
+    sleep(Duration::from_secs(35));
+    assert_eq!((take_starts(&c), holder(&c, "checked-unit")), (0, second.clone()));
+
+    everywhere(&c, "touch /srv/database");
+    rhapsody(&c, "cluster stop --all");
+    rhapsody(&c, "cluster start --all --wait=180");
+    c.see("n1", "the start", 120, |v| v.running("checked-check") == [first.as_str()]);
+    rhapsody(&c, "resource enable checked --wait=60");
+    take_starts(&c);
+    everywhere(&c, "rm /srv/database");
+    sleep(Duration::from_secs(25));
+    assert_eq!(take_starts(&c), 0);
+
+    rhapsody(&c, "resource cleanup checked");
+    until("the restart", Duration::from_secs(40), || {
+        (take_starts(&c) == 1).then_some(()).ok_or(String::new())
+    });
+    assert!(has_budget());
+    rhapsody(&c, "resource delete checked");
+    assert!(!has_budget());
 }
 
 fn steering_can_fail_open(engine: &str) {
@@ -317,5 +364,6 @@ on_both_engines!(
     a_check_makes_no_outage_worse,
     a_service_stays_on_its_last_node,
     a_service_reaches_a_repaired_node,
+    a_spent_budget_stays_spent,
     steering_can_fail_open
 );

@@ -19,6 +19,8 @@ pub struct Retry {
     /// Identifies the failures, with their times.
     pub failures: Vec<String>,
     pub clearings: Vec<Clearing>,
+    /// Only failures of checks are cleared.
+    pub is_of_checks: bool,
 }
 
 /// The failures of one primitive on one node.
@@ -30,16 +32,22 @@ pub struct Clearing {
     pub operation: Option<&'static str>,
 }
 
-pub type Actions = BTreeMap<String, Touch>;
+type Actions = BTreeMap<String, Touch>;
 
 /// A group, or a primitive that is in none.
-pub struct Service {
-    pub members: Vec<String>,
-    pub checks: Vec<String>,
+struct Service {
+    members: Vec<String>,
+    checks: Vec<String>,
     /// The failures of its checks that fail open.
-    pub of_checks: Vec<Clearing>,
+    of_checks: Vec<Clearing>,
     /// Those, and the failed starts that may be retried.
-    pub of_all: Vec<Clearing>,
+    of_all: Vec<Clearing>,
+}
+
+/// The failures on a node of those checks of a resource that fail open.
+pub fn bans(cib: &Cib, id: &str, node: &str) -> Vec<Clearing> {
+    let services = tree::find(cib, id).map(|resource| Service::read(cib, tree::top(cib, resource)));
+    services.into_iter().flat_map(|service| service.of_checks).filter(|ban| ban.node == node).collect()
 }
 
 pub fn retries(cib: &Cib) -> Vec<Retry> {
@@ -50,26 +58,41 @@ pub fn retries(cib: &Cib) -> Vec<Retry> {
 
 fn retry(cib: &Cib, resource: Element) -> Option<Retry> {
     let service = Some(Service::read(cib, resource)).filter(|service| !service.of_all.is_empty())?;
-    let is_stopped = |member: &String| crate::commands::resource::active_nodes(cib, member).is_empty();
-    if !service.members.iter().any(is_stopped) {
+    let is_stopped = |member: &&String| crate::commands::resource::active_nodes(cib, member).is_empty();
+    let stopped: Vec<&String> = service.members.iter().filter(is_stopped).collect();
+    if stopped.is_empty() && service.of_checks.is_empty() {
         return None;
     }
     let pending = actions(cib)?;
-    if service.members.iter().any(|member| pending.contains_key(member)) {
+    let will_run = |actions: &Actions, member: &String| {
+        let touch = actions.get(member).copied().unwrap_or_default();
+        if stopped.contains(&member) { touch.starts > 0 } else { !touch.loses() }
+    };
+    let lost: Vec<&String> = service.members.iter().filter(|member| !will_run(&pending, member)).collect();
+    if lost.is_empty() {
         return None;
     }
-    // A node where only the check has failed comes first. If the nodes that cannot start the service were cleared too,
-    // the check would take them for a way out, and send the service there again.
-    let mut choices = [&service.of_checks, &service.of_all]
-        .into_iter()
-        .map(|clearings| service.useful(cib, &pending, clearings));
-    let clearings = choices.find(|clearings| !clearings.is_empty())?;
+    let useful = |clearings: &[Clearing]| {
+        useful(cib, clearings, |actions| {
+            lost.iter().any(|member| will_run(actions, member))
+                && !service.interrupts_others(actions, &pending)
+        })
+    };
+    // A node where only the check has failed comes first, and does not wait for the stop or the fencing to end.
+    let mut clearings = useful(&service.of_checks);
+    let is_of_checks = !clearings.is_empty();
+    if !is_of_checks && !service.members.iter().any(|member| pending.contains_key(member)) {
+        clearings = useful(&service.of_all);
+    }
+    if clearings.is_empty() {
+        return None;
+    }
     let failures = clearings.iter().map(|clearing| identify(cib, clearing)).collect();
-    Some(Retry { service: tree::id(cib, resource), failures, clearings })
+    Some(Retry { service: tree::id(cib, resource), failures, clearings, is_of_checks })
 }
 
 impl Service {
-    pub fn read(cib: &Cib, resource: Element) -> Service {
+    fn read(cib: &Cib, resource: Element) -> Service {
         let (members, checks) = (tree::primitives_in(cib, resource), check::within(cib, resource));
         let open_checks = checks.iter().filter(|check| fails_open(cib, **check));
         let of_checks: Vec<Clearing> = open_checks.flat_map(|check| failures(cib, *check, None)).collect();
@@ -95,23 +118,20 @@ impl Service {
             !is_part && touch.stops + touch.demotes > 0 && pending.get(id) != Some(touch)
         })
     }
-
-    /// Keeps the clearings of each node where the service would then start, without an interruption of anything else.
-    fn useful(&self, cib: &Cib, pending: &Actions, clearings: &[Clearing]) -> Vec<Clearing> {
-        let mut by_node: BTreeMap<String, Vec<Clearing>> = BTreeMap::new();
-        for clearing in clearings {
-            by_node.entry(clearing.node.clone()).or_default().push(clearing.clone());
-        }
-        let is_useful = |clearings: &Vec<Clearing>| {
-            let Some(actions) = actions(&cleared(cib, clearings)) else { return false };
-            let starts = |id| actions.get(id).is_some_and(|touch| touch.starts > touch.stops);
-            self.members.iter().any(starts) && !self.interrupts_others(&actions, pending)
-        };
-        by_node.into_values().filter(is_useful).flatten().collect()
-    }
 }
 
-pub fn actions(cib: &Cib) -> Option<Actions> {
+/// Keeps the clearings of each node that alone would lead to good actions.
+fn useful(cib: &Cib, clearings: &[Clearing], are_good: impl Fn(&Actions) -> bool) -> Vec<Clearing> {
+    let mut by_node: BTreeMap<String, Vec<Clearing>> = BTreeMap::new();
+    for clearing in clearings {
+        by_node.entry(clearing.node.clone()).or_default().push(clearing.clone());
+    }
+    let is_useful =
+        |clearings: &Vec<Clearing>| actions(&cleared(cib, clearings)).is_some_and(|it| are_good(&it));
+    by_node.into_values().filter(is_useful).flatten().collect()
+}
+
+fn actions(cib: &Cib) -> Option<Actions> {
     effects::of(cib.document(), unix_seconds() as i64).ok().map(|effects| effects.touched)
 }
 
@@ -147,7 +167,7 @@ fn failures(cib: &Cib, primitive: Element, operation: Option<&'static str>) -> V
         .collect()
 }
 
-pub fn identify(cib: &Cib, clearing: &Clearing) -> String {
+fn identify(cib: &Cib, clearing: &Clearing) -> String {
     let times: Vec<&str> = attributes(cib, clearing, "last-failure").collect();
     format!("{}@{}@{}", clearing.resource, clearing.node, times.join(","))
 }

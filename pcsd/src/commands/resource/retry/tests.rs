@@ -98,56 +98,20 @@ fn a_check_with_its_own_response_keeps_its_bans() {
     assert!(cleared(&cib).is_empty());
 }
 
-/// The cluster in which `failure` bans n2, and the check is down on `nodes`. The service runs on n1.
-fn failing(meta: &str, constraints: &str, failure: &str, nodes: &[&str]) -> Cib {
-    let mut cib = cluster(meta, constraints, &[(failure, "n2")]);
-    for node in nodes {
-        set_attribute(&mut cib, node, "#check-failing-check", "3/3 no answer");
-    }
-    cib
-}
-
-/// In how many seconds after `now` n2 gets a new chance.
-fn chance(outages: &mut stuck::Outages, cib: &Cib, now: Instant) -> Option<u64> {
-    let planned = outages.plan(stuck::surveys(cib), now);
-    assert!(planned.iter().all(|(_, spare)| spare.node == "n2"));
-    planned.first().map(|(due, _)| (*due - now).as_secs())
-}
-
-fn first_chance(cib: &Cib) -> Option<u64> {
-    chance(&mut stuck::Outages::default(), cib, Instant::now())
+#[test]
+fn the_ban_by_a_check_is_lifted_before_the_last_node_has_stopped_the_service() {
+    let mut cib = cluster("", "", &[("check#move_0", "n2")]);
+    assert!(cleared(&cib).is_empty());
+    set_attribute(&mut cib, "n1", "standby", "on");
+    assert_eq!(cleared(&cib), ["check on n2"]);
+    assert!(plan::retries(&cib)[0].is_of_checks);
 }
 
 #[test]
-fn a_ban_from_before_the_outage_is_lifted_at_once() {
-    assert_eq!(first_chance(&failing(RETRIED, "", "unit#start_0", &["n1"])), Some(0));
-    assert_eq!(first_chance(&failing("", "", "check#start_0", &["n1"])), Some(0));
-    assert_eq!(first_chance(&failing(RETRIED, "", "unit#start_0", &[])), None, "the service works");
-    assert_eq!(first_chance(&failing("", "", "unit#start_0", &["n1"])), None, "Pacemaker's rule");
-}
-
-#[test]
-fn a_ban_stays_if_the_service_would_not_move() {
-    let ban = "<rsc_location id='l' rsc='shop' node='n2' score='-INFINITY'/>";
-    assert_eq!(first_chance(&failing(RETRIED, ban, "unit#start_0", &["n1"])), None);
-    for (name, value) in [("is-managed", "false"), ("maintenance", "true")] {
-        let mut cib = failing(RETRIED, "", "unit#start_0", &["n1"]);
-        let meta = rhapsody_ops::ids::find(&cib, "m").unwrap();
-        nvpair::set(&mut cib, meta, name, value);
-        assert_eq!(first_chance(&cib), None, "{name}");
-    }
-}
-
-#[test]
-fn a_start_that_fails_again_is_no_old_failure() {
-    let (mut outages, now) = (stuck::Outages::default(), Instant::now());
-    let mut cib = failing(RETRIED, "", "unit#start_0", &["n1"]);
-    assert_eq!(chance(&mut outages, &cib, now), Some(0));
-    set_attribute(&mut cib, "n2", "last-failure-unit#start_0", &rhapsody_host::unix_seconds().to_string());
-    assert_eq!(chance(&mut outages, &cib, now), None);
-}
-
-#[test]
-fn a_node_that_was_tried_in_this_outage_is_left_alone() {
-    assert_eq!(first_chance(&failing(RETRIED, "", "check#start_0", &["n1", "n2"])), None);
+fn a_move_lifts_only_the_bans_by_checks_on_its_target() {
+    let cib = cluster(RETRIED, "", &[("check#move_0", "n2"), ("unit#start_0", "n2")]);
+    let has = |node, name: &str| {
+        without_bans(&cib, "shop", node).to_xml().contains(&format!("\"fail-count-{name}#"))
+    };
+    assert!(has("n1", "check") && !has("n2", "check") && has("n2", "unit"));
 }
