@@ -273,5 +273,6 @@ on_both_engines!(
 );
 
 mod copies;
+mod events;
 mod fence_loops;
 mod outages;
