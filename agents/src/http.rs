@@ -1,9 +1,9 @@
 //! The HTTP client of checks and webhooks. Its errors never contain the URL, which may be a secret.
 
-use std::sync::Arc;
+use crate::tls::{Expiry, Tls};
 use std::time::Duration;
 use ureq::http::Uri;
-use ureq::tls::{Certificate, RootCerts, TlsConfig};
+use ureq::unversioned::resolver::DefaultResolver;
 use ureq::{Agent, Error, Proxy};
 
 /// The certificates that are accepted.
@@ -37,17 +37,6 @@ impl Trust {
             Trust::Any => Vec::new(),
         })
     }
-
-    #[allow(deprecated, reason = "rustls deprecates its ring provider for lacking post-quantum algorithms")]
-    fn tls_config(&self) -> Result<TlsConfig, String> {
-        let certificates = self.certificates()?;
-        let roots: Vec<_> = certificates.iter().map(|der| Certificate::from_der(der).to_owned()).collect();
-        Ok(TlsConfig::builder()
-            .unversioned_rustls_crypto_provider(Arc::new(rustls::crypto::ring::default_provider()))
-            .root_certs(RootCerts::new_with_certs(&roots))
-            .disable_verification(*self == Trust::Any)
-            .build())
-    }
 }
 
 /// Parses an HTTP or HTTPS URL with a host.
@@ -57,19 +46,16 @@ pub fn parse_url(text: &str) -> Result<Uri, String> {
     url.ok_or_else(|| "the URL must have the form http://HOST/PATH or https://HOST/PATH".to_owned())
 }
 
-/// Builds a client that follows no redirects and treats no status as an error.
-pub fn client(url: &Uri, trust: &Trust, proxy: Option<Proxy>, timeout: Duration) -> Result<Agent, String> {
-    let mut config = Agent::config_builder()
+/// Builds a client for one request. It follows no redirects and treats no status as an error.
+pub fn client(tls: &Tls, proxy: Option<Proxy>, timeout: Duration) -> (Agent, Expiry) {
+    let config = Agent::config_builder()
         .http_status_as_error(false)
         .max_redirects(0)
         .proxy(proxy)
         .timeout_global(Some(timeout))
         .user_agent("rhapsody-agent");
-    // Reading the system's authorities costs more than the rest of a check.
-    if url.scheme_str() == Some("https") {
-        config = config.tls_config(trust.tls_config()?);
-    }
-    Ok(config.build().into())
+    let (connector, expiry) = tls.connector();
+    (Agent::with_parts(config.build(), connector, DefaultResolver::default()), expiry)
 }
 
 pub fn timeout_message(timeout: Duration) -> String {

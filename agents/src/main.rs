@@ -19,6 +19,7 @@ mod http;
 mod ip;
 mod metadata;
 mod ocf;
+mod tls;
 mod web_server;
 
 use std::ffi::OsString;

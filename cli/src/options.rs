@@ -49,6 +49,7 @@ pub const OPTIONS: &[(&str, Takes)] = &[
     ("--disabled", Nothing),
     ("--enable", Nothing),
     ("--engine", Value),
+    ("--exclude", Value),
     ("--exit-code", Nothing),
     ("--expired", Nothing),
     ("--fail", Value),
@@ -105,6 +106,9 @@ pub const LETTERS: &[(char, &str, Takes)] = &[
 
 /// The options that every command accepts.
 const ALWAYS_ALLOWED: &[&str] = &["--help", "--debug", "--host", "--request-timeout", "--version"];
+
+/// The options that may be given several times. Their values are joined by a byte that no argument has.
+const REPEATABLE: &[&str] = &["--exclude"];
 
 const REQUEST_TIMEOUT_MAX_S: u64 = 24 * 3600;
 
@@ -182,6 +186,12 @@ impl Options {
     }
 
     fn add(&mut self, name: &'static str, value: Option<String>) -> Result<(), String> {
+        if let (true, Some(Some(earlier)), Some(value)) =
+            (REPEATABLE.contains(&name), self.given.get_mut(name), &value)
+        {
+            earlier.extend(["\0", value]);
+            return Ok(());
+        }
         if self.given.contains_key(name) {
             return Err(format!("{name} can only be used once"));
         }
@@ -200,6 +210,11 @@ impl Options {
 
     pub fn value(&self, name: &str) -> Option<&str> {
         self.given.get(name)?.as_deref()
+    }
+
+    /// All values of a repeatable option.
+    pub fn values(&self, name: &str) -> Vec<String> {
+        self.value(name).iter().flat_map(|all| all.split('\0')).map(str::to_owned).collect()
     }
 
     pub fn force(&self) -> bool {

@@ -51,6 +51,8 @@ pub struct App {
     pub retry_lock: Arc<tokio::sync::Mutex<()>>,
     /// The rate-limited log of refused logins.
     pub refusals: Refusals,
+    /// The limit for logging the requests that lack a permission.
+    pub denials: crate::commands::audit::refusals::Rates,
     pub status: crate::status::Cache,
     /// The cached results of `cluster check`.
     pub readiness: crate::commands::readiness::Cache,
@@ -91,6 +93,7 @@ impl App {
             lease: cluster_lock::Lease::default(),
             retry_lock: Arc::default(),
             refusals: Refusals::default(),
+            denials: Default::default(),
             status: crate::status::Cache::default(),
             readiness: Default::default(),
             agents: Arc::new(rhapsody_agents_run::installed::Installed::system()),

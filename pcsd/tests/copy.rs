@@ -1,5 +1,7 @@
 //! `cluster copy` among three daemons, each with its own root directory.
 
+mod random_trees;
+
 use crate::common::*;
 use crate::fake_core::{CIB, FakeCore};
 use rhapsody_cib::Cib;
@@ -109,7 +111,11 @@ async fn a_directory_is_copied_twice_and_then_taken_back_on_all_nodes() {
     assert_eq!(cluster.read("/etc/web/extra"), ["-", "extra", "-"]);
     assert_eq!(cluster.succeeds(DIRECTORY, json!({})).await["changed"], false);
 
-    let undone = cluster.succeeds(DIRECTORY, undo()).await;
+    // The source is changed only for a file that is named.
+    let answer = cluster.send(DIRECTORY, undo()).await;
+    assert!(answer.to_string().contains(&format!("run 'rhapsody cluster copy undo {FILE}'")), "{answer:#}");
+    assert_eq!(cluster.read(FILE), ["new", "old", "old"]);
+    let undone = cluster.succeeds(FILE, undo()).await;
     assert_eq!(cluster.read(FILE), ["old"; 3]);
     assert_eq!(cluster.read("/etc/web/keys/key"), ["top secret", "-", "-"]);
     assert_eq!(cluster.at(2, DIRECTORY).read_dir().unwrap().count(), 1);
@@ -269,7 +275,7 @@ async fn an_undo_after_a_failed_copy_takes_back_the_one_before_only_by_force() {
     cluster.fails(DIRECTORY, undo(), "takes back the one before").await;
     assert_eq!(cluster.read(FILE), ["new"; 3]);
     cluster.succeeds(DIRECTORY, json!({"undo": true, "force_flags": ["FORCE"]})).await;
-    assert_eq!(cluster.read(FILE), ["old"; 3]);
+    assert_eq!(cluster.read(FILE), ["new", "old", "old"]);
 }
 
 #[tokio::test]
@@ -282,4 +288,58 @@ async fn an_edit_that_an_undo_has_brought_back_is_protected_again() {
     cluster.succeeds(FILE, undo()).await;
     cluster.fails(FILE, json!({}), "was edited since the last copy").await;
     assert_eq!(cluster.read(FILE), ["newer", "hotfix", "new"]);
+}
+
+#[tokio::test]
+async fn a_file_that_is_open_for_writing_on_any_node_stops_a_copy_and_an_undo() {
+    const DATA: &str = "/etc/web/data/rows";
+    let cluster = Cluster::start().await;
+    for (n, mut request) in [(0, force()), (2, json!({"undo": true, "force_flags": ["FORCE"]}))] {
+        cluster.write(n, DATA, "rows", 1);
+        let _reader = fs::File::open(cluster.at(n, FILE)).unwrap();
+        let _writer = fs::File::options().append(true).open(cluster.at(n, DATA)).unwrap();
+        let before = cluster.read(FILE);
+        cluster.fails(DIRECTORY, request.clone(), &format!("{DATA} is open for writing")).await;
+        cluster.fails(DIRECTORY, request.clone(), " /etc/web --exclude /etc/web/data'").await;
+        assert_eq!(cluster.read(FILE), before);
+        request["exclude"] = json!(["/etc/web/data"]);
+        assert_eq!(cluster.succeeds(DIRECTORY, request).await["changed"], true);
+    }
+    assert_eq!(cluster.read(DATA), ["rows", "-", "rows"]);
+    cluster.fails(DIRECTORY, json!({"exclude": ["/etc/other"]}), "is not below a named path").await;
+}
+
+#[tokio::test]
+async fn a_link_is_copied_only_with_a_target_that_differs() {
+    let cluster = Cluster::start().await;
+    for n in 0..3 {
+        cluster.write(n, "/etc/archive/1", "one", 1);
+        symlink("web/web.conf", cluster.at(n, "/etc/enabled")).unwrap();
+    }
+    cluster
+        .fails("/etc/enabled", json!({}), &format!("run 'rhapsody cluster copy /etc/enabled {FILE}'"))
+        .await;
+    cluster.write(0, "/etc/archive/2", "two", 2);
+    symlink("../archive/2", cluster.at(0, "/etc/web/live")).unwrap();
+    let advice = "would be missing; run 'rhapsody cluster copy /etc/archive/2 /etc/web'";
+    cluster.fails(DIRECTORY, json!({}), advice).await;
+    let request = json!({"paths": ["/etc/archive/2", DIRECTORY]});
+    cluster.hosts[0].run_command(&cluster.token, "rhapsody.cluster.copy", request).await;
+    assert_eq!(cluster.read("/etc/web/live"), ["two"; 3]);
+
+    symlink("archive", cluster.at(0, "/etc/current")).unwrap();
+    cluster.write(1, "/etc/archive/1", "other", 1);
+    cluster.fails("/etc/current", json!({}), "leads to /etc/archive, which would differ from n1").await;
+}
+
+#[tokio::test]
+async fn a_file_does_not_leave_the_protection_of_its_directory() {
+    let cluster = Cluster::start().await;
+    let chmod =
+        |n, path, mode| fs::set_permissions(cluster.at(n, path), fs::Permissions::from_mode(mode)).unwrap();
+    chmod(0, FILE, 0o644);
+    [0o700, 0o700, 0o755].into_iter().enumerate().for_each(|(n, mode)| chmod(n, DIRECTORY, mode));
+    cluster.fails(FILE, force(), "would be readable by more users").await;
+    cluster.succeeds(FILE, json!({"to": ["n2"]})).await;
+    cluster.succeeds(DIRECTORY, json!({})).await;
 }

@@ -20,6 +20,8 @@ enum Format {
     Mattermost,
     Discord,
     Teams,
+    /// It refuses fields that it does not know.
+    GoogleChat,
 }
 
 impl Format {
@@ -43,6 +45,7 @@ impl Format {
             [.., "hooks", key] if key.len() == MATTERMOST_KEY_CHARS => Format::Mattermost,
             ["api", .., "webhooks", id, _] if is_number(id) => Format::Discord,
             [.., "workflows", _, "triggers", _, "paths", "invoke"] => Format::Teams,
+            ["v1", "spaces", _, "messages"] => Format::GoogleChat,
             _ => Format::Json,
         }
     }
@@ -61,6 +64,7 @@ impl Format {
                 json!({"content": content, "allowed_mentions": {"parse": []}})
             }
             Format::Teams => adaptive_card(text),
+            Format::GoogleChat => json!({"text": text.replace('<', "<\u{200b}")}),
         }
     }
 }
@@ -76,8 +80,8 @@ impl Request {
     pub fn new(alert: &Alert, url: Uri) -> Result<Request, String> {
         let chosen = alert.option("format").map(Format::parse).transpose()?;
         let format = chosen.unwrap_or_else(|| Format::of_address(&url));
-        let mut body =
-            if matches!(chosen, None | Some(Format::Json)) { general_fields(alert) } else { json!({}) };
+        let is_general = matches!(chosen, None | Some(Format::Json)) && format != Format::GoogleChat;
+        let mut body = if is_general { general_fields(alert) } else { json!({}) };
         for (name, value) in format.fields(&alert.text()).as_object().into_iter().flatten() {
             body[name] = value.clone();
         }
@@ -184,6 +188,12 @@ mod tests {
         let body = request("https://h/workflows/1/triggers/manual/paths/invoke", "", "down").unwrap().body;
         assert_eq!([&body["type"], &body["text"], &body["kind"]], ["message", "down", "failover"]);
         assert_eq!(body["attachments"][0]["content"]["body"][0]["text"], "down");
+    }
+
+    #[test]
+    fn google_chat_gets_only_a_text() {
+        let body = request("https://h/v1/spaces/A1/messages?key=k", "", "<users/all>").unwrap().body;
+        assert_eq!(body, json!({"text": "<\u{200b}users/all>"}));
     }
 
     #[test]

@@ -5,6 +5,7 @@ use super::retry::{self, Failed};
 use super::{Alert, SEND_TIMEOUT, proxy, refusal};
 use crate::http::{self, Trust};
 use crate::ocf::is_true;
+use crate::tls::Tls;
 use std::io::ErrorKind;
 use std::time::Duration;
 use ureq::Error;
@@ -19,7 +20,8 @@ fn post(alert: &Alert) -> Result<(), Failed> {
     let url = http::parse_url(&format!("{}{secret_path}", alert.recipient()?))?;
     let Request { url, body } = Request::new(alert, url)?;
     let trust = Trust::new(alert.option("ca_file"), alert.option("insecure").is_some_and(is_true));
-    let client = http::client(&url, &trust, proxy::select(alert, &url)?, SEND_TIMEOUT)?;
+    let tls = Tls::new(trust, &url, None, alert.option("server_name"))?;
+    let (client, _) = http::client(&tls, proxy::select(alert, &url)?, SEND_TIMEOUT);
     let mut request = client.post(&url).content_type("application/json");
     if let Some(token) = alert.option("token") {
         request = request.header("Authorization", format!("Bearer {token}"));

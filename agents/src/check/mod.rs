@@ -15,9 +15,9 @@ mod restart;
 mod service;
 mod state;
 mod target;
-mod tls;
 
 use crate::ocf::{Env, Exit, Failure, Outcome};
+use crate::tls;
 use record::{Record, Store, now_ms};
 use state::Limits;
 use std::time::Duration;

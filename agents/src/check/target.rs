@@ -1,9 +1,9 @@
 //! The targets that a check can examine, and how each is tested.
 
-use super::tls::{NOT_SOON, Tls};
 use crate::child::{self, CommandLine};
 use crate::http::{self, Trust};
 use crate::ocf::{Env, Failure};
+use crate::tls::{NOT_SOON, Tls};
 use std::cell::Cell;
 use std::io::Read;
 use std::net::TcpStream;
@@ -145,7 +145,7 @@ impl Request {
             statuses: statuses.map(parse_status).collect::<Result<_, _>>()?,
             text: env.get("text").map(str::to_owned),
             host_header: host_header.map(str::to_owned),
-            tls: Tls::new(trust, &url, host_header, env.get("server_name"))?,
+            tls: Tls::new(trust, &url, host_header, env.get("server_name"))?.accepting_expired(),
             expiry_s: Cell::default(),
             url,
         })
@@ -161,9 +161,7 @@ impl Request {
 
     fn send(&self, timeout: Duration) -> Result<(), String> {
         // Ignore any proxy in the environment, which would test the service from another host, and the proxy with it.
-        let plain = http::client(&self.url, &Trust::Any, None, timeout)?;
-        let is_https = self.url.scheme_str() == Some("https");
-        let (client, expiry) = if is_https { self.tls.client(&plain)? } else { (plain, Default::default()) };
+        let (client, expiry) = http::client(&self.tls, None, timeout);
         let mut request = client.get(&self.url);
         if let Some(host) = &self.host_header {
             request = request.header("Host", host);

@@ -23,7 +23,7 @@ fn config(context: &mut Context, words: &[String]) -> Done {
     }
     let response = context.run(rest::PERMISSIONS_LIST, &Nothing {})?;
     for Entry { kind, name, allow } in response.permissions {
-        context.line(format!("{kind} {name}: {}", allow.join(", ")));
+        context.line(rhapsody_text::printable::line(&format!("{kind} {name}: {}", allow.join(", "))));
     }
     Ok(())
 }

@@ -21,6 +21,11 @@ pub fn through_pcsd(path: &str, nodes: &[String]) -> Result<Vec<String>, String>
     };
     let Ok(task) = live.run_for(CLUSTER_COPY_PLAN, &request, TIMEOUT) else { return Ok(Vec::new()) };
     if task.task_finish_type != TaskFinish::Success {
+        // scp would write into the file under its program.
+        if let Some(open) = task.reports.iter().find(|it| it.message.message.contains("is open for writing"))
+        {
+            return Err(open.message.message.clone());
+        }
         if let Some(error) = task.reports.iter().find(|report| report.is_error()) {
             rhapsody_crm::say::info(format!("using ssh, because pcsd refuses: {}", error.message.message));
         }

@@ -271,6 +271,7 @@ codes! {
     INVALID_TOKEN: Invalid,
     INVALID_USERDEFINED_OPTIONS: Invalid,
     INVALID_UTILIZATION: Invalid,
+    JOIN_ADDRESSES_CHOSEN: Notice,
     JOIN_FAILED: PeerFailed,
     JOIN_REFUSED: Conflict,
     JOIN_SUCCEEDED: Notice,

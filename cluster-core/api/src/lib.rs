@@ -1,5 +1,6 @@
 //! Wire types shared by the CLI, pcsd and the core: data and serde only, no logic, no I/O.
 //! Start reading at [`report`].
+//! Items that are hidden from this documentation serve Rhapsody's own crates, and can change.
 //!
 //! - [`report`]: what a command reports (code, severity, fields), the same for text, JSON and tests
 //! - [`messages`]: the text and the fields of each report

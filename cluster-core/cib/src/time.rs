@@ -46,9 +46,17 @@ pub fn zone() -> TimeZone {
     // command. So it is only the fallback.
     static ZONE: LazyLock<TimeZone> = LazyLock::new(|| {
         let file = std::fs::read("/etc/localtime").ok().filter(|_| std::env::var_os("TZ").is_none());
-        file.and_then(|bytes| TimeZone::tzif("local", &bytes).ok()).unwrap_or_else(TimeZone::system)
+        file.and_then(|bytes| TimeZone::tzif("local", &bytes).ok())
+            .or_else(|| TimeZone::try_system().ok())
+            .or_else(|| zone_without_rule(&std::env::var("TZ").ok()?))
+            .unwrap_or_else(TimeZone::system)
     });
     ZONE.clone()
+}
+
+/// A `TZ` such as `CET-1CEST` does not say when the clocks change. glibc then takes the days of the United States.
+fn zone_without_rule(text: &str) -> Option<TimeZone> {
+    TimeZone::posix(&format!("{text},M3.2.0,M11.1.0")).ok()
 }
 
 /// The local time zone's UTC offset at the given time; 0 for a time outside the calendar.
@@ -118,4 +126,11 @@ fn a_sum_beyond_the_calendar_is_none() {
 #[test]
 fn ctime_applies_the_offset_and_pads_the_day() {
     assert_eq!(format_ctime(0, 3600), "Thu Jan  1 01:00:00 1970");
+}
+
+#[test]
+fn a_zone_without_a_rule_has_summer_time() {
+    let zone = zone_without_rule("CET-1CEST").unwrap();
+    let offset = |time: &str| zone.to_offset(time.parse().unwrap()).seconds();
+    assert_eq!(["2030-01-15T12:00Z", "2030-07-15T12:00Z"].map(offset), [3600, 7200]);
 }

@@ -19,7 +19,6 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 /// At this size the file is rotated. It is less than [`tail`] reads.
 const BYTES_MAX: u64 = 3 << 20;
-const ROTATED_FILES: u32 = 7;
 /// The core may stamp its event about a command this much outside the command's own times.
 const SLACK_MS: u64 = 1000;
 
@@ -41,6 +40,36 @@ pub struct Record {
     pub is_change: bool,
     /// The words do not say what has changed, so the summary is added.
     pub needs_summary: bool,
+    /// For a request that was refused for lack of permission: how many earlier ones of this user have no record.
+    unlogged_refusals: Option<u64>,
+}
+
+/// Refusals have files of their own, so that a user without any permission cannot push the commands out.
+#[derive(Clone, Copy)]
+enum Log {
+    Commands,
+    Refusals,
+}
+
+impl Log {
+    fn rotated_files(self) -> u32 {
+        match self {
+            Log::Commands => 7,
+            Log::Refusals => 1,
+        }
+    }
+
+    /// The file after `age` rotations.
+    fn path(self, paths: &Paths, age: u32) -> PathBuf {
+        let mut path = match self {
+            Log::Commands => paths.audit_log().into_os_string(),
+            Log::Refusals => paths.log().join("refused.jsonl").into_os_string(),
+        };
+        if age > 0 {
+            path.push(format!(".{age}"));
+        }
+        path.into()
+    }
 }
 
 impl Record {
@@ -58,13 +87,26 @@ impl Record {
             changes: Vec::new(),
             is_change: false,
             needs_summary: false,
+            unlogged_refusals: None,
         }
+    }
+
+    /// Makes it the record of a request that was refused for lack of permission, after `unlogged` others.
+    #[doc(hidden)]
+    pub fn refused(self, unlogged: u64) -> Record {
+        Record { has_failed: true, unlogged_refusals: Some(unlogged), ..self }
     }
 
     /// The command with its origin and outcome, such as `'cluster stop --all' from 192.0.2.7, which failed`.
     pub fn text(&self) -> String {
         let origin = self.address.as_ref().map_or("locally".to_owned(), |address| format!("from {address}"));
-        let outcome = if self.has_failed { ", which failed" } else { "" };
+        const REFUSED: &str = ", which was refused for lack of permission";
+        let outcome = match self.unlogged_refusals {
+            None if self.has_failed => ", which failed".to_owned(),
+            None => String::new(),
+            Some(0) => REFUSED.to_owned(),
+            Some(count) => format!("{REFUSED} ({count} earlier refusals were not logged)"),
+        };
         let summary = Some(self.summary()).filter(|summary| self.needs_summary && !summary.is_empty());
         let summary = summary.map(|summary| format!(": {summary}")).unwrap_or_default();
         format!("'{}' {origin}{outcome}{summary}", self.words)
@@ -100,7 +142,8 @@ impl Record {
 
     /// Appends the record. Returns the file, which the caller may flush to the disk.
     pub fn write(&self, paths: &Paths) -> io::Result<File> {
-        let mut file = open(paths)?;
+        let log = if self.unlogged_refusals.is_some() { Log::Refusals } else { Log::Commands };
+        let mut file = open(paths, log)?;
         let length = file.metadata()?.len();
         // A full disk or a crash may have left half a line.
         let mut last = *b"\n";
@@ -108,7 +151,7 @@ impl Record {
         let start = if last == *b"\n" { "" } else { "\n" };
         file.write_all(format!("{start}{}\n", serde_json::to_string(&self.event())?).as_bytes())?;
         if length >= BYTES_MAX {
-            rotate(paths, &file);
+            rotate(paths, log, &file);
         }
         Ok(file)
     }
@@ -118,26 +161,17 @@ fn now_ms() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |time| time.as_millis() as u64)
 }
 
-fn open(paths: &Paths) -> io::Result<File> {
+fn open(paths: &Paths, log: Log) -> io::Result<File> {
     rhapsody_host::files::private_folder(&paths.log())?;
-    OpenOptions::new().read(true).append(true).create(true).mode(0o640).open(paths.audit_log())
-}
-
-/// The file after `age` rotations.
-fn path(paths: &Paths, age: u32) -> PathBuf {
-    let mut path = paths.audit_log().into_os_string();
-    if age > 0 {
-        path.push(format!(".{age}"));
-    }
-    path.into()
+    OpenOptions::new().read(true).append(true).create(true).mode(0o640).open(log.path(paths, 0))
 }
 
 /// Rotates the full `file`, unless another writer does so or has done so. After a failure the next write tries again.
-fn rotate(paths: &Paths, file: &File) {
-    let is_full = || paths.audit_log().metadata().is_ok_and(|current| current.len() >= BYTES_MAX);
+fn rotate(paths: &Paths, log: Log, file: &File) {
+    let is_full = || log.path(paths, 0).metadata().is_ok_and(|current| current.len() >= BYTES_MAX);
     if flock(file, FlockOperation::NonBlockingLockExclusive).is_ok() && is_full() {
-        for age in (0..ROTATED_FILES).rev() {
-            let _ = std::fs::rename(path(paths, age), path(paths, age + 1));
+        for age in (0..log.rotated_files()).rev() {
+            let _ = std::fs::rename(log.path(paths, age), log.path(paths, age + 1));
         }
     }
 }
@@ -145,7 +179,8 @@ fn rotate(paths: &Paths, file: &File) {
 /// The last version of each record that began in `period`, the oldest first.
 fn read(paths: &Paths, period: &RangeInclusive<u64>) -> Vec<Event> {
     let mut by_id = HashMap::new();
-    let files = (0..=ROTATED_FILES).rev().map(|age| path(paths, age));
+    let files_of = |log: Log| (0..=log.rotated_files()).rev().map(move |age| log.path(paths, age));
+    let files = files_of(Log::Commands).chain(files_of(Log::Refusals));
     let mut count = 0_usize;
     for file in files.filter(|file| modified(file).is_some_and(|modified| modified >= *period.start())) {
         let bytes = tail(&file).unwrap_or_default();
@@ -269,7 +304,9 @@ mod tests {
         write("first").set_len(BYTES_MAX).unwrap();
         write("second");
         write("third");
-        assert!(path(&paths, 1).exists() && paths.audit_log().metadata().unwrap().len() < BYTES_MAX);
+        assert!(
+            Log::Commands.path(&paths, 1).exists() && paths.audit_log().metadata().unwrap().len() < BYTES_MAX
+        );
         assert_eq!(
             texts(&paths, Vec::new()),
             ["first", "second", "third"].map(|it| format!("root: '{it}' locally"))

@@ -1,4 +1,5 @@
 //! Procedures: the changes of a cluster that take several steps.
+//! Items that are hidden from this documentation serve Rhapsody's own crates, and can change.
 //!
 //! Each passes the [`admission`] check, records its progress, and decides its next step without I/O. It is a future that
 //! gets the time, its observations and its effects from a [`Runner`]. pcsd is one runner, and the simulation is another.

@@ -1,6 +1,7 @@
 //! How the command line and pcsd verify a host. By default the certificate seen at `host auth` is pinned by its
 //! SHA-256, and neither names nor dates count. With a file of [authorities](Authority), those decide instead. Start
 //! reading at [`Trust`].
+//! Items that are hidden from this documentation serve Rhapsody's own crates, and can change.
 
 mod authority;
 mod failure;
@@ -10,6 +11,8 @@ mod x509;
 
 pub use authority::Authority;
 pub use failure::{cause, is_wrong_pin, untrusted};
+#[doc(hidden)]
+pub use x509::names_as_issuer;
 pub use x509::{public_key, validity};
 
 use rustls::crypto::CryptoProvider;

@@ -8,7 +8,9 @@ use rustls::{CertificateError, Error};
 use yasna::{ASN1Result, Tag};
 
 // RFC 5280, 4.1: serial number, signature algorithm, issuer, validity, subject, key.
+const ISSUER_FIELD: usize = 2;
 const VALIDITY_FIELD: usize = 3;
+const SUBJECT_FIELD: usize = 4;
 const KEY_FIELD: usize = 5;
 
 /// The `subjectPublicKeyInfo` of a certificate in DER.
@@ -22,6 +24,11 @@ pub fn public_key(certificate: &[u8]) -> Result<SubjectPublicKeyInfoDer<'static>
 pub fn validity(certificate: &[u8]) -> Option<(i64, i64)> {
     let times = elements(&field(certificate, VALIDITY_FIELD)?).ok()?;
     Some((unix_time(times.first()?)?, unix_time(times.get(1)?)?))
+}
+
+/// Whether the issuer of `certificate` is the subject of `other`. No signature is checked.
+pub fn names_as_issuer(certificate: &[u8], other: &[u8]) -> bool {
+    field(certificate, ISSUER_FIELD).is_some_and(|issuer| Some(issuer) == field(other, SUBJECT_FIELD))
 }
 
 /// Parses a time, which is a `UTCTime` until 2049 and a `GeneralizedTime` after that.

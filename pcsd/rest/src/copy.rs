@@ -20,6 +20,9 @@ pub struct CopyFiles {
     pub from: Option<String>,
     /// The nodes to change. The default is all.
     pub to: Vec<String>,
+    /// Absolute paths below `paths` that are left alone on all nodes.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub exclude: Vec<String>,
     /// Also delete what the source does not have.
     pub delete: bool,
     /// Bring back the versions that the last copy of these paths has replaced.
@@ -70,7 +73,7 @@ pub enum FileAction {
     Create,
     #[default]
     Replace,
-    /// Only the owner, the group or the mode changes.
+    /// Only the owner, the group, the mode or the attributes change.
     SetAccess,
     Delete,
 }

@@ -1,6 +1,9 @@
 //! Requests that create a cluster and join it without a password. Types with a token do not implement `Debug`, so that
 //! no secret reaches a log.
 
+#[doc(hidden)]
+pub mod token;
+
 use crate::cluster::engine::EngineKind;
 use rhapsody_ops::work::ForceFlags;
 use schemars::JsonSchema;
@@ -27,7 +30,7 @@ pub struct InitCluster {
 pub struct CreateJoinToken {
     /// The name of a new node, or of one that was reinstalled.
     pub node: String,
-    /// One address for each link. By default a new node gets those from which it reaches the links of this one.
+    /// One address for each link. By default a new node chooses them, and prints its choice.
     #[serde(default)]
     pub addrs: Option<Vec<String>>,
     /// The watchdog device for sbd. The default is `/dev/watchdog`.
@@ -39,6 +42,9 @@ pub struct CreateJoinToken {
     /// Let the host join although another node does not respond.
     #[serde(default)]
     pub skip_offline: bool,
+    /// Accept a watchdog that sbd does not support.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub no_watchdog_validation: bool,
 }
 
 /// A join token, without its secret.
@@ -77,6 +83,9 @@ pub struct RevokeJoinToken {
 #[non_exhaustive]
 pub struct JoinCluster {
     pub token: String,
+    /// One address of this host for each link. By default it takes its permanent address in each link's network.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub addrs: Vec<String>,
     /// With `FORCE`, the token may be for another name than the host's.
     #[serde(default)]
     pub force_flags: ForceFlags,

@@ -86,9 +86,11 @@ commands! {
     CLUSTER_JOIN "rhapsody.cluster.join" Superuser:
         join::JoinCluster => () { effect: Action, secret: &["token"] };
     JOIN_TOKEN_CREATE "rhapsody.cluster.join_token_create" Full:
-        join::CreateJoinToken => join::CreatedJoinToken { effect: Action, creates, secret_result };
+        join::CreateJoinToken => join::CreatedJoinToken
+        { effect: Action, creates, secret_result, words: "cluster join-token create {node}" };
     JOIN_TOKEN_LIST "rhapsody.cluster.join_token_list" Read: Nothing => Vec<join::JoinToken> { effect: Read };
-    JOIN_TOKEN_REVOKE "rhapsody.cluster.join_token_revoke" Full: join::RevokeJoinToken => () { effect: Action };
+    JOIN_TOKEN_REVOKE "rhapsody.cluster.join_token_revoke" Full:
+        join::RevokeJoinToken => () { effect: Action, words: "cluster join-token revoke {node}" };
 
     // The engine.
     ENGINE "rhapsody.cluster.engine" Read: Nothing => engine::EngineInfo { effect: Read };
@@ -110,7 +112,7 @@ commands! {
     CLUSTER_REMOVE_NODES "cluster.remove_nodes" Full:
         nodes::Remove => () { effect: Action, alone, claims: Claim::Removal, words: "cluster node remove {node_list}" };
     CLUSTER_NODE_CLEAR "cluster.node_clear" Write: cluster::ClearNode => () { effect: Action };
-    CLUSTER_RENAME_NODE_COROSYNC "cluster.rename_node_corosync" Write: rename::Node => () { effect: Conf };
+    CLUSTER_RENAME_NODE_COROSYNC "cluster.rename_node_corosync" Full: rename::Node => () { effect: Conf };
     CLUSTER_RELOAD_COROSYNC_CONF "cluster.reload_corosync_conf" Write: Nothing => () { effect: Action };
     CLUSTER_SET_COROSYNC_CONF "cluster.set_corosync_conf" Full: files::SetConf => () { effect: Action };
     CLUSTER_SYNC "rhapsody.cluster.sync" Full:

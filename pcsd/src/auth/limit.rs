@@ -3,12 +3,16 @@
 //! Such a token has no permission. It may run a command only if the command's row says so, and only on the resources
 //! that [`Limit::check`] accepts. [`Limit::check_change`] then judges the result, whatever command has led to it.
 
-use rhapsody_cib::{Cib, Element, Version, constraints, patch};
+use rhapsody_cib::{Cib, Element, Version, constraints, ids, patch};
 use rhapsody_ops::resource::{check, tree};
 use std::collections::HashSet;
 
 /// The most resources of one token.
 pub const RESOURCES_MAX: usize = 50;
+
+/// It equals `-INFINITY`, which every other ban has. The spelling is the mark, because tools know a ban by its id, and
+/// the schema has no attribute for an author.
+const TOKENS_BAN_SCORE: &str = "-1000000";
 
 /// The ids of outermost resources.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -55,8 +59,21 @@ impl Limit {
         }
     }
 
-    /// Checks that only the target roles and the moves of covered resources differ.
+    /// Marks the bans that a limited token's change creates, so that such a token may clear them again.
+    pub fn mark_new_bans(old: &Cib, new: &mut Cib) {
+        let theirs: HashSet<&str> = administrators_bans(old).map(|ban| ban.id()).collect();
+        let created = administrators_bans(new).filter(|ban| !theirs.contains(ban.id()));
+        for scored in Vec::from_iter(created.map(scored_element)) {
+            new.set_attr(scored, "score", TOKENS_BAN_SCORE);
+        }
+    }
+
+    /// Checks that only the target roles and the moves of covered resources differ, and no ban of an administrator.
     pub fn check_change(&self, old: &Cib, new: &Cib) -> Result<(), String> {
+        let kept: HashSet<String> = administrators_bans(new).map(|ban| new.compact(ban.element())).collect();
+        if let Some(ban) = administrators_bans(old).find(|ban| !kept.contains(&old.compact(ban.element()))) {
+            return Err(format!("this would lift an administrator's ban, '{}'", ban.id()));
+        }
         match patch::diff(&self.without_own_state(old), &self.without_own_state(new)) {
             None => Ok(()),
             Some(_) => Err("this would change more than their state".to_owned()),
@@ -84,6 +101,20 @@ impl Limit {
         own.into_iter().for_each(|element| rest.remove(element));
         rest
     }
+}
+
+/// A ban with a lifetime has its score in its rule.
+fn scored_element(ban: constraints::Location) -> Element {
+    ban.rules().next().unwrap_or(ban.element())
+}
+
+/// The lasting bans that no limited token has created.
+fn administrators_bans(cib: &Cib) -> impl Iterator<Item = constraints::Location<'_>> {
+    constraints::locations(cib).filter(|location| {
+        location.id().starts_with("cli-ban-")
+            && ids::for_now_by(location.id()).is_none()
+            && cib.attr(scored_element(*location), "score") != Some(TOKENS_BAN_SCORE)
+    })
 }
 
 #[cfg(test)]
@@ -138,6 +169,19 @@ mod tests {
         for id in ["web", "mixed", "power", "gone"] {
             assert!(limit(id).check(&cib, &[id]).is_err(), "{id}");
         }
+    }
+
+    #[test]
+    fn it_lifts_its_own_ban_and_not_that_of_an_administrator() {
+        let ban =
+            "<rsc_location id='cli-ban-shop-on-n1' rsc='shop' node='n1' score='-INFINITY'/></constraints>";
+        let (free, mut banned) =
+            (Cib::parse(&text()).unwrap(), Cib::parse(&text().replace("</constraints>", ban)).unwrap());
+        assert!(limit("shop").check_change(&banned, &free).unwrap_err().contains("cli-ban-shop-on-n1"));
+        Limit::mark_new_bans(&banned.clone(), &mut banned);
+        assert!(limit("shop").check_change(&banned, &free).is_err());
+        Limit::mark_new_bans(&free, &mut banned);
+        assert_eq!(limit("shop").check_change(&banned, &free), Ok(()));
     }
 
     #[test]

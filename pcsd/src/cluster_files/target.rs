@@ -117,7 +117,12 @@ impl Target<'_> {
             app.engines.record_current()?;
         }
         let mode = if self == Target::CorosyncConf { corosync_conf::file_mode(bytes) } else { self.mode() };
-        files::write_whole(&path, bytes, mode).with_context(|| format!("cannot write {}", path.display()))?;
+        if self == Target::Settings {
+            permissions::overwrite(&app.paths, bytes)?;
+        } else {
+            files::write_whole(&path, bytes, mode)
+                .with_context(|| format!("cannot write {}", path.display()))?;
+        }
         if self == Target::CorosyncConf && current.is_none() {
             super::finish_joining(app)?;
         }
@@ -130,7 +135,7 @@ impl Target<'_> {
 
 /// Merges the permissions of another node with this node's. It is a conflict if the result is not that node's list.
 fn merge_settings(app: &App, bytes: &[u8], has_file: bool) -> anyhow::Result<Outcome> {
-    let theirs = permissions::parse(bytes)?;
+    let theirs = permissions::parse(bytes, &permissions::offer(&app.paths)?)?;
     replication::receive(app, Kind::Permissions, &theirs)?;
     Ok(match permissions::offer(&app.paths)? {
         merged if merged != theirs => Outcome::Conflict,

@@ -47,6 +47,9 @@ pub async fn review(ctx: &Ctx, old: &Cib, new: &Cib, forced: bool, tries_checks:
 /// be, if another change is in progress or another partition has quorum.
 pub async fn apply(ctx: &Ctx, old: &Cib, mut new: Cib, attempt: Attempt) -> Done<bool> {
     rhapsody_procedures::records::restored::disarm(old, &mut new);
+    if ctx.user.limit().is_some() {
+        crate::auth::limit::Limit::mark_new_bans(old, &mut new);
+    }
     super::engine::guard::check_change(ctx, old, &new, attempt.force)?;
     apply_unguarded(ctx, old, new, attempt).await
 }

@@ -68,6 +68,7 @@ use crate::app::App;
 use crate::auth::User;
 use crate::peers;
 use crate::permissions::Access::{self, Needs};
+use audit::refusals;
 use rhapsody_api::task::{Command, TaskFinish, TaskResult, TaskState};
 use rhapsody_api::{Report, messages};
 use rhapsody_ops::Claim;
@@ -105,12 +106,16 @@ pub async fn run(app: Arc<App>, user: User, command: Command, reports: Sink) -> 
     };
     if !crate::permissions::may_run(&user, command, &app.paths) {
         reports.push(Report::error(messages::not_authorized(&user.name, &command_name)));
+        Box::pin(refusals::log(&app, &user, &refusals::words(command, &params))).await;
         return (TaskFinish::Fail, Value::Null);
     }
 
     let _permit = app.request_limits.acquire(&user, command).await;
     let ctx = Ctx::new(app.clone(), user.clone(), options, reports.clone());
     if access::check_limit(&ctx, command, &params).await.is_err() {
+        if refusals::is_among(&reports.list()) {
+            Box::pin(refusals::log(&app, &user, &refusals::words(command, &params))).await;
+        }
         return (TaskFinish::Fail, Value::Null);
     }
     if command.alone && ctx.lock_cluster(&command_name, &params).await.is_err() {
@@ -127,7 +132,9 @@ pub async fn run(app: Arc<App>, user: User, command: Command, reports: Sink) -> 
     };
     let done = run_handler(&ctx, command, params).await;
     if let Some(audit_record) = audit_record {
-        Box::pin(audit_record.with_changes_in(&reports).write(done.is_ok() && !reports.has_errors())).await;
+        Box::pin(audit_record.end(&user, &reports, done.is_ok() && !reports.has_errors())).await;
+    } else if done.is_err() && refusals::is_among(&reports.list()) {
+        Box::pin(refusals::log(&app, &user, &words(&command_name))).await;
     }
     // The caller may go on to wait for the cluster.
     if command.alone || command.claim.is_some() {

@@ -10,6 +10,7 @@ use rhapsody_api::{Message, Report, messages};
 use rhapsody_host::Paths;
 use rhapsody_rest::Nothing;
 use rhapsody_rest::permissions::{Entry, Listed, ReplacePermissions};
+use rhapsody_text::printable;
 use std::collections::BTreeSet;
 
 /// The kinds of accounts that an entry can name.
@@ -36,6 +37,10 @@ fn validated(ctx: &Ctx, mut entry: Entry) -> Done<Entry> {
     if entry.name.trim().is_empty() && !entry.allow.is_empty() {
         return Err(ctx.stop(messages::invalid_option_value_account_without_name(&entry.kind)));
     }
+    if entry.name.contains(printable::is_unprintable) && !entry.allow.is_empty() {
+        let name = printable::line(&entry.name);
+        return Err(ctx.stop(messages::invalid_option_value("name", &name, "the name of an account")));
+    }
     // Remove duplicates, and sort the levels as in `LEVELS`.
     entry.allow =
         LEVELS.iter().map(|level| (*level).to_owned()).filter(|level| entry.allow.contains(level)).collect();
@@ -57,7 +62,7 @@ pub async fn replace(ctx: &Ctx, request: ReplacePermissions) -> Done {
     if accounts_with_full(&old.permissions) != accounts_with_full(&new) {
         require_full(ctx)?;
     }
-    permissions::change(&ctx.app.paths, |entries| *entries = new)
+    permissions::change(&ctx.app.paths, None, |entries| *entries = new)
         .map_err(|error| ctx.stop(messages::permissions_not_saved(format!("{error:#}"))))?;
     distribute(ctx).await
 }
@@ -74,9 +79,9 @@ pub async fn set(ctx: &Ctx, entry: Entry) -> Done {
     let no_effect = no_effect_warning(&ctx.app.paths, &entry);
     let replace_entry = |entries: &mut Vec<Entry>| {
         entries.retain(|old| account(old) != account(&entry));
-        entries.push(entry);
+        entries.push(entry.clone());
     };
-    permissions::change(&ctx.app.paths, replace_entry)
+    permissions::change(&ctx.app.paths, Some(&entry), replace_entry)
         .map_err(|error| ctx.stop(messages::permissions_not_saved(format!("{error:#}"))))?;
     no_effect.into_iter().chain(wider_by_group).for_each(|message| ctx.warning(message));
     distribute(ctx).await

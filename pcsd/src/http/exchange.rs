@@ -19,6 +19,8 @@ pub struct Call {
     pub content_type: Option<String>,
     pub query: String,
     pub body: Bytes,
+    /// Only `/v1` honours that header.
+    pub has_idempotency_key: bool,
     /// The token that authenticated the client.
     pub token: Option<String>,
     /// Closed when the client has gone away.

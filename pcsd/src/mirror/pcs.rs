@@ -293,7 +293,7 @@ mod tests {
     async fn written_permissions_apply_and_outrank_those_of_other_nodes() {
         let (_root, paths) = host();
         let file = paths.at(DIRECTORY).join("pcs_settings.conf");
-        (0..7).for_each(|_| permissions::change(&paths, |_| ()).unwrap());
+        (0..7).for_each(|_| permissions::change(&paths, None, |_| ()).unwrap());
         let (mut mirror, app) = start(&paths);
         fs::write(&file, READ_ONLY).unwrap();
         assert!(mirror.synchronize(&app).is_empty());

@@ -1,28 +1,27 @@
-//! Reads and writes the permission list, in the format of pcs's `pcs_settings.conf`. The whole file is one replicated
-//! record, whose version is its `data_version`.
+//! Reads and writes the permission list, in the format of pcs's `pcs_settings.conf`.
 
-use super::{FILE_NAME, LEVELS};
+use super::FILE_NAME;
+use super::history::{self, granted_by_both};
 use crate::auth;
 use crate::replication::documents::Comparison;
-use crate::replication::{Record, Records, Replica, merge};
+use crate::replication::{Record, Records, merge};
 use anyhow::Context;
 use rhapsody_host::state::{self, Damage, StateFile};
 use rhapsody_host::{Paths, files};
 use rhapsody_rest::permissions::Entry;
 use rhapsody_text::input::{self, Kind};
-use serde::Deserialize;
 use serde_json::{Value, json};
-use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 /// The `format_version` of `pcs_settings.conf`, as pcs numbers it.
 const FORMAT: u32 = 2;
-/// The key of the record.
+/// The checksum covers this key.
 const KEY: &str = "permissions";
 pub const EDITED_FIX: &str =
     "raise its data_version to apply it on all nodes, or move it away to get their list";
 
-/// The permission list. Of two lists, the one with the higher `data_version` wins.
+/// The permission list.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct List {
     pub permissions: Vec<Entry>,
@@ -32,34 +31,28 @@ pub struct List {
 /// The content of a file.
 struct Document {
     /// It has all fields of the file besides its versions and its checksum.
-    record: Record,
+    file: Record,
     /// The file was changed without a new `data_version`. That may be an administrator's edit as well as damage.
     is_edited: bool,
+    /// Another program has written it from scratch.
+    is_foreign: bool,
 }
 
 impl Document {
-    /// Without a file, the members of haclient have every level but `full`.
-    fn of_missing_file() -> Document {
-        let members = json!({"type": "group", "name": auth::GROUP, "allow": ["read", "write", "grant"]});
-        let value = json!({"clusters": [], "permissions": {"local_cluster": [members]}});
-        Document { record: Record { version: 0, value }, is_edited: false }
-    }
-
     fn from_json(mut value: Value) -> Option<Document> {
         let fields =
             value.as_object_mut().filter(|fields| fields.get("permissions").is_some_and(Value::is_object))?;
         let [_, version, checksum] =
             ["format_version", "data_version", "checksum"].map(|name| fields.shift_remove(name));
-        let record = Record { version: version.and_then(|version| version.as_u64()).unwrap_or(0), value };
+        let file = Record { version: version.and_then(|version| version.as_u64()).unwrap_or(0), value };
+        let is_foreign = checksum.is_none() && !history::is_in(&file.value);
         // pcs and nodes of 0.3.0 raise the version and keep the old checksum, which then says nothing.
         let checksum = checksum
             .as_ref()
             .and_then(Value::as_str)
-            .and_then(|text| text.strip_prefix(&format!("{}:", record.version)));
-        Some(Document {
-            is_edited: checksum.is_some_and(|checksum| checksum != record.checksum(KEY)),
-            record,
-        })
+            .and_then(|text| text.strip_prefix(&format!("{}:", file.version)));
+        let is_edited = checksum.is_some_and(|checksum| checksum != file.checksum(KEY));
+        Some(Document { file, is_edited, is_foreign })
     }
 
     fn parse(bytes: &[u8]) -> anyhow::Result<Document> {
@@ -68,18 +61,27 @@ impl Document {
         Document::from_json(serde_json::from_str(&text)?).context("it has no 'permissions'")
     }
 
-    fn replica(&self) -> Replica {
-        let mut replica = Replica::default();
-        if self.is_edited {
-            replica.add_edited(KEY.to_owned(), self.record.version);
+    /// The records of a file from another node, for a node that has `own`.
+    fn records_beside(&self, own: &Records) -> Records {
+        if self.is_foreign && history::has_changes(own) {
+            history::from_foreign_file(&self.file, own)
         } else {
-            replica.records.insert(KEY.to_owned(), self.record.clone());
+            history::from_file(&self.file)
         }
-        replica
     }
 }
 
-fn format(record: &Record) -> String {
+/// What this node has.
+#[derive(Default)]
+struct Stored {
+    /// There are none if the file is lost.
+    records: Records,
+    /// The `data_version` of an edited file, which applies on this node alone until a newer version replaces it.
+    edited_at: Option<u64>,
+}
+
+fn format(records: &Records) -> String {
+    let record = history::to_file(records);
     let mut file = json!({"format_version": FORMAT, "data_version": record.version});
     for (name, value) in record.value.as_object().into_iter().flatten() {
         file[name] = value.clone();
@@ -88,38 +90,25 @@ fn format(record: &Record) -> String {
     format!("{file:#}\n")
 }
 
-/// Entries that cannot be parsed permit nothing.
-fn entries(value: &Value) -> Vec<Entry> {
-    let entries = value["permissions"]["local_cluster"].as_array().into_iter().flatten();
-    entries.filter_map(|entry| Entry::deserialize(entry).ok()).collect()
-}
-
-/// The tie rule. Different lists with one version mean that nodes were changed independently. The result has only the
-/// levels that both give, so that a permission that was revoked on either node stays revoked.
-pub fn granted_by_both(a: &Value, b: &Value) -> Value {
-    let mut joined = merge::all_fields(a, b);
-    if a["permissions"] == b["permissions"] {
-        return joined;
-    }
-    let grants = |value: &Value| {
-        let mut grants = BTreeSet::new();
-        for Entry { kind, name, allow } in entries(value) {
-            let levels = (0..LEVELS.len()).filter(|level| allow.iter().any(|name| name == LEVELS[*level]));
-            grants.extend(levels.map(|level| (kind.clone(), name.clone(), level)));
-        }
-        grants
-    };
-    let mut by_account: BTreeMap<(String, String), Vec<String>> = BTreeMap::new();
-    for (kind, name, level) in &grants(a) & &grants(b) {
-        by_account.entry((kind, name)).or_default().push(LEVELS[level].to_owned());
-    }
-    let entries = by_account.into_iter().map(|((kind, name), allow)| Entry { kind, name, allow });
-    joined["permissions"] = json!({"local_cluster": Vec::from_iter(entries)});
-    joined
-}
-
-fn path(paths: &Paths) -> std::path::PathBuf {
+fn path(paths: &Paths) -> PathBuf {
     paths.pcsd(FILE_NAME)
+}
+
+/// A copy of the last list. It tells a lost file from one that never existed, and has the history for a foreign one.
+fn copy_path(paths: &Paths) -> PathBuf {
+    paths.pcsd("pcs_settings.last")
+}
+
+fn last_records(paths: &Paths) -> Records {
+    let copy = std::fs::read(copy_path(paths)).ok().and_then(|bytes| Document::parse(&bytes).ok());
+    copy.filter(|copy| !copy.is_edited).map(|copy| history::from_file(&copy.file)).unwrap_or_default()
+}
+
+/// The list applies without its copy too, so a failure is ignored.
+fn keep_copy(paths: &Paths, bytes: &[u8]) {
+    if std::fs::read(copy_path(paths)).ok().as_deref() != Some(bytes) {
+        let _ = files::write_whole(&copy_path(paths), bytes, 0o600);
+    }
 }
 
 /// Held from reading the file until writing it back.
@@ -128,22 +117,51 @@ fn lock() -> MutexGuard<'static, ()> {
     CHANGING.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-fn load(paths: &Paths) -> Result<Document, Damage> {
+/// On a host that has never had a list, the members of haclient have every level but `full`.
+fn default_records() -> Records {
+    let members = json!({"type": "group", "name": auth::GROUP, "allow": ["read", "write", "grant"]});
+    let value = json!({"clusters": [], "permissions": {"local_cluster": [members]}});
+    history::from_file(&Record { version: 0, value })
+}
+
+fn load(paths: &Paths) -> Result<Stored, Damage> {
     let path = path(paths);
     let check =
         |value| Document::from_json(value).ok_or_else(|| Damage::invalid(&path, "it has no 'permissions'"));
-    Ok(StateFile::read_json(&path, FORMAT)
-        .and_then(check)
-        .into_result()?
-        .unwrap_or_else(Document::of_missing_file))
+    let Some(Document { file, is_edited, is_foreign }) =
+        StateFile::read_json(&path, FORMAT).and_then(check).into_result()?
+    else {
+        let records = if copy_path(paths).exists() { Records::new() } else { default_records() };
+        return Ok(Stored { records, edited_at: None });
+    };
+    let records = match is_foreign.then(|| last_records(paths)).filter(history::has_changes) {
+        Some(mut last) => {
+            history::set(&mut last, history::listed(&file.value), None, "");
+            history::raise(&mut last, file.version);
+            last
+        }
+        None => history::from_file(&file),
+    };
+    Ok(Stored { records, edited_at: is_edited.then_some(file.version) })
 }
 
-/// A damaged file has no record, and takes any.
-fn replica(paths: &Paths) -> Result<Replica, Damage> {
-    match load(paths) {
-        Ok(document) => Ok(document.replica()),
-        Err(damage) if damage.is_replaceable() => Ok(Replica::default()),
-        Err(damage) => Err(damage),
+/// A damaged file has no records, and takes any.
+fn load_unless_damaged(paths: &Paths) -> Result<Stored, Damage> {
+    load(paths).or_else(|damage| if damage.is_replaceable() { Ok(Stored::default()) } else { Err(damage) })
+}
+
+impl Stored {
+    /// The records after a merge, if they are others.
+    fn merged(&self, theirs: &Records) -> Option<Records> {
+        let merged = match self.edited_at {
+            Some(version) => Some(theirs.clone()).filter(|_| history::data_version(theirs) > version)?,
+            None => merge::merge([&self.records, theirs], granted_by_both),
+        };
+        (merged != self.records || self.edited_at.is_some()).then_some(merged)
+    }
+
+    fn intact_records(self) -> Records {
+        if self.edited_at.is_some() { Records::new() } else { self.records }
     }
 }
 
@@ -154,80 +172,110 @@ pub fn damage(paths: &Paths) -> Option<Damage> {
 /// Describes a file that applies on this node alone, because it differs from its checksum.
 pub fn edited(paths: &Paths) -> Option<Damage> {
     let reason = "it does not match its checksum, so it applies only on that node";
-    load(paths).ok()?.is_edited.then(|| Damage::invalid(&path(paths), reason))
+    load(paths).ok()?.edited_at.map(|_| Damage::invalid(&path(paths), reason))
 }
 
 pub fn list(paths: &Paths) -> anyhow::Result<List> {
-    let Record { version, value } = load(paths)?.record;
-    Ok(List { permissions: entries(&value), data_version: version })
+    let records = load(paths)?.records;
+    Ok(List { permissions: history::entries(&records), data_version: history::data_version(&records) })
 }
 
 pub fn offer(paths: &Paths) -> anyhow::Result<Records> {
-    Ok(replica(paths)?.records)
+    let _changing = lock();
+    let records = load_unless_damaged(paths)?.intact_records();
+    // An older release or another program may have written the file.
+    if !records.is_empty() && path(paths).exists() {
+        keep_copy(paths, format(&records).as_bytes());
+    }
+    Ok(records)
 }
 
-/// Stores the record of `theirs` if it is new, and returns whether it is.
+/// Stores what is new in `theirs`, and returns whether there is any.
 pub fn merge(paths: &Paths, theirs: &Records) -> anyhow::Result<bool> {
     let _changing = lock();
-    let Some(record) = replica(paths)?.news(theirs, granted_by_both).remove(KEY) else { return Ok(false) };
-    write_file(paths, format(&record).as_bytes())?;
-    tracing::info!("version {} of the permissions is taken from another node", record.version);
+    let Some(records) = load_unless_damaged(paths)?.merged(theirs) else { return Ok(false) };
+    store(paths, &records)?;
+    tracing::info!(
+        "version {} of the permissions is taken from another node",
+        history::data_version(&records)
+    );
     Ok(true)
 }
 
-/// The record in a file that another node or pcs has sent.
-pub fn parse(bytes: &[u8]) -> anyhow::Result<Records> {
-    Ok(Records::from([(KEY.to_owned(), Document::parse(bytes)?.record)]))
+/// The records in a file that another node or pcs has sent to a node that has `own`.
+pub fn parse(bytes: &[u8], own: &Records) -> anyhow::Result<Records> {
+    Ok(Document::parse(bytes)?.records_beside(own))
 }
 
-/// Compares the `text` of another node's file with this node's record.
+/// Compares the `text` of another node's file with this node's records.
 pub fn compare(text: Option<&str>, offer: &Records) -> Comparison {
     // A node of 0.3.0 presents a damaged file as an empty list of version 0, which no change produces.
-    let is_real = |theirs: &Document| theirs.record.version > 0 || !entries(&theirs.record.value).is_empty();
+    let is_real =
+        |theirs: &Document| theirs.file.version > 0 || !history::listed(&theirs.file.value).is_empty();
     let theirs = text.and_then(|text| Document::parse(text.as_bytes()).ok()).filter(is_real);
-    let theirs = theirs.map(|theirs| theirs.replica()).unwrap_or_default();
-    Comparison { update: theirs.news(offer, granted_by_both).get(KEY).map(format), theirs: theirs.records }
+    let theirs = theirs.map_or_else(Stored::default, |theirs| Stored {
+        records: theirs.records_beside(offer),
+        edited_at: theirs.is_edited.then_some(theirs.file.version),
+    });
+    Comparison { update: theirs.merged(offer).as_ref().map(format), theirs: theirs.intact_records() }
 }
 
-/// Applies a file that another program has written. Such programs do not maintain `data_version`, so if the
-/// permissions differ from the current ones, it is raised above the current version. Otherwise the other nodes would
-/// bring the previous list back.
+/// Makes the list that of a file which another program has written, whatever its `data_version` is.
 ///
 /// In place of a damaged file, it is taken as it is.
 pub fn import(paths: &Paths, bytes: &[u8]) -> anyhow::Result<()> {
-    let new = Document::parse(bytes)?.record;
+    let new = Document::parse(bytes)?.file;
     let _changing = lock();
-    let old = match load(paths) {
+    let Stored { records, edited_at } = match load(paths) {
         Err(damage) if damage.is_replaceable() => return write_file(paths, bytes),
         old => old?,
     };
-    let permissions = entries(&new.value);
-    let has_changed = old.is_edited || permissions != entries(&old.record.value);
-    let data_version = new.version.max(old.record.version.saturating_add(u64::from(has_changed)));
-    write_list(paths, old, &List { permissions, data_version })
+    // It must also remove the accounts of a lost file, which the other nodes still have.
+    let mut records = if records.is_empty() { last_records(paths) } else { records };
+    history::set(&mut records, history::listed(&new.value), None, &auth::tokens::random_hex()?);
+    history::raise(&mut records, new.version.max(edited_at.map_or(0, |version| version.saturating_add(1))));
+    store(paths, &records)
 }
 
-/// Edits the entries, and raises the version.
-pub fn change(paths: &Paths, edit: impl FnOnce(&mut Vec<Entry>)) -> anyhow::Result<()> {
+/// Edits the entries, and raises the version. The account of `named` counts as changed in any case, because another node
+/// may have given it more.
+pub fn change(
+    paths: &Paths,
+    named: Option<&Entry>,
+    edit: impl FnOnce(&mut Vec<Entry>),
+) -> anyhow::Result<()> {
     let _changing = lock();
-    let old = load(paths)?;
-    let mut permissions = entries(&old.record.value);
+    let mut records = load(paths)?.records;
+    let (mut permissions, version) = (history::entries(&records), history::data_version(&records));
     edit(&mut permissions);
-    permissions.retain(|entry| !entry.allow.is_empty());
-    permissions.sort_by(|a, b| (&a.kind, &a.name).cmp(&(&b.kind, &b.name)));
-    let data_version = old.record.version.saturating_add(1);
-    write_list(paths, old, &List { permissions, data_version })
+    history::set(&mut records, permissions, named, &auth::tokens::random_hex()?);
+    history::raise(&mut records, version.saturating_add(1));
+    store(paths, &records)
 }
 
-/// Preserves the other fields of the old file.
-fn write_list(paths: &Paths, old: Document, list: &List) -> anyhow::Result<()> {
-    let mut value = old.record.value;
-    value["permissions"] = json!({ "local_cluster": list.permissions });
-    write_file(paths, format(&Record { version: list.data_version, value }).as_bytes())
+/// Takes a file without a merge, as from a backup or from the cluster that this host joins.
+pub fn overwrite(paths: &Paths, bytes: &[u8]) -> anyhow::Result<()> {
+    let _changing = lock();
+    files::write_whole(&path(paths), bytes, 0o644)
+        .with_context(|| format!("cannot write {}", path(paths).display()))?;
+    keep_copy(paths, bytes);
+    Ok(())
+}
+
+/// Lets the default apply once the file is removed.
+pub fn forget(paths: &Paths) {
+    let _ = files::remove(&copy_path(paths));
+}
+
+fn store(paths: &Paths, records: &Records) -> anyhow::Result<()> {
+    let text = format(records);
+    write_file(paths, text.as_bytes())?;
+    keep_copy(paths, text.as_bytes());
+    Ok(())
 }
 
 fn write_file(paths: &Paths, bytes: &[u8]) -> anyhow::Result<()> {
-    let is_only_copy = !load(paths).is_ok_and(|old| !old.is_edited);
+    let is_only_copy = !load(paths).is_ok_and(|old| old.edited_at.is_none());
     let (path, write) =
         (path(paths), if is_only_copy { state::replace_keeping_old } else { files::write_whole });
     write(&path, bytes, 0o644).with_context(|| format!("cannot write {}", path.display()))
@@ -235,9 +283,10 @@ fn write_file(paths: &Paths, bytes: &[u8]) -> anyhow::Result<()> {
 
 /// Returns the file to send to another node. If there is none yet, it has the default list.
 pub fn text(paths: &Paths) -> anyhow::Result<String> {
-    let document = load(paths)?;
+    let Stored { records, edited_at } = load(paths)?;
+    anyhow::ensure!(!records.is_empty(), "{} is missing", path(paths).display());
     // An edited file keeps its wrong checksum, so that no other node adopts it.
-    Ok(if document.is_edited { std::fs::read_to_string(path(paths))? } else { format(&document.record) })
+    Ok(if edited_at.is_some() { std::fs::read_to_string(path(paths))? } else { format(&records) })
 }
 
 #[cfg(test)]
@@ -255,7 +304,7 @@ mod tests {
     fn records(version: u64, entries: &[Entry]) -> Records {
         let file =
             json!({"data_version": version, "clusters": [], "permissions": {"local_cluster": entries}});
-        parse(file.to_string().as_bytes()).unwrap()
+        parse(file.to_string().as_bytes(), &Records::new()).unwrap()
     }
 
     fn host() -> (tempfile::TempDir, Paths) {
@@ -274,7 +323,7 @@ mod tests {
             assert!(merge(&paths, &default).unwrap());
             assert_eq!(offer(&paths).unwrap(), default);
         }
-        let damaged_on_older_node = format(&records(0, &[])[KEY]);
+        let damaged_on_older_node = format(&records(0, &[]));
         assert!(compare(Some(&damaged_on_older_node), &default).theirs.is_empty());
     }
 
@@ -284,10 +333,27 @@ mod tests {
         let (staff, joe) =
             (entry("group", "haclient", &["read", "write", "grant"]), entry("user", "joe", &["read"]));
         assert_eq!(list(&paths).unwrap().permissions, std::slice::from_ref(&staff));
-        change(&paths, |entries| entries.insert(0, joe.clone())).unwrap();
+        change(&paths, None, |entries| entries.insert(0, joe.clone())).unwrap();
         assert_eq!(list(&paths).unwrap().permissions, [staff, joe.clone()], "the default entry is kept");
-        change(&paths, |entries| entries[0].allow.clear()).unwrap();
+        change(&paths, None, |entries| entries[0].allow.clear()).unwrap();
         assert_eq!(list(&paths).unwrap(), List { permissions: vec![joe], data_version: 2 });
+    }
+
+    #[test]
+    fn a_lost_file_grants_nothing_and_a_foreign_one_replaces_the_list() {
+        let (_temp, paths) = host();
+        change(&paths, None, |entries| *entries = vec![entry("user", "joe", &["write"])]).unwrap();
+        let of_others = offer(&paths).unwrap();
+        std::fs::remove_file(path(&paths)).unwrap();
+        assert!(list(&paths).unwrap().permissions.is_empty() && offer(&paths).unwrap().is_empty());
+        assert!(merge(&paths, &of_others).unwrap());
+
+        let ann = [entry("user", "ann", &["read"])];
+        let foreign = json!({"data_version": 1, "permissions": {"local_cluster": ann}}).to_string();
+        assert!(compare(Some(&foreign), &of_others).theirs.is_empty(), "it is older, on another node");
+        std::fs::write(path(&paths), foreign).unwrap();
+        merge(&paths, &of_others).unwrap();
+        assert_eq!(list(&paths).unwrap().permissions, ann);
     }
 
     #[test]

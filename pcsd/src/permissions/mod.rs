@@ -4,11 +4,13 @@
 //! and `rhapsody_ops`.
 
 mod file;
+mod history;
 
 pub use file::{
-    EDITED_FIX, List, change, compare, damage, edited, granted_by_both, import, list, merge, offer, parse,
+    EDITED_FIX, List, change, compare, damage, edited, forget, import, list, merge, offer, overwrite, parse,
     text,
 };
+pub use history::granted_by_both;
 pub use rhapsody_ops::Permission;
 
 use crate::auth::{self, User};

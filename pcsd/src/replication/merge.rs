@@ -4,7 +4,7 @@ use serde_json::Value;
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
-/// One version of a secret, a token, a known host or the permission list.
+/// One version of a secret, a token, a known host or a change of the permissions.
 #[derive(Clone, PartialEq)]
 #[cfg_attr(test, derive(Debug))]
 pub struct Record {

@@ -4,11 +4,13 @@ use super::Peer;
 use crate::admission::{self, MemoryPermit};
 use crate::app::App;
 use crate::auth::User;
+use crate::commands::audit::refusals;
 use crate::http::pcs::{self, Route};
 use crate::http::{Call, HTML, Reply};
 use crate::permissions::Access;
 use axum::body::Body;
-use axum::http::{HeaderMap, HeaderValue, Method, Request, Response, StatusCode, header};
+use axum::http::request::Parts;
+use axum::http::{HeaderValue, Method, Request, Response, StatusCode, header};
 use axum::response::IntoResponse;
 use hyper::body::Incoming;
 use std::sync::Arc;
@@ -63,7 +65,7 @@ async fn admit(
         return Err(errors.reply(405, &format!("Method {} is not allowed here", head.method)));
     }
     let token = admission::token(&head.headers).map(str::to_owned);
-    let user = authorize(&app, route.access, &peer, &head.headers, errors).await?;
+    let user = authorize(&app, route.access, &peer, &head, errors).await?;
     let received = admission::read_body(&app, user.as_ref(), &head.headers, Body::new(body)).await;
     let (body, memory_permit) = received.map_err(|(status, reason)| errors.reply(status, &reason))?;
     let content_type = head.headers.get(header::CONTENT_TYPE);
@@ -75,6 +77,7 @@ async fn admit(
         content_type: content_type.and_then(|value| Some(value.to_str().ok()?.to_owned())),
         query: head.uri.query().unwrap_or_default().to_owned(),
         body,
+        has_idempotency_key: head.headers.contains_key(crate::http::v1::idempotency::HEADER),
         token,
         connected,
         app,
@@ -84,17 +87,19 @@ async fn admit(
 
 /// Returns the user of a request, if that user has `access`. On a public route only the local socket has a user.
 async fn authorize(
-    app: &App,
+    app: &Arc<App>,
     access: Access,
     peer: &Peer,
-    headers: &HeaderMap,
+    head: &Parts,
     errors: ErrorFormat,
 ) -> Result<Option<User>, Reply> {
     if access == Access::Public {
         return Ok(peer.user.clone());
     }
-    let user = admission::authenticate(app, peer, headers).await.ok_or_else(|| errors.not_authenticated())?;
+    let user =
+        admission::authenticate(app, peer, &head.headers).await.ok_or_else(|| errors.not_authenticated())?;
     if !access.allows(&user, &app.paths) {
+        Box::pin(refusals::log(app, &user, &format!("{} {}", head.method, head.uri.path()))).await;
         return Err(errors.reply(403, "Permission denied"));
     }
     Ok(Some(user))

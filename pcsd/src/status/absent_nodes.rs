@@ -21,7 +21,7 @@ fn compare(conf: &Conf, cib: &Cib) -> Vec<Warning> {
     let warning = |name: &str| {
         let text = format!(
             "Node {name} was added and its vote is expected, but it has not joined; open the links' ports and run \
-             'rhapsody cluster start {name}', or run 'rhapsody cluster node remove {name} --skip-offline'"
+             'rhapsody cluster enable {name}' and 'rhapsody cluster start {name}', or run 'rhapsody cluster node remove {name} --skip-offline'"
         );
         Warning { code: "NODE_NOT_JOINED", text: rhapsody_text::printable::line(&text).into_owned() }
     };

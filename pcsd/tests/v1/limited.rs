@@ -197,6 +197,29 @@ async fn every_route_is_refused_unless_it_shows_the_status_or_operates_the_resou
 }
 
 #[tokio::test]
+async fn an_administrators_ban_stays_and_refusals_are_logged_at_a_limited_rate() {
+    let Site { limited, core, admin, _pcsd: pcsd } = site().await;
+    let place = json!({"resource_id": "shop", "node": "n1"});
+    assert_eq!(admin.send("POST /v1/commands/resource.ban", place.clone()).await.0, 200);
+    let before = core.cib();
+    for command in ["resource.move", "resource.move_autoclean", "resource.unmove_unban"] {
+        for query in ["", "?dry_run=true"] {
+            let (status, answer) =
+                limited.send(&format!("POST /v1/commands/{command}{query}"), place.clone()).await;
+            assert_eq!(status, 403, "{command}{query}: {answer}");
+        }
+    }
+    assert_eq!(core.cib(), before);
+
+    let log = || std::fs::read_to_string(pcsd.root.join("var/log/rhapsody/refused.jsonl")).unwrap();
+    assert!(log().contains("token:deploy: 'resource clear shop n1'"), "{}", log());
+    for _ in 0..30 {
+        assert_eq!(limited.call("POST /v1/resources/db/disable").await.0, 403);
+    }
+    assert!(log().contains("POST /v1/resources/db/disable") && log().lines().count() < 20, "{}", log());
+}
+
+#[tokio::test]
 async fn no_indirect_request_reaches_another_resource() {
     let Site { limited, core, admin, _pcsd } = site().await;
     // Moving `shop` would replace this constraint, and clearing it would remove it.

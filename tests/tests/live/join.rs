@@ -21,12 +21,14 @@ fn join(c: &Cluster, node: &str, token: &str) -> Output {
     output
 }
 
-/// Replaces text within a token, as someone would who has decoded it.
+/// Replaces bytes within a token, as someone would who has decoded it.
 fn altered(c: &Cluster, token: &str, script: &str) -> String {
     let (prefix, encoded) = token.split_once('_').unwrap();
     let padding = "=".repeat(encoded.len().next_multiple_of(4) - encoded.len());
-    let line =
-        format!("echo {encoded}{padding} | basenc -d --base64url | sed '{script}' | basenc -w0 --base64url");
+    let line = format!(
+        "echo {encoded}{padding} | basenc -d --base64url | basenc -w0 --base16 | sed -E '{script}' | basenc -d --base16 \
+         | basenc -w0 --base64url"
+    );
     let changed = format!("{prefix}_{}", c.ok("n1", &line).trim_end_matches('='));
     assert_ne!(changed, token);
     changed
@@ -64,13 +66,14 @@ fn a_token_joins_one_host_once() {
     c.ok("n1", &format!("sed -i 's/\"expires_at\":[0-9]*/\"expires_at\":1/' {STORE}"));
     joins_nothing("n2", &expired);
     let valid = for_n2();
-    joins_nothing("n2", &altered(&c, &valid, "s/\"secret\":\"./\"secret\":\"x/"));
-    joins_nothing("n3", &altered(&c, &valid, "s/\"n2\"/\"n3\"/"));
+    joins_nothing("n2", &altered(&c, &valid, "s/.{16}$/0000000000000000/"));
+    joins_nothing("n3", &altered(&c, &valid, "s/6E32/6E33/"));
     c.refused("n3", &join_line(&valid), &["the token is for n2, but this host is called n3"]);
-    c.refused("n2", &join_line(&valid[..100]), &["not a whole join token"]);
+    c.refused("n2", &join_line(&valid[..60]), &["not a whole join token"]);
     assert_eq!(files(), before);
 
-    assert!(join(&c, "n2", &valid).all().contains("No device can fence 'n1', 'n2'"));
+    let mailed = c.on("n2", &format!("echo {valid} | fold -w 40 | sed 's/^/> /' | rhapsody cluster join"));
+    assert!(mailed.code == 0 && mailed.all().contains("No device can fence 'n1', 'n2'"), "{}", mailed.all());
     c.see("n2", "both are members", 30, |v| v.quorate && v.all_online(2));
     assert_eq!(c.ok("n1", "rhapsody cluster join-token list"), "");
     c.ok("n1", "rhapsody cluster stop n2");
@@ -178,9 +181,10 @@ fn a_firewalled_host_is_backed_out(c: &Cluster) {
     assert_eq!(c.ok("n2", &format!("{as_bearer} -o /dev/null -w '%{{http_code}}'")), "401");
     c.refused("n2", &join_line(&for_n2), &["5405/udp", "the cluster is as before"]);
     c.ok("n1", "! grep -w n2 /etc/corosync/corosync.conf");
+    c.ok("n2", "test ! -e /etc/corosync/authkey && ! grep -s token /var/lib/rhapsody/pcsd/known-hosts");
     c.refused("n3", &format!("{} --force", join_line(&for_n2)), &[NOT_ACCEPTED]);
     c.ok("n2", "nft delete table inet t");
-    join(c, "n2", &for_n2);
+    assert!(join(c, "n2", &for_n2).all().contains("n2 uses 10.77.0.12 on link 0"));
 }
 
 fn a_node_is_taken_back_only_once_it_is_down(c: &Cluster) {

@@ -329,3 +329,29 @@ fn start_and_stop_return_promptly_while_corosync_runs() {
     c.refused("n1", "timeout 5 rhapsody cluster start", &["5405", "is Corosync running?"]);
     c.ok("n1", "timeout 5 rhapsody cluster stop --force");
 }
+
+#[test]
+#[ignore = "needs root with namespaces: make test-system"]
+fn a_changed_unit_is_read_before_its_start_and_an_unchanged_one_is_not() {
+    if !can_run_live() {
+        return;
+    }
+    let c = Cluster::boot_with("unit-change", 1, &["--systemd"]);
+    let lines = |text: &str| format!("Type=oneshot\nRemainAfterExit=yes\nExecStart=/bin/touch /run/{text}\n");
+    service(&c, "n1", "orders", &lines("old"));
+    // systemd keeps a unit in memory while another one names it.
+    service(&c, "n1", "exporter", "ExecStart=/bin/sleep infinity\n[Unit]\nAfter=orders.service\n");
+    let cycle = "rhapsody-core unit start orders 60000 && rhapsody-core unit stop orders 60000";
+    c.ok(
+        "n1",
+        &format!("systemctl start exporter && {cycle} && {cycle} && test ! -e /run/rhapsody/units-read"),
+    );
+
+    // The file arrives with an older time, as from an undo.
+    c.ok("n1", "sleep 2; systemctl daemon-reload; sleep 0.1");
+    c.write("n1", "/etc/systemd/system/orders.service", format!("[Service]\n{}", lines("new")));
+    c.ok(
+        "n1",
+        &format!("touch -d 2020-01-01 /etc/systemd/system/orders.service && {cycle} && test -e /run/new"),
+    );
+}

@@ -24,6 +24,7 @@ fn change(context: &mut Context, paths: &[String], is_undo: bool) -> Done {
     request.from = context.options.value("--from").map(str::to_owned);
     request.to =
         context.options.value("--to").iter().flat_map(|to| to.split(',')).map(str::to_owned).collect();
+    request.exclude = context.options.values("--exclude");
     request.delete = context.options.has("--delete");
 
     let plan = context.run(rest::CLUSTER_COPY_PLAN, &request)?;
@@ -68,6 +69,7 @@ fn describe(change: &FileChange) -> String {
     let what = match change.action {
         FileAction::Create => format!("create the {after} {path}"),
         FileAction::Delete => format!("delete the {before} {path}"),
+        FileAction::SetAccess if change.access.is_none() => format!("change the attributes of {path}"),
         FileAction::SetAccess => format!("change the owner or mode of {path}"),
         _ if before != after => format!("replace the {before} {path} with a {after}"),
         _ => format!("replace {path}"),

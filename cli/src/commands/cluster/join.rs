@@ -1,7 +1,8 @@
 //! `cluster init`, `cluster join-token` and `cluster join`: form a cluster without a password.
 
+mod paste;
+
 use crate::Done;
-use crate::commands::host::login::read_secret;
 use crate::commands::{no_arguments, usage};
 use crate::context::Context;
 use crate::failure::Failure;
@@ -22,13 +23,12 @@ pub fn init(context: &mut Context, words: &[String]) -> Done {
 }
 
 pub fn join(context: &mut Context, words: &[String]) -> Done {
-    if !words.is_empty() {
-        let text = "'cluster join' reads the token from a prompt or standard input, because other users can see \
-                    arguments";
-        return Err(Failure::message(text));
-    }
+    let addrs = words.iter().map(|word| word.strip_prefix("addr=").map(str::to_owned)).collect::<Option<_>>();
+    let text = "'cluster join' takes only addr=. It reads the token from a prompt or standard input, because other \
+                users can see arguments";
     let mut request = JoinCluster::default();
-    request.token = read_secret("Join token", "a join token", "it on stdin")?;
+    request.addrs = addrs.ok_or_else(|| Failure::message(text))?;
+    request.token = paste::read_token()?;
     request.force_flags = context.force_flags();
     context.run(rest::CLUSTER_JOIN, &request)
 }
@@ -40,6 +40,7 @@ pub fn create_token(context: &mut Context, words: &[String]) -> Done {
     (request.node, request.addrs) = (node.name, node.addrs);
     (request.watchdog, request.devices) = (node.watchdog, node.devices);
     request.skip_offline = context.options.has("--skip-offline");
+    request.no_watchdog_validation = context.options.has("--no-watchdog-validation");
     let created = context.run(rest::JOIN_TOKEN_CREATE, &request)?;
     context.line(if format == "json" { json::pretty(&serde_json::json!(created)) } else { created.secret });
     Ok(())

@@ -44,7 +44,7 @@ pub const NOUN: Noun = Noun {
         Verb { words: "join", options: &["--force"], run: join::join },
         Verb {
             words: "join-token create",
-            options: &["--output-format", "--skip-offline"],
+            options: &["--no-watchdog-validation", "--output-format", "--skip-offline"],
             run: join::create_token,
         },
         Verb { words: "join-token list", options: &["--output-format"], run: join::list_tokens },
@@ -175,12 +175,21 @@ pub const NOUN: Noun = Noun {
         },
         Verb {
             words: "copy",
-            options: &["--delete", "--dry-run", "--force", "--from", "--skip-offline", "--to", "--yes"],
+            options: &[
+                "--delete",
+                "--dry-run",
+                "--exclude",
+                "--force",
+                "--from",
+                "--skip-offline",
+                "--to",
+                "--yes",
+            ],
             run: copy::run,
         },
         Verb {
             words: "copy undo",
-            options: &["--dry-run", "--force", "--skip-offline", "--to", "--yes"],
+            options: &["--dry-run", "--exclude", "--force", "--skip-offline", "--to", "--yes"],
             run: copy::undo,
         },
         Verb { words: "uidgid", options: &[], run: uidgid::list },

@@ -44,7 +44,7 @@ fn prompt_password() -> Result<String, Failure> {
 }
 
 /// Prompts with `label` on a terminal, without an echo. Elsewhere it is like [`read_line`].
-pub fn read_secret(label: &str, subject: &str, hint: &str) -> Result<String, Failure> {
+fn read_secret(label: &str, subject: &str, hint: &str) -> Result<String, Failure> {
     if std::io::stdin().is_terminal() {
         return rpassword::prompt_password(format!("{label}: "))
             .map_err(|error| Failure::Message(format!("cannot read the {}: {error}", label.to_lowercase())));

@@ -37,6 +37,14 @@ pub fn join_failed(reason: impl Display) -> Message {
     reason_only(code::JOIN_FAILED, reason)
 }
 
+#[doc(hidden)]
+pub fn join_addresses_chosen(node: &str, addresses: &[String]) -> Message {
+    let links = addresses.iter().enumerate().map(|(link, address)| format!("{address} on link {link}"));
+    Message::new(code::JOIN_ADDRESSES_CHOSEN, format!("{node} uses {}.", Vec::from_iter(links).join(", ")))
+        .with("node", node)
+        .with("address_list", addresses)
+}
+
 pub fn join_succeeded(node: &str, cluster: &str) -> Message {
     Message::new(code::JOIN_SUCCEEDED, format!("{node} is a member of the cluster '{cluster}'."))
         .with("node", node)

@@ -15,6 +15,7 @@ const WEBHOOK_OPTIONS: Options = &[
     ("format", "select:json,slack,mattermost,discord,teams"),
     ("insecure", "boolean"),
     ("secret_path", "string"),
+    ("server_name", "string"),
     ("text_only", "boolean"),
     ("token", "string"),
 ];

@@ -173,6 +173,11 @@ impl Message {
         self.first()?.try_clone().ok()?.try_into().ok()
     }
 
+    /// The first value, if it is a time.
+    pub(crate) fn microseconds(&self) -> Option<u64> {
+        if let Value::U64(number) = self.first()? { Some(*number) } else { None }
+    }
+
     /// The first value, if it is a number or a boolean.
     pub fn number(&self) -> Option<u32> {
         match self.first()? {

@@ -3,10 +3,11 @@
 //!
 //! While the cluster manages a unit, it has a [drop-in](drop_in). A `daemon-reload` for that blocks systemd for some
 //! tenths of a second. It is therefore run only when necessary, and if possible after the service has started or
-//! stopped.
+//! stopped. Only an administrator's [change](changes) of the units is read before a start.
 //!
 //! The `Err` of a step is the outcome with which the action ends early.
 
+mod changes;
 mod client;
 mod drop_in;
 mod stop;
@@ -111,7 +112,11 @@ impl Systemd {
     }
 
     fn start(&mut self, unit: &str) -> Result<Outcome, Outcome> {
+        let has_changed = self.has_unread_changes(unit)?;
         drop_in::write(unit)?;
+        if has_changed {
+            self.read_changes()?;
+        }
         let needs_reload = self.needs_daemon_reload(unit)?;
         let had_failed = fs::remove_file(end_marker(unit)).is_ok() || self.state(unit)?.active == "failed";
         // Resets systemd's start limit, because the cluster decides how often the unit may start.

@@ -61,7 +61,7 @@ operations! {
         cluster::uuid::run: cluster::uuid::Request => () { effect: Conf };
     CLUSTER_RENAME "cluster.rename" Full
         cluster::rename::cluster: cluster::rename::Cluster => () { effect: Conf };
-    CLUSTER_RENAME_NODE_COROSYNC "cluster.rename_node_corosync" Write
+    CLUSTER_RENAME_NODE_COROSYNC "cluster.rename_node_corosync" Full
         cluster::rename::node: cluster::rename::Node => () { effect: Conf };
     CLUSTER_CONFIG_REPLACE "rhapsody.cluster.config_replace" Full
         cluster::config_replace::run: cluster::config_replace::Request => () { effect: Conf };
@@ -81,15 +81,15 @@ operations! {
         cluster::setup::run: cluster::setup::Request => () { effect: Conf, file_only };
     QUORUM_CONFIG "rhapsody.quorum.config" Read
         quorum::config::run: quorum::config::Request => quorum::config::QuorumConfig { effect: Read };
-    QUORUM_UPDATE "rhapsody.quorum.update" Write
+    QUORUM_UPDATE "rhapsody.quorum.update" Full
         quorum::update::run: quorum::update::Request => () { effect: Conf };
-    QUORUM_DEVICE_ADD "rhapsody.quorum.device_add" Write
+    QUORUM_DEVICE_ADD "rhapsody.quorum.device_add" Full
         quorum::device::add: quorum::device::Add => () { effect: Conf };
-    QUORUM_DEVICE_REMOVE "rhapsody.quorum.device_remove" Write
+    QUORUM_DEVICE_REMOVE "rhapsody.quorum.device_remove" Full
         quorum::device::remove: quorum::device::Remove => () { effect: Conf };
-    QUORUM_DEVICE_UPDATE "rhapsody.quorum.device_update" Write
+    QUORUM_DEVICE_UPDATE "rhapsody.quorum.device_update" Full
         quorum::device::update: quorum::device::Update => () { effect: Conf };
-    QUORUM_DEVICE_HEURISTICS_REMOVE "rhapsody.quorum.device_heuristics_remove" Write
+    QUORUM_DEVICE_HEURISTICS_REMOVE "rhapsody.quorum.device_heuristics_remove" Full
         quorum::device::heuristics_remove: quorum::device::Remove => () { effect: Conf };
 }
 

@@ -4,6 +4,8 @@
 //! the files everywhere, renames them, and corrects the [`Notes`]. Those only inform, so an interrupted copy blocks nothing.
 //! Repeating the command makes a new plan from what the nodes have then.
 
+mod hazards;
+mod links;
 mod notes;
 mod plan;
 mod run;
@@ -11,9 +13,15 @@ mod run;
 mod tests;
 mod versions;
 
+#[doc(hidden)]
+pub use hazards::OPEN_FOR_WRITING;
+#[doc(hidden)]
+pub use links::{LinkQuery, Route, Routes};
 pub(crate) use notes::refresh;
 pub use notes::{Notes, Unfinished, command_line};
 pub use run::{Step, preview, run};
+#[doc(hidden)]
+pub use versions::{ACL, Attributes};
 pub use versions::{Change, Content, Found, Index, Listing, Version, Work, digest};
 
 use crate::runner::Pending;
@@ -39,6 +47,20 @@ pub trait Copies {
     /// Offers notes to a node, which stores those that are newer than its own, and replies with all that it has.
     fn swap_notes<'a>(&'a self, node: &'a str, notes: &'a Notes) -> Pending<'a, Reply<Notes>>;
     fn list_files<'a>(&'a self, node: &'a str, paths: &'a [String]) -> Pending<'a, Reply<Listing>>;
+    /// As [`Copies::list_files`]. The node need not read the `excluded` paths.
+    #[doc(hidden)]
+    fn list_files_except<'a>(
+        &'a self,
+        node: &'a str,
+        paths: &'a [String],
+        _excluded: &'a [String],
+    ) -> Pending<'a, Reply<Listing>> {
+        self.list_files(node, paths)
+    }
+    #[doc(hidden)]
+    fn follow_links<'a>(&'a self, _node: &'a str, _query: &'a LinkQuery) -> Pending<'a, Reply<Routes>> {
+        Box::pin(async { Ok(Routes::new()) })
+    }
     /// `wanted` has the path for each digest. The node may have that version in place, or as a previous one.
     fn fetch_files<'a>(
         &'a self,

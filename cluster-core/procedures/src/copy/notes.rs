@@ -2,6 +2,7 @@
 
 use crate::{Ctx, comma_list};
 use futures_util::future::join_all;
+use rhapsody_rest::copy::CopyFiles;
 use rhapsody_text::printable;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,6 +20,8 @@ pub(super) struct Note {
     pub fingerprint: String,
     pub source: String,
     pub deletes: bool,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub excluded: Vec<String>,
     pub is_undone: bool,
     /// The nodes to which the undo was limited.
     pub only: BTreeSet<String>,
@@ -50,6 +53,19 @@ pub fn command_line<'a>(arguments: impl IntoIterator<Item = &'a str>) -> String 
     printable::line(&format!("rhapsody cluster copy {}", words.join(" "))).into_owned()
 }
 
+/// The command of a request, with these paths and exclusions.
+pub(super) fn command_of(request: &CopyFiles, paths: &[String], excluded: &[String]) -> String {
+    let to = request.to.join(",");
+    let mut words: Vec<&str> = request.undo.then_some("undo").into_iter().collect();
+    words.extend(paths.iter().map(String::as_str));
+    words.extend(excluded.iter().flat_map(|path| ["--exclude", path]));
+    words.extend(request.from.iter().flat_map(|node| ["--from", node]));
+    words.extend(["--to", &to].into_iter().filter(|_| !to.is_empty()));
+    words.extend(request.delete.then_some("--delete"));
+    words.extend(request.force_flags.skip_offline().then_some("--skip-offline"));
+    command_line(words)
+}
+
 impl Notes {
     /// Takes the newer notes of `other`, and returns whether there were any.
     pub fn merge(&mut self, other: &Notes) -> bool {
@@ -73,12 +89,12 @@ impl Notes {
         for (path, note) in &self.0 {
             let nodes: Vec<String> = members.iter().filter(|m| note.lacking.contains(*m)).cloned().collect();
             if !nodes.is_empty() {
-                let key = (nodes, &note.source, note.is_undone, note.deletes, &note.only);
+                let key = (nodes, &note.source, note.is_undone, note.deletes, &note.only, &note.excluded);
                 by_command.entry(key).or_default().push(path.clone());
             }
         }
         let mut all = Vec::new();
-        for ((nodes, source, is_undo, deletes, only), paths) in by_command {
+        for ((nodes, source, is_undo, deletes, only, excluded), paths) in by_command {
             let to = members.iter().filter(|node| nodes.contains(node) || only.contains(*node));
             let to = to.cloned().collect::<Vec<_>>().join(",");
             let mut words: Vec<&str> = is_undo.then_some("undo").into_iter().collect();
@@ -89,6 +105,7 @@ impl Notes {
             if !is_undo || !only.is_empty() {
                 words.extend(["--to", &to]);
             }
+            words.extend(excluded.iter().flat_map(|path| ["--exclude", path]));
             words.extend((deletes && !is_undo).then_some("--delete"));
             let command = command_line(words);
             all.push(Unfinished { paths, nodes, source: source.clone(), is_undo, command });

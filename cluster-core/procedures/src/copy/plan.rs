@@ -1,7 +1,7 @@
 //! Decides from the nodes' listings what a copy or an undo changes, and what speaks against it.
 
-use super::notes::Note;
-use super::versions::Previous;
+use super::notes::{Note, command_of};
+use super::versions::{Previous, PreviousTime};
 use super::{Change, Content, Found, Listing, Notes, Version, Work, digest, is_within};
 use rhapsody_rest::copy::CopyFiles;
 use serde_json::json;
@@ -26,6 +26,8 @@ pub(super) struct Plan {
     pub warnings: Vec<String>,
     /// The nodes and paths at which an undo changes the source of the copy.
     pub on_source: BTreeSet<(String, String)>,
+    /// The paths that it leaves alone there, because they are not named.
+    spared: BTreeSet<String>,
     /// The current notes of all nodes.
     pub known: Notes,
     /// The notes while the plan is carried out.
@@ -33,7 +35,7 @@ pub(super) struct Plan {
 }
 
 /// An absent path is found with the default version.
-fn found(listing: &Listing, path: &str) -> Found {
+pub(super) fn found(listing: &Listing, path: &str) -> Found {
     listing.found.get(path).cloned().unwrap_or_default()
 }
 
@@ -58,15 +60,56 @@ impl Plan {
             });
         }
         for (node, work) in &mut plan.work {
-            order(&mut work.changes, &listings[node]);
+            order(&mut work.changes, &listings[node], &request.exclude);
         }
+        let has_changes = plan.work.values().any(|work| !work.changes.is_empty());
         for (root, note) in request.paths.iter().zip(notes) {
-            plan.add_note(root, note, away);
+            if has_changes {
+                plan.add_times(root, &note, listings);
+            }
+            plan.add_note(root, Note { excluded: request.exclude.clone(), ..note }, away);
         }
+        plan.object_to_hazards(request, source, listings);
         if request.undo {
+            if !plan.spared.is_empty() {
+                let command = command_of(request, &Vec::from_iter(plan.spared.iter().cloned()), &[]);
+                let text = "The source of the copy keeps its files. To take them back there too";
+                plan.warnings.push(format!("{text}, run '{command}'"));
+            }
             plan.warn_of_differences(listings);
         }
         plan
+    }
+
+    /// A directory gets its time even if it has it now, because the change of an entry replaces that.
+    fn add_times(&mut self, root: &str, note: &Note, listings: &Listings) {
+        for (node, work) in &mut self.work {
+            let listing = &listings[node];
+            if note.is_undone {
+                for (path, kept) in listing.index.0.iter().filter(|(path, _)| is_within(path, root)) {
+                    let is_untouched = found(listing, path).version.modified_ns == kept.left.modified_ns;
+                    if let Some(time) =
+                        kept.previous_time.as_ref().filter(|it| it.copy == note.copy && is_untouched)
+                    {
+                        work.times.insert(
+                            path.clone(),
+                            Version { modified_ns: time.modified_ns, ..kept.left.clone() },
+                        );
+                    }
+                }
+            } else if *node != note.source {
+                for (path, version) in work.alike.iter().filter(|(path, _)| is_within(path, root)) {
+                    let modified_ns = found(listing, path).version.modified_ns;
+                    if version.content == Content::Directory || version.modified_ns != modified_ns {
+                        work.times.insert(path.clone(), version.clone());
+                        work.previous_times
+                            .insert(path.clone(), PreviousTime { copy: note.copy, modified_ns });
+                    }
+                }
+            }
+            let directories = work.changes.iter().filter(|change| change.to.content == Content::Directory);
+            work.times.extend(directories.map(|change| (change.path.clone(), change.to.clone())));
+        }
     }
 
     fn add_note(&mut self, root: &str, note: Note, away: &[String]) {
@@ -98,7 +141,7 @@ impl Plan {
         notes
     }
 
-    fn object(&mut self, node: &str, path: &str, reason: &str, is_forceable: bool) {
+    pub(super) fn object(&mut self, node: &str, path: &str, reason: &str, is_forceable: bool) {
         let (node, path, text) = (node.to_owned(), path.to_owned(), format!("{path} {reason}"));
         self.objections.push(Objection { node, path, text, is_forceable });
     }
@@ -142,7 +185,7 @@ impl Plan {
         let paths = listings.values().flat_map(|listing| listing.found.keys());
         for path in paths.filter(|path| is_within(path, root)).collect::<BTreeSet<_>>() {
             let original = found(originals, path);
-            let to = &original.version;
+            let to = &original.version.portable();
             if to.content == Content::Special && path != root {
                 self.warnings.push(format!("{path} is a special file, and is not copied"));
             }
@@ -156,6 +199,11 @@ impl Plan {
                 } else if to.content != Content::Absent || target.version.content != Content::Special {
                     let is_edited =
                         listing.index.0.get(path).is_some_and(|kept| kept.is_edited(&target.version));
+                    if is_edited && target.version.content == Content::Absent {
+                        self.warnings.push(format!(
+                            "{path} was deleted on {node} since the last copy, and comes back"
+                        ));
+                    }
                     let doubt = doubt_about_copy(source, &original, &target, is_edited);
                     let (from, is_own) = (target.version, doubt.is_some());
                     let previous = Previous {
@@ -204,7 +252,8 @@ impl Plan {
             self.restore(node, path, previous, &listings[*node]);
         }
 
-        // The source was edited before the copy, and so kept nothing. It gets a version that all the others had.
+        // The source was edited before the copy, and so kept nothing. It gets a version that all the others had, but only
+        // for a named path: a directory may have data that the copy has merely taken along.
         for (donor, path, previous) in &replaced {
             let has_it = |(node, listing): (&String, &Listing)| match replaced
                 .iter()
@@ -217,25 +266,28 @@ impl Plan {
                 && previous.version.content != Content::Absent
                 && listings.iter().all(has_it)
                 && !replaced.iter().any(|(node, at, _)| **node == previous.source && at == path)
-                && self.on_source.insert((previous.source.clone(), (*path).clone()))
-                && self.restore(&previous.source, path, previous, listing)
+                && !found(listing, path).version.is_like(&previous.version)
             {
-                self.fetch(donor, path, &previous.version);
+                if *path != root {
+                    self.spared.insert((*path).clone());
+                } else if self.on_source.insert((previous.source.clone(), (*path).clone())) {
+                    let portable = Previous { version: previous.version.portable(), ..(*previous).clone() };
+                    self.restore(&previous.source, path, &portable, listing);
+                    self.fetch(donor, path, &previous.version);
+                }
             }
         }
         Note { copy, is_undone: true, ..Note::default() }
     }
 
-    /// Returns whether that is a change.
-    fn restore(&mut self, node: &str, path: &str, previous: &Previous, listing: &Listing) -> bool {
+    fn restore(&mut self, node: &str, path: &str, previous: &Previous, listing: &Listing) {
         let from = found(listing, path).version;
         if from.is_like(&previous.version) {
-            return false;
+            return;
         }
         let doubt = (!from.is_like(&previous.copied)).then(|| "was edited since the copy".to_owned());
         let change = Change { path: path.to_owned(), from, to: previous.version.clone(), previous: None };
         self.add_change(node, change, doubt);
-        true
     }
 
     fn warn_of_differences(&mut self, listings: &Listings) {
@@ -250,7 +302,7 @@ impl Plan {
         let mut paths: BTreeSet<&String> =
             listings.values().flat_map(|listing| listing.found.keys()).collect();
         paths.extend(self.work.values().flat_map(|work| &work.changes).map(|change| &change.path));
-        let mut differing = paths.into_iter().filter(differs);
+        let mut differing = paths.into_iter().filter(|path| !self.spared.contains(*path)).filter(differs);
         let Some(first) = differing.next() else { return };
         let subject = match differing.count() {
             0 => format!("{first} differs"),
@@ -291,12 +343,12 @@ fn doubt_about_copy(source: &str, original: &Found, target: &Found, is_edited: b
 }
 
 /// Directories are made before their entries, and removed after them. One that keeps an entry stays.
-fn order(changes: &mut Vec<Change>, listing: &Listing) {
+fn order(changes: &mut Vec<Change>, listing: &Listing, excluded: &[String]) {
     changes.sort_by(|a, b| a.path.cmp(&b.path));
     let (removals, others): (Vec<Change>, _) =
         std::mem::take(changes).into_iter().partition(|change| change.to.content == Content::Absent);
     *changes = others;
-    let mut staying: BTreeSet<String> = listing.found.keys().cloned().collect();
+    let mut staying: BTreeSet<String> = listing.found.keys().chain(excluded).cloned().collect();
     for removal in removals.into_iter().rev() {
         if !staying.iter().any(|path| *path != removal.path && is_within(path, &removal.path)) {
             staying.remove(&removal.path);

@@ -1,12 +1,14 @@
 //! Asks the nodes, and takes the steps of a copy or an undo.
 
 use super::plan::{Listings, Plan};
-use super::{Change, Content, Contents, Failure, Notes, is_within};
+use super::{Change, Content, Contents, Failure, LinkQuery, Notes, Reply, Routes, is_within};
 use crate::{Ctx, Done, Stop};
 use futures_util::future::join_all;
 use rhapsody_api::{Message, Report, messages};
 use rhapsody_rest::copy::{Copied, CopyFiles, FileAction, FileChange, PATHS_MAX};
+use rhapsody_text::printable;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -123,15 +125,24 @@ async fn prepare(ctx: &Ctx, request: &CopyFiles) -> Done<(Plan, Copied)> {
     let invalid = |reason: String| ctx.stop(messages::command_invalid_payload(reason));
     let mut request = request.clone();
     request.paths = roots(&request.paths).map_err(invalid)?;
+    if !request.exclude.is_empty() {
+        request.exclude = roots(&request.exclude).map_err(invalid)?;
+    }
+    let is_below = |path: &String| request.paths.iter().any(|root| root != path && is_within(path, root));
+    if let Some(path) = request.exclude.iter().find(|path| !is_below(path)) {
+        return Err(invalid(format!("the excluded '{}' is not below a named path", path.escape_debug())));
+    }
     let nodes = select_nodes(&request, &source, ctx.listed_nodes()).map_err(invalid)?;
     let (listings, away) = list(ctx, &request, &source, &nodes).await?;
 
     let mut plan = Plan::new(&request, &source, &listings, &away, ctx.now());
     plan.known.merge(&ctx.own_notes());
+    let routes = follow_links(ctx, &plan.link_queries(&request, &source, &listings)).await?;
+    plan.object_to_links(&request, &source, &routes);
     plan.warnings.iter().for_each(|warning| ctx.warning(messages::copy_leaves_difference(warning)));
     let mut is_refused = false;
     for objection in &plan.objections {
-        let message = messages::copy_refused(&objection.text);
+        let message = messages::copy_refused(&printable::line(&objection.text));
         let report = if objection.is_forceable {
             Report::unless_forced(request.force_flags.force(), message)
         } else {
@@ -150,6 +161,14 @@ async fn prepare(ctx: &Ctx, request: &CopyFiles) -> Done<(Plan, Copied)> {
     }
     (copied.changed, copied.away, copied.plan) = (!copied.changes.is_empty(), away, plan.fingerprint());
     Ok((plan, copied))
+}
+
+async fn follow_links(ctx: &Ctx, queries: &BTreeMap<String, LinkQuery>) -> Done<BTreeMap<String, Routes>> {
+    let replies = join_all(queries.iter().map(|(node, query)| ctx.follow_links(node, query))).await;
+    let check = |(node, reply): (&String, Reply<Routes>)| {
+        Ok((node.clone(), reply.map_err(|failure| ctx.fail(failed(node, failure, messages::copy_refused)))?))
+    };
+    queries.keys().zip(replies).map(check).collect()
 }
 
 /// The named paths in their plain form, without those that are inside another.
@@ -195,11 +214,17 @@ async fn list(
     source: &str,
     nodes: &[String],
 ) -> Done<(Listings, Vec<String>)> {
-    let replies = join_all(nodes.iter().map(|node| ctx.list_files(node, &request.paths))).await;
+    let CopyFiles { paths, exclude, .. } = request;
+    let replies = join_all(nodes.iter().map(|node| ctx.list_files_except(node, paths, exclude))).await;
+    let is_included = |path: &String| !exclude.iter().any(|excluded| is_within(path, excluded));
     let (mut listings, mut away) = (Listings::new(), Vec::new());
     for (node, reply) in nodes.iter().zip(replies) {
         match reply {
-            Ok(listing) => _ = listings.insert(node.clone(), listing),
+            Ok(mut listing) => {
+                listing.found.retain(|path, _| is_included(path));
+                listing.index.0.retain(|path, _| is_included(path));
+                listings.insert(node.clone(), listing);
+            }
             Err(Failure::Silent(message)) if request.undo || node != source => {
                 if request.force_flags.skip_offline() {
                     ctx.report(Report::warning(*message).on_node(node));

@@ -9,6 +9,11 @@ use std::collections::{BTreeMap, BTreeSet};
 const KEPT_BYTES_MAX: u64 = 64 << 20;
 const KEPT_PATHS_MAX: usize = 10_000;
 
+/// Extended attributes by their names. An ACL is text with the names of its accounts, and any other value is base64.
+pub type Attributes = BTreeMap<String, String>;
+/// The attribute with a file's ACL.
+pub const ACL: &str = "system.posix_acl_access";
+
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
@@ -34,6 +39,13 @@ pub struct Version {
     pub owner: String,
     pub group: String,
     pub modified_ns: i64,
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub attributes: Attributes,
+    /// The number of a file with several names. Its node keeps the file itself, so that an undo joins the names again.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub inode: Option<u64>,
 }
 
 /// A path as a node has it now.
@@ -47,6 +59,14 @@ pub struct Found {
     pub own_lines: BTreeSet<u64>,
     /// Why the path is changed only by force, as the end of a sentence about it.
     pub caveat: Option<String>,
+    /// A process that has the file open for writing.
+    #[doc(hidden)]
+    #[serde(default)]
+    pub writer: Option<String>,
+    /// It has other names than this one and that of a kept version.
+    #[doc(hidden)]
+    #[serde(default)]
+    pub has_other_names: bool,
 }
 
 /// What a node has at and below the named paths.
@@ -56,6 +76,14 @@ pub struct Listing {
     pub found: BTreeMap<String, Found>,
     pub index: Index,
     pub notes: Notes,
+    /// The directories that lead to the named paths.
+    #[doc(hidden)]
+    #[serde(default)]
+    pub above: BTreeMap<String, Version>,
+    /// It comes from a node of 0.4.0, which reports no writers, names or attributes.
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub is_superficial: bool,
 }
 
 /// The version that a copy has replaced.
@@ -88,18 +116,34 @@ pub struct Work {
     pub changes: Vec<Change>,
     /// The paths that are already as on the source.
     pub(super) alike: BTreeMap<String, Version>,
+    /// The paths that stay, and get the time of this version once the changes are made.
+    #[doc(hidden)]
+    #[serde(default)]
+    pub times: BTreeMap<String, Version>,
+    /// The times that they have now, for an undo.
+    #[serde(default)]
+    pub(super) previous_times: BTreeMap<String, PreviousTime>,
+}
+
+/// The time that a copy has replaced, although it has not replaced the path.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(super) struct PreviousTime {
+    pub copy: u64,
+    pub modified_ns: i64,
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(super) struct Kept {
     run: u64,
     /// What the last command has left here. Any other version was edited.
-    left: Version,
+    pub left: Version,
     /// The version that may still be in place, because that command has not finished.
     outgoing: Option<Version>,
     pub previous: Option<Previous>,
     /// The last version that an undo or a repeated copy has replaced.
     displaced: Option<Version>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub previous_time: Option<PreviousTime>,
 }
 
 /// What a node remembers of each path that was copied.
@@ -124,8 +168,13 @@ impl Content {
 
 impl Version {
     /// What two versions must share to count as the same. Times are no part of it.
-    pub(super) fn identity(&self) -> (&Content, u32, &str, &str) {
-        (&self.content, self.mode, &self.owner, &self.group)
+    pub(super) fn identity(&self) -> (&Content, u32, &str, &str, &Attributes) {
+        (&self.content, self.mode, &self.owner, &self.group, &self.attributes)
+    }
+
+    /// The same version for another node.
+    pub(super) fn portable(&self) -> Version {
+        Version { inode: None, ..self.clone() }
     }
 
     pub fn is_like(&self, other: &Version) -> bool {
@@ -154,6 +203,12 @@ impl Index {
             let kept = self.0.entry(path.clone()).or_default();
             (kept.run, kept.left, kept.outgoing) = (work.run, version.clone(), None);
         }
+        for (path, time) in &work.previous_times {
+            let kept = &mut self.0.entry(path.clone()).or_default().previous_time;
+            if kept.as_ref().is_none_or(|kept| kept.copy != time.copy) {
+                *kept = Some(time.clone());
+            }
+        }
         for Change { path, from, to, previous } in &work.changes {
             let kept = self.0.entry(path.clone()).or_default();
             let copy_of = |previous: &Option<Previous>| previous.as_ref().map(|previous| previous.copy);
@@ -178,6 +233,17 @@ impl Index {
     /// Records that all changes of the work are made.
     pub fn finish(&mut self, work: &Work) {
         self.0.values_mut().filter(|kept| kept.run == work.run).for_each(|kept| kept.outgoing = None);
+        for undone in work.changes.iter().filter(|change| change.previous.is_none()) {
+            if let Some(previous) = self.0.get_mut(&undone.path).and_then(|kept| kept.previous.as_mut()) {
+                previous.version.inode = None;
+            }
+        }
+    }
+
+    /// The files with several names that the node must keep.
+    #[doc(hidden)]
+    pub fn inodes(&self) -> BTreeSet<u64> {
+        self.0.values().filter_map(|kept| kept.previous.as_ref()?.version.inode).collect()
     }
 
     /// The digests of the contents that the node must keep.

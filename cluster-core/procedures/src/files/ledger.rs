@@ -32,6 +32,9 @@ pub struct Command {
     pub details: String,
     pub force: bool,
     pub skip_offline: bool,
+    /// It adds a host with a join token.
+    #[doc(hidden)]
+    pub is_join: bool,
 }
 
 impl Command {
@@ -46,6 +49,7 @@ impl Command {
             details: String::new(),
             force: false,
             skip_offline: false,
+            is_join: false,
         }
     }
 
@@ -148,6 +152,7 @@ impl Admitted {
             since: ctx.now(),
             holders,
             done: 0,
+            is_join: command.is_join,
         };
         Run::new(ctx, &command, record, current.serial, nodes).replacing(current.record).finish().await
     }

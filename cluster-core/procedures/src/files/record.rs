@@ -33,6 +33,9 @@ pub struct Record {
     pub(super) holders: Vec<String>,
     /// The number of steps that are done. The next one may have been taken too.
     pub(super) done: usize,
+    /// It adds a host with a join token, which nothing else will start.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_join: bool,
 }
 
 impl Entry {
@@ -73,6 +76,9 @@ impl Record {
     fn advice(&self) -> String {
         let nodes = self.nodes.join(" ");
         let finish = match self.kind {
+            Claim::Addition if self.is_join => {
+                return format!("run 'rhapsody cluster node add {nodes} --enable --start' to finish it");
+            }
             // The command line adds one node at a time.
             Claim::Addition if self.nodes.len() > 1 => "repeat the request".to_owned(),
             Claim::Addition => format!("run 'rhapsody cluster node add {nodes}'"),

@@ -20,7 +20,18 @@ fn conf(cluster: &str, version: u64, nodes: &str) -> Conf {
 
 fn record(kind: Claim, plan: Plan, done: usize) -> Record {
     let (nodes, holders, by) = (names("n3"), names("n1 n2 n3"), "ann".to_owned());
-    Record { kind, nodes, plan, details: String::new(), name: String::new(), by, since: 0, holders, done }
+    Record {
+        kind,
+        nodes,
+        plan,
+        details: String::new(),
+        name: String::new(),
+        by,
+        since: 0,
+        holders,
+        done,
+        is_join: false,
+    }
 }
 
 fn removal(done: usize) -> Record {

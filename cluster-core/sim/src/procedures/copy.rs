@@ -72,7 +72,7 @@ async fn work() {
     });
     for (is_undo, age) in [(false, "new"), (true, "old")] {
         let mut request = CopyFiles::default();
-        (request.paths, request.undo) = (vec![ROOT.to_owned()], is_undo);
+        (request.paths, request.undo) = (NAMES.map(|name| format!("{ROOT}/{name}")).to_vec(), is_undo);
         request.from = (!is_undo).then(|| node_name(source));
         if with(|site| site.rng.percent(50)) {
             request.force_flags = vec!["SKIP_OFFLINE_NODES"].into();

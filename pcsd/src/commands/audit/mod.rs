@@ -3,6 +3,7 @@
 //! A record goes to the audit log, which `rhapsody log` reads. A copy goes to pcsd's own log, and one to the engine, for
 //! its journal and its stream of events.
 
+pub mod refusals;
 mod words;
 
 use super::Sink;
@@ -65,6 +66,16 @@ impl PendingRecord {
     pub fn with_changes_in(mut self, sink: &Sink) -> PendingRecord {
         self.record.changes = sink.take_changes();
         self
+    }
+
+    /// As [`PendingRecord::write`]. A change that was refused for lack of permission counts against the limit for those.
+    pub async fn end(self, user: &User, sink: &Sink, succeeded: bool) {
+        let this = self.with_changes_in(sink);
+        if this.record.is_change && this.record.changes.is_empty() && refusals::is_among(&sink.list()) {
+            refusals::log(&this.app, user, &this.record.words).await;
+        } else {
+            this.write(succeeded).await;
+        }
     }
 
     /// Writes the record with the command's outcome.

@@ -69,6 +69,8 @@ pub fn of_command(command: &Declaration, params: &Value, detail: Detail) -> Stri
         }
     }
     fields.retain(|(name, value)| !is_empty(value) && **value != defaults[name.as_str()]);
+    // The fingerprint of a confirmed plan is nothing that a user types.
+    fields.retain(|(name, _)| *name != "plan" || !command.secret.contains(&"plan"));
     fields.retain(|(name, value)| !(USUAL_FLAGS.contains(&name.as_str()) && **value == true));
     words.extend(fields.into_iter().take(ITEMS_MAX).map(|(name, value)| match (name.as_str(), value) {
         // pcs's API has a field for each error that `--force` overrides.

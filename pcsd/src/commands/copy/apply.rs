@@ -1,19 +1,16 @@
 //! The steps of a copy on this node.
-//!
-//! A rename cannot leave its mount, and a service may read any name beside its files. So files are staged in a private
-//! directory: in the store if that is on their mount, and otherwise at the top of that mount.
 
+use super::access::{Access, SELINUX_LABEL};
 use super::store::Store;
-use super::tree::{Place, Present, SELINUX_LABEL, STAGED, Tree, by_descriptor, open_directory};
-use crate::auth::accounts;
+use super::tree::{Place, Present, STAGED, Tree, by_descriptor, open_directory};
+use super::{private, writers};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use rhapsody_procedures::copy::{Change, Content, Contents, Step, Version, Work, digest};
-use rustix::fs::{AtFlags, CWD, Gid, Mode, OFlags, Timespec, Timestamps, Uid, XattrFlags};
+use rhapsody_procedures::copy::{Change, Content, Contents, OPEN_FOR_WRITING, Step, Version, Work, digest};
+use rustix::fs::{AtFlags, CWD, Gid, IFlags, Mode, OFlags, Timespec, Timestamps, Uid, XattrFlags};
 use rustix::io::Errno;
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::{File, Permissions};
+use std::fs::File;
 use std::io::{self, Write};
-use std::os::unix::fs::{MetadataExt, PermissionsExt};
 
 const NANOSECONDS: i64 = 1_000_000_000;
 
@@ -51,29 +48,33 @@ pub fn take(
     };
     // A late request must leave the files of a newer run alone.
     if store.state.staged_run == Some(work.run) {
-        discard(tree, store);
+        private::discard_staged(tree, store);
         // Only an installation changes the index, and the stored one must not name contents that are gone.
         if store.save().is_ok() || step != Step::Install {
             store.sweep();
+            private::sweep_kept(tree, store);
+        }
+        // The staging directory may have been in a copied one.
+        if step == Step::Install && result.is_ok() {
+            set_times(tree, work);
         }
     }
     result
 }
 
-/// The ids for a version's owner and group. A number stands only for an id that has no name here either.
-fn ids(path: &str, version: &Version) -> Result<(u32, u32), String> {
-    let Version { owner, group, .. } = version;
-    let uid = accounts::user_ids(owner).map(|(uid, _)| uid);
-    let uid = uid.or_else(|| owner.parse().ok().filter(|uid| accounts::name_of(*uid).is_none()));
-    let gid = accounts::group_id(group);
-    let gid = gid.or_else(|| group.parse().ok().filter(|gid| accounts::group_name(*gid).is_none()));
-    let lacks =
-        |kind: &str, name: &str| format!("{path} needs the {kind} '{name}', which this node does not have");
-    let is_valid = |id: &u32| *id != u32::MAX;
-    Ok((
-        uid.filter(is_valid).ok_or_else(|| lacks("user", owner))?,
-        gid.filter(is_valid).ok_or_else(|| lacks("group", group))?,
-    ))
+/// A time that cannot be set is no reason to fail a copy that is in place.
+fn set_times(tree: &Tree, work: &Work) {
+    for (path, version) in &work.times {
+        if let Some((place, _)) = tree.read(path).ok().filter(|(_, present)| present.version.is_like(version))
+        {
+            let _ = rustix::fs::utimensat(
+                place.directory(),
+                &place.name,
+                &times(version),
+                AtFlags::SYMLINK_NOFOLLOW,
+            );
+        }
+    }
 }
 
 fn check(tree: &Tree, work: &Work) -> Result<(), String> {
@@ -83,13 +84,20 @@ fn check(tree: &Tree, work: &Work) -> Result<(), String> {
         if to.content != Content::Directory && tree.is_mount_point(path) {
             return Err(format!("{path} is a mount point"));
         }
+        let is_locked = |file: &File| {
+            rustix::fs::ioctl_getflags(file)
+                .is_ok_and(|flags| flags.intersects(IFlags::IMMUTABLE | IFlags::APPEND))
+        };
+        if is_locked(place.directory()) || tree.read(path)?.1.file.as_ref().is_some_and(is_locked) {
+            return Err(format!("{path} or its directory is immutable or append-only; see 'lsattr'"));
+        }
         if to.content == Content::Absent {
             continue;
         }
         if !place.has_parent && !directories.contains(parent) {
             return Err(format!("{parent} does not exist; create it, or copy that directory"));
         }
-        ids(path, to)?;
+        Access::of(path, to)?;
         directories.extend((to.content == Content::Directory).then_some(path.as_str()));
     }
     Ok(())
@@ -104,53 +112,12 @@ fn read_expected(tree: &Tree, Change { path, from, to, .. }: &Change) -> Result<
     Ok((place, present))
 }
 
-/// The kernel compares the mounts of a rename before it rejects these names.
-fn is_same_mount(one: &File, other: &File) -> bool {
-    let device = |file: &File| file.metadata().map(|metadata| metadata.dev()).ok();
-    device(one) == device(other) && rustix::fs::renameat(one, ".", other, ".") != Err(Errno::XDEV)
-}
-
-/// The directory that holds the staging directory for a place, and its path unless it is the store.
-fn staging_parent(store: &Store, place: &Place) -> io::Result<(Option<String>, File)> {
-    let own = File::open(&store.directory)?;
-    if is_same_mount(&own, place.directory()) {
-        return Ok((None, own));
-    }
-    let top = place.directories.iter().find(|(_, directory)| is_same_mount(directory, place.directory()));
-    let (path, top) = top.ok_or(Errno::XDEV)?;
-    Ok((Some(path.clone()), top.try_clone()?))
-}
-
-fn open_staging(store: &Store, place: &Place) -> io::Result<File> {
-    let (_, parent) = staging_parent(store, place)?;
-    match rustix::fs::mkdirat(&parent, STAGED, Mode::RWXU) {
-        Ok(()) | Err(Errno::EXIST) => {}
-        Err(error) => return Err(error.into()),
-    }
-    let staging = open_directory(&parent, STAGED)?;
-    let metadata = staging.metadata()?;
-    // Other users may be able to write to the top of a mount.
-    if metadata.uid() != rustix::process::geteuid().as_raw() || metadata.mode() & 0o077 != 0 {
-        return Err(io::Error::other(format!("{STAGED} at the top of its file system is not private")));
-    }
-    Ok(staging)
-}
-
-fn discard(tree: &Tree, store: &mut Store) {
-    let outside = std::mem::take(&mut store.state.staged_in);
-    for place in outside.iter().flat_map(|path| tree.open_way(path)).filter(|place| place.has_parent) {
-        let _ = std::fs::remove_dir_all(by_descriptor(place.directory()).join(STAGED));
-    }
-    let _ = std::fs::remove_dir_all(store.directory.join(STAGED));
-    store.state.staged_run = None;
-}
-
 fn staged_name(work: &Work, number: usize) -> String {
     format!("{}-{number}", work.run)
 }
 
 fn stage(tree: &Tree, store: &mut Store, work: &Work, contents: &Contents) -> Result<(), String> {
-    discard(tree, store);
+    private::discard_staged(tree, store);
     store.sweep();
     store.state.staged_run = Some(work.run);
     store.save()?;
@@ -162,13 +129,15 @@ fn stage(tree: &Tree, store: &mut Store, work: &Work, contents: &Contents) -> Re
         if present.version.digest().is_some() {
             store.keep(&present.bytes)?;
         }
-        if let (Some(top), _) = staging_parent(store, &place).map_err(failed)?
-            && store.state.staged_in.insert(format!("{top}/{STAGED}"))
-        {
-            store.save()?;
+        if let Some(inode) = present.version.inode {
+            private::keep(store, &place, inode).map_err(failed)?;
         }
         // This also shows that the file system can be written, for the changes that stage nothing.
-        let (staging, name) = (open_staging(store, &place).map_err(failed)?, staged_name(work, number));
+        let (staging, name) =
+            (private::open(store, &place, STAGED).map_err(failed)?, staged_name(work, number));
+        if private::stage_kept(store, &place, to, &name).map_err(failed)? {
+            continue;
+        }
         match &to.content {
             Content::File(wanted) => {
                 let sent = contents.get(wanted).and_then(|text| BASE64_STANDARD.decode(text).ok());
@@ -176,19 +145,27 @@ fn stage(tree: &Tree, store: &mut Store, work: &Work, contents: &Contents) -> Re
                 let bytes =
                     bytes.ok_or_else(|| format!("the previous version of {path} is no longer kept"))?;
                 let file = write_unnamed(&place, &present, &bytes).map_err(failed)?;
-                set_access(&file, ids(path, to)?, to).map_err(failed)?;
+                set_access(&file, &Access::of(path, to)?, to).map_err(failed)?;
                 let linked =
                     rustix::fs::linkat(CWD, by_descriptor(&file), &staging, &name, AtFlags::SYMLINK_FOLLOW);
                 linked.map_err(|error| failed(error.into()))?;
             }
-            Content::Link(text) => make_link(&staging, &name, text, ids(path, to)?, to).map_err(failed)?,
+            Content::Link(text) => {
+                make_link(&staging, &name, text, &Access::of(path, to)?, to).map_err(failed)?
+            }
+            // A directory is changed in place. This one shows that the file system takes its attributes.
+            Content::Directory if !to.attributes.is_empty() => {
+                let trial = rustix::fs::mkdirat(&staging, &name, Mode::RWXU)
+                    .and_then(|()| open_directory(&staging, &name));
+                Access::of(path, to)?.set(&trial.map_err(|error| failed(error.into()))?).map_err(failed)?;
+            }
             _ => {}
         }
     }
     Ok(())
 }
 
-/// The file is made in its own directory, so that it gets the default ACL and the security label of that.
+/// The file is made in its own directory, so that it gets the security label of that.
 fn write_unnamed(place: &Place, replaced: &Present, bytes: &[u8]) -> io::Result<File> {
     let flags = OFlags::TMPFILE | OFlags::WRONLY | OFlags::CLOEXEC;
     let mut file = File::from(rustix::fs::openat(place.directory(), ".", flags, Mode::RUSR | Mode::WUSR)?);
@@ -213,27 +190,19 @@ fn times(version: &Version) -> Timestamps {
     Timestamps { last_access: time, last_modification: time }
 }
 
-/// The owner comes first, because its change clears the set-user-ID bit.
-fn set_access(file: &File, (uid, gid): (u32, u32), version: &Version) -> io::Result<()> {
-    std::os::unix::fs::fchown(file, Some(uid), Some(gid))?;
-    file.set_permissions(Permissions::from_mode(version.mode))?;
+fn set_access(file: &File, access: &Access, version: &Version) -> io::Result<()> {
+    access.set(file)?;
     rustix::fs::futimens(file, &times(version))?;
     file.sync_all()
 }
 
-fn make_link(
-    staging: &File,
-    name: &str,
-    text: &str,
-    (uid, gid): (u32, u32),
-    version: &Version,
-) -> io::Result<()> {
+fn make_link(staging: &File, name: &str, text: &str, access: &Access, version: &Version) -> io::Result<()> {
     rustix::fs::symlinkat(text, staging, name)?;
     rustix::fs::chownat(
         staging,
         name,
-        Some(Uid::from_raw(uid)),
-        Some(Gid::from_raw(gid)),
+        Some(Uid::from_raw(access.uid)),
+        Some(Gid::from_raw(access.gid)),
         AtFlags::SYMLINK_NOFOLLOW,
     )?;
     rustix::fs::utimensat(staging, name, &times(version), AtFlags::SYMLINK_NOFOLLOW)?;
@@ -241,9 +210,17 @@ fn make_link(
 }
 
 fn install(tree: &Tree, store: &mut Store, work: &Work) -> Result<(), String> {
-    let mut is_done = true;
+    let (mut is_done, mut replaced) = (true, BTreeMap::new());
     for change in &work.changes {
-        is_done &= read_expected(tree, change)?.1.version.is_like(&change.to);
+        let (_, present) = read_expected(tree, change)?;
+        if !present.version.is_like(&change.to) {
+            is_done = false;
+            replaced.extend(present.id.map(|id| (id, &change.path)));
+        }
+    }
+    // A service may have started since the listing.
+    if let Some((id, writer)) = writers::find(&replaced.keys().copied().collect())?.pop_first() {
+        return Err(format!("{} {OPEN_FOR_WRITING} by {writer}, so nothing was changed here", replaced[&id]));
     }
     if store.state.staged_run != Some(work.run) {
         return if is_done { Ok(()) } else { Err("another copy has removed the staged files".to_owned()) };
@@ -254,8 +231,8 @@ fn install(tree: &Tree, store: &mut Store, work: &Work) -> Result<(), String> {
         let Change { path, to, .. } = change;
         let (place, present) = read_expected(tree, change)?;
         if !present.version.is_like(to) {
-            let ids = if to.content == Content::Directory { ids(path, to)? } else { (0, 0) };
-            let changed = put_in_place(store, &place, &present, to, &staged_name(work, number), ids);
+            let access = (to.content == Content::Directory).then(|| Access::of(path, to)).transpose()?;
+            let changed = put_in_place(store, &place, &present, to, &staged_name(work, number), access);
             changed.map_err(|error| format!("cannot change {path}: {error}"))?;
         }
     }
@@ -263,28 +240,28 @@ fn install(tree: &Tree, store: &mut Store, work: &Work) -> Result<(), String> {
     Ok(())
 }
 
-/// `ids` are those of a directory. Anything else has got them when it was staged.
+/// Only a directory has `access`. Anything else has got that when it was staged.
 fn put_in_place(
-    store: &Store,
+    store: &mut Store,
     place: &Place,
     present: &Present,
     to: &Version,
     staged: &str,
-    ids: (u32, u32),
+    access: Option<Access>,
 ) -> io::Result<()> {
     let (directory, name) = (place.directory(), place.name.as_str());
     let is_directory = present.version.content == Content::Directory;
-    match to.content {
+    match (&to.content, access) {
         _ if !place.has_parent => return Err(Errno::NOENT.into()),
-        Content::Absent if is_directory => rustix::fs::unlinkat(directory, name, AtFlags::REMOVEDIR)?,
-        Content::Absent => rustix::fs::unlinkat(directory, name, AtFlags::empty())?,
-        Content::Directory => {
+        (Content::Absent, _) if is_directory => rustix::fs::unlinkat(directory, name, AtFlags::REMOVEDIR)?,
+        (Content::Absent, _) => rustix::fs::unlinkat(directory, name, AtFlags::empty())?,
+        (_, Some(access)) => {
             if !is_directory {
                 rustix::fs::mkdirat(directory, name, Mode::RWXU)?;
             }
-            set_access(&open_directory(directory, name)?, ids, to)?;
+            set_access(&open_directory(directory, name)?, &access, to)?;
         }
-        _ => rustix::fs::renameat(open_staging(store, place)?, staged, directory, name)?,
+        _ => rustix::fs::renameat(private::open(store, place, STAGED)?, staged, directory, name)?,
     }
     directory.sync_all()
 }

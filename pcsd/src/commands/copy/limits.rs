@@ -22,8 +22,8 @@ const OWN_DIRECTORIES: [&str; 10] = [
     "/var/log/rhapsody",
 ];
 const RUNNING_SYSTEM: [&str; 4] = ["/dev", "/proc", "/run", "/sys"];
-/// The beginnings of the paths that describe one machine.
-const OF_ONE_MACHINE: [&str; 17] = [
+/// The beginnings of the paths that describe one machine. No letter may follow one that ends with a letter.
+const OF_ONE_MACHINE: [&str; 18] = [
     "/etc/NetworkManager/system-connections/",
     "/etc/crypttab",
     "/etc/fstab",
@@ -36,7 +36,8 @@ const OF_ONE_MACHINE: [&str; 17] = [
     "/etc/machine-id",
     "/etc/netplan/",
     "/etc/network/interfaces",
-    "/etc/nvme/host",
+    "/etc/nvme/hostid",
+    "/etc/nvme/hostnqn",
     "/etc/passwd",
     "/etc/shadow",
     "/etc/ssh/ssh_host_",
@@ -89,9 +90,14 @@ impl Forbidden {
         self.paths.extend(resolved.into_iter().chain([path]).map(|path| (path, what)));
     }
 
+    /// What a path belongs to, if it is forbidden or inside such a path.
+    pub fn covering(&self, path: &Path) -> Option<&'static str> {
+        self.paths.iter().find(|(forbidden, _)| path.starts_with(forbidden)).map(|(_, what)| *what)
+    }
+
     /// The end of a sentence about a path that is forbidden, is inside such a path, or holds one.
     pub fn objection(&self, path: &Path) -> Option<String> {
-        if let Some((_, what)) = self.paths.iter().find(|(forbidden, _)| path.starts_with(forbidden)) {
+        if let Some(what) = self.covering(path) {
             return Some(format!("belongs to {what}, and is never copied"));
         }
         let (inner, what) = self.paths.iter().find(|(forbidden, _)| forbidden.starts_with(path))?;
@@ -122,7 +128,13 @@ impl Identity {
 
     /// Adds what shows whether the file must differ between nodes.
     pub fn describe(&self, path: &str, bytes: &[u8], found: &mut Found) {
-        if OF_ONE_MACHINE.iter().any(|beginning| path.starts_with(beginning)) {
+        let begins_with = |beginning: &str| {
+            let rest = path.strip_prefix(beginning);
+            rest.is_some_and(|rest| {
+                !(beginning.ends_with(char::is_alphabetic) && rest.starts_with(char::is_alphabetic))
+            })
+        };
+        if OF_ONE_MACHINE.into_iter().any(begins_with) {
             found.caveat = Some("describes one machine, and must differ between nodes".to_owned());
         }
         let is_text = matches!(found.version.content, Content::File(_)) && !bytes.contains(&0);

@@ -1,9 +1,13 @@
 //! `cluster copy` in pcsd: the commands, and the requests that its procedure sends to each node.
 
+mod access;
 mod apply;
 mod limits;
+mod links;
+mod private;
 mod store;
 mod tree;
+mod writers;
 
 use super::readiness::{planned, spares};
 use super::{Ctx, Done, on_nodes};
@@ -13,7 +17,9 @@ use crate::peers::PeerError;
 use futures_util::future::join_all;
 use rhapsody_api::messages;
 use rhapsody_cib::Cib;
-use rhapsody_procedures::copy::{self, Contents, Copies, Failure, Listing, Notes, Reply, Step, Work};
+use rhapsody_procedures::copy::{
+    self, Contents, Copies, Failure, Found, LinkQuery, Listing, Notes, Reply, Routes, Step, Work,
+};
 use rhapsody_procedures::runner::Pending;
 use rhapsody_readiness::{Finding, Layout, warning};
 use rhapsody_rest::CLUSTER_COPY_PART;
@@ -44,7 +50,11 @@ enum Part {
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum FileRequest {
+    /// The request of 0.4.0, whose plans know nothing of writers, hard links and attributes.
     List(Vec<String>),
+    /// The paths, and those that are excluded.
+    Examine(Vec<String>, Vec<String>),
+    FollowLinks(LinkQuery),
     Fetch(BTreeMap<String, String>),
     Step(Step, Work, Contents),
 }
@@ -104,6 +114,11 @@ async fn ask<T: DeserializeOwned>(ctx: &Ctx, node: &str, part: Part) -> Reply<T>
     }
 }
 
+/// Whether a node of 0.4.0 has refused a request that it does not know.
+fn is_unknown_part(reason: &str) -> bool {
+    reason.contains("unknown variant")
+}
+
 impl Copies for Ctx {
     fn own_notes(&self) -> Notes {
         store::load_notes(&self.app.paths)
@@ -114,7 +129,31 @@ impl Copies for Ctx {
     }
 
     fn list_files<'a>(&'a self, node: &'a str, paths: &'a [String]) -> Pending<'a, Reply<Listing>> {
-        Box::pin(ask(self, node, Part::Files(FileRequest::List(paths.to_vec()))))
+        self.list_files_except(node, paths, &[])
+    }
+
+    fn list_files_except<'a>(
+        &'a self,
+        node: &'a str,
+        paths: &'a [String],
+        excluded: &'a [String],
+    ) -> Pending<'a, Reply<Listing>> {
+        Box::pin(async move {
+            match ask(self, node, Part::Files(FileRequest::Examine(paths.to_vec(), excluded.to_vec()))).await
+            {
+                Err(Failure::Refused(reason)) if is_unknown_part(&reason) => {
+                    let mut listing: Listing =
+                        ask(self, node, Part::Files(FileRequest::List(paths.to_vec()))).await?;
+                    listing.is_superficial = true;
+                    Ok(listing)
+                }
+                reply => reply,
+            }
+        })
+    }
+
+    fn follow_links<'a>(&'a self, node: &'a str, query: &'a LinkQuery) -> Pending<'a, Reply<Routes>> {
+        Box::pin(ask(self, node, Part::Files(FileRequest::FollowLinks(query.clone()))))
     }
 
     fn fetch_files<'a>(
@@ -172,17 +211,31 @@ async fn cib_text(app: &App) -> Result<Option<String>, String> {
 }
 
 fn handle_files(app: &App, layout: &Layout, request: FileRequest) -> Result<Value, String> {
-    let tree = Tree::new(&app.paths, limits::Forbidden::of_node(app, &layout.moving_paths));
+    let mut tree = Tree::new(&app.paths, limits::Forbidden::of_node(app, &layout.moving_paths));
     let mut store = Store::open(&app.paths)?;
+    tree.kept_inodes = store.state.index.inodes();
+    let list = |paths: &[String], excluded: &[String]| -> Result<Listing, String> {
+        let identity = limits::Identity::of_node(app, &layout.moving_addresses);
+        let mut listing = Listing::default();
+        (listing.found, listing.above) = (tree.list(paths, excluded, &identity)?, tree.above(paths)?);
+        listing.index = store.state.index.clone().within(paths);
+        listing.notes = store::load_notes(&app.paths);
+        Ok(listing)
+    };
     match request {
         FileRequest::List(paths) => {
-            let identity = limits::Identity::of_node(app, &layout.moving_addresses);
-            let mut listing = Listing::default();
-            listing.found = tree.list(&paths, &identity)?;
-            listing.index = store.state.index.clone().within(&paths);
-            listing.notes = store::load_notes(&app.paths);
-            Ok(json!(listing))
+            let listing = list(&paths, &[])?;
+            let is_plain =
+                |it: &Found| it.writer.is_none() && !it.has_other_names && it.version.attributes.is_empty();
+            match listing.found.iter().find(|(_, found)| !is_plain(found)) {
+                Some((path, _)) => Err(format!(
+                    "{path} is open, or has hard links or attributes; run the command on an upgraded node"
+                )),
+                None => Ok(json!(listing)),
+            }
         }
+        FileRequest::Examine(paths, excluded) => Ok(json!(list(&paths, &excluded)?)),
+        FileRequest::FollowLinks(query) => Ok(json!(links::follow(&tree, &query)?)),
         FileRequest::Fetch(wanted) => Ok(json!(apply::fetch(&tree, &store, wanted)?)),
         FileRequest::Step(step, work, contents) => {
             apply::take(&tree, &mut store, step, &work, &contents).map(|()| Value::Null)

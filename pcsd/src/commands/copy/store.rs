@@ -51,6 +51,8 @@ pub struct State {
     pub staged_run: Option<u64>,
     /// The staging directories outside the store, so that the next copy finds those of an interrupted one.
     pub staged_in: BTreeSet<String>,
+    /// The directories outside the store that keep files with several names.
+    pub kept_in: BTreeSet<String>,
 }
 
 /// One request at a time has it.

@@ -1,13 +1,14 @@
 //! Reads the paths of a copy. Each is opened one name at a time, and no link is followed.
 
+use super::access;
 use super::limits::{Forbidden, Identity};
-use crate::auth::accounts;
+use super::writers::{self, FileId};
 use rhapsody_host::Paths;
 use rhapsody_procedures::copy::{Content, Found, Version, digest};
 use rhapsody_rest::copy::{BYTES_MAX, PATHS_MAX};
-use rustix::fs::{Mode, OFlags};
+use rustix::fs::{IFlags, Mode, OFlags};
 use rustix::io::Errno;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::{self, Read};
 use std::os::fd::AsRawFd;
@@ -16,13 +17,16 @@ use std::path::PathBuf;
 
 /// The name of the directory of staged files.
 pub const STAGED: &str = ".rhapsody-staged";
-pub const SELINUX_LABEL: &str = "security.selinux";
+/// The name of the directory of replaced files that have other names.
+pub const KEPT: &str = ".rhapsody-kept";
 /// This bounds the directories that are open at once, and the size of a request.
 const PATH_BYTES_MAX: usize = 512;
 
 pub struct Tree {
     root: PathBuf,
     forbidden: Forbidden,
+    /// The files that have one of their names in [`KEPT`].
+    pub kept_inodes: BTreeSet<u64>,
 }
 
 /// The place of a path.
@@ -41,6 +45,10 @@ pub struct Present {
     pub bytes: Vec<u8>,
     /// It is open for a file and for a directory.
     pub file: Option<File>,
+    /// Only a regular file has one.
+    pub id: Option<FileId>,
+    /// The number of its hard links, unless it is a directory.
+    names: u64,
 }
 
 /// A path that leads to an open file, whatever has happened to its name.
@@ -90,8 +98,13 @@ impl Place {
             None => Content::Special,
         };
         (version.bytes, version.mode) = (present.bytes.len() as u64, metadata.mode() & 0o7777);
-        version.owner = accounts::name_of(metadata.uid()).unwrap_or_else(|| metadata.uid().to_string());
-        version.group = accounts::group_name(metadata.gid()).unwrap_or_else(|| metadata.gid().to_string());
+        (version.owner, version.group) =
+            (access::user_name(metadata.uid()), access::group_name(metadata.gid()));
+        version.attributes =
+            present.file.as_ref().map(access::read_attributes).transpose()?.unwrap_or_default();
+        present.id = metadata.is_file().then(|| (metadata.dev(), metadata.ino()));
+        present.names = if metadata.is_dir() { 1 } else { metadata.nlink() };
+        version.inode = (present.names > 1).then(|| metadata.ino());
         version.modified_ns =
             metadata.mtime().saturating_mul(1_000_000_000).saturating_add(metadata.mtime_nsec());
         Ok(present)
@@ -102,24 +115,34 @@ fn too_much() -> String {
     format!("a copy takes at most {} MiB in {PATHS_MAX} files and directories", BYTES_MAX >> 20)
 }
 
-/// Whether the file has an ACL, capabilities or the like. Each node sets its own security labels.
-fn has_attributes(file: &File) -> bool {
-    let mut names = [0; 4096];
-    let length = match rustix::fs::flistxattr(file, &mut names[..]) {
-        Ok(length) => length,
-        Err(error) => return error == Errno::RANGE,
-    };
-    let ignored = ["", SELINUX_LABEL, "security.ima", "security.evm"].map(str::as_bytes);
-    names[..length].split(|byte| *byte == 0).any(|name| !ignored.contains(&name))
+/// Whether it has flags as `chattr` sets them, or is a link with attributes. A copy keeps neither.
+fn has_odd_attributes(place: &Place, present: &Present) -> bool {
+    let deliberate = IFlags::IMMUTABLE | IFlags::APPEND | IFlags::NODUMP | IFlags::SYNC;
+    match &present.file {
+        Some(file) => rustix::fs::ioctl_getflags(file).is_ok_and(|flags| flags.intersects(deliberate)),
+        None => {
+            let path = by_descriptor(place.directory()).join(&place.name);
+            !access::attribute_names(|buffer| rustix::fs::llistxattr(path, buffer))
+                .is_ok_and(|names| names.is_empty())
+        }
+    }
 }
 
 impl Tree {
     pub fn new(paths: &Paths, forbidden: Forbidden) -> Tree {
-        Tree { root: paths.at("/"), forbidden }
+        Tree { root: paths.at("/"), forbidden, kept_inodes: BTreeSet::new() }
     }
 
     pub fn is_mount_point(&self, path: &str) -> bool {
-        self.forbidden.is_mount_point(&self.root.join(path.trim_start_matches('/')))
+        self.forbidden.is_mount_point(&self.real_path(path))
+    }
+
+    pub fn is_forbidden(&self, path: &str) -> bool {
+        self.forbidden.covering(&self.real_path(path)).is_some()
+    }
+
+    pub fn real_path(&self, path: &str) -> PathBuf {
+        self.root.join(path.trim_start_matches('/'))
     }
 
     /// Refuses a path that is forbidden, or whose way has a link.
@@ -128,7 +151,7 @@ impl Tree {
         if path.len() > PATH_BYTES_MAX {
             return Err(format!("{path} is longer than {PATH_BYTES_MAX} bytes"));
         }
-        if relative.split('/').any(|name| matches!(name, "" | "." | ".." | STAGED)) {
+        if relative.split('/').any(|name| matches!(name, "" | "." | ".." | STAGED | KEPT)) {
             return Err(format!("{path} is no path that can be copied"));
         }
         if let Some(objection) = self.forbidden.objection(&self.root.join(relative)) {
@@ -177,35 +200,74 @@ impl Tree {
         Ok((place, present))
     }
 
-    /// Everything at and below the paths.
-    pub fn list(&self, roots: &[String], identity: &Identity) -> Result<BTreeMap<String, Found>, String> {
-        let (mut pending, mut all, mut total) = (roots.to_vec(), BTreeMap::new(), 0);
-        while let Some(path) = pending.pop() {
-            let (_, Present { version, bytes, file }) = self.read(&path)?;
-            if let Some(directory) = file.as_ref().filter(|_| version.content == Content::Directory) {
-                let entries =
-                    by_descriptor(directory).read_dir().map_err(|error| unreadable(&path, error))?;
-                for entry in entries.take(PATHS_MAX + 1) {
-                    let name = entry.map_err(|error| unreadable(&path, error))?.file_name();
-                    let name = name.to_str().ok_or_else(|| format!("{path} has a name that is not UTF-8"))?;
-                    pending.extend((name != STAGED).then(|| format!("{path}/{name}")));
-                }
+    /// The directories that lead to the paths.
+    pub fn above(&self, roots: &[String]) -> Result<BTreeMap<String, Version>, String> {
+        let mut all = BTreeMap::new();
+        for root in roots {
+            for (path, directory) in self.locate(root)?.directories.into_iter().skip(1) {
+                let place = Place {
+                    directories: vec![(path.clone(), directory)],
+                    has_parent: true,
+                    name: ".".to_owned(),
+                };
+                let version = place.read().map_err(|error| unreadable(&path, error))?.version;
+                all.insert(path, version);
             }
-            total += version.bytes;
+        }
+        Ok(all)
+    }
+
+    /// Everything at and below the paths.
+    pub fn list(
+        &self,
+        roots: &[String],
+        excluded: &[String],
+        identity: &Identity,
+    ) -> Result<BTreeMap<String, Found>, String> {
+        let (mut pending, mut all, mut ids, mut total) =
+            (roots.to_vec(), BTreeMap::new(), BTreeMap::new(), 0);
+        while let Some(path) = pending.pop() {
+            let (place, present) = self.read(&path)?;
+            let Present { version, bytes, file, id, names } = &present;
+            if let Some(directory) = file.as_ref().filter(|_| version.content == Content::Directory) {
+                pending
+                    .extend(entries(&path, directory)?.into_iter().filter(|path| !excluded.contains(path)));
+            }
+            total += version.bytes + version.attributes.values().map(|value| value.len() as u64).sum::<u64>();
             if total > BYTES_MAX || all.len() + pending.len() >= PATHS_MAX {
                 return Err(format!("{} holds too much: {}", roots.join(" with "), too_much()));
             }
             if version.content != Content::Absent {
                 let mut found = Found::default();
-                found.version = version;
-                if file.as_ref().is_some_and(has_attributes) {
-                    found.caveat =
-                        Some("has an ACL or other attributes, which a copy does not keep".to_owned());
+                found.version = version.clone();
+                let is_kept = version.inode.is_some_and(|inode| self.kept_inodes.contains(&inode));
+                found.has_other_names = *names > 1 + u64::from(is_kept);
+                if has_odd_attributes(&place, &present) {
+                    found.caveat = Some("has flags or attributes that a copy does not keep".to_owned());
                 }
-                identity.describe(&path, &bytes, &mut found);
+                identity.describe(&path, bytes, &mut found);
+                ids.extend(id.map(|id| (path.clone(), id)));
                 all.insert(path, found);
             }
         }
+        let writers = writers::find(&ids.values().copied().collect())?;
+        for (path, found) in &mut all {
+            found.writer = ids.get(path).and_then(|id| writers.get(id)).cloned();
+        }
         Ok(all)
     }
+}
+
+/// The paths in a directory.
+fn entries(path: &str, directory: &File) -> Result<Vec<String>, String> {
+    let mut paths = Vec::new();
+    for entry in by_descriptor(directory).read_dir().map_err(|error| unreadable(path, error))? {
+        let name = entry.map_err(|error| unreadable(path, error))?.file_name();
+        let name = name.to_str().ok_or_else(|| format!("the name {name:?} in {path} is not UTF-8"))?;
+        paths.extend((![STAGED, KEPT].contains(&name)).then(|| format!("{path}/{name}")));
+        if paths.len() > PATHS_MAX {
+            return Err(format!("{path} holds too much: {}", too_much()));
+        }
+    }
+    Ok(paths)
 }

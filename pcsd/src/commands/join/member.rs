@@ -10,6 +10,7 @@ use crate::commands::{Ctx, Done, Sink, Stop, audit, conf, hosts, lifecycle, runn
 use crate::http::{Call, HTML, Reply};
 use crate::known_hosts::Host;
 use crate::peers::{self, PeerRequest};
+use crate::replication::Kind;
 use rhapsody_api::{Report, messages};
 use rhapsody_fencing::coverage::Coverage;
 use rhapsody_ops::cluster::nodes::Remove;
@@ -45,14 +46,16 @@ pub async fn respond(call: Call) -> Reply {
     }
     let Some(grant) = grant else {
         call.app.refusals.log(THROTTLED_AS, &call.peer);
-        return Reply::json(&Verdict { reports: vec![Report::error(messages::join_token_not_accepted())] });
+        let reports = vec![Report::error(messages::join_token_not_accepted())];
+        return Reply::json(&Verdict { reports, ..Verdict::default() });
     };
 
     let (name, mut creator) = (grant.node.name, User::named(&grant.created_by));
     creator.origin.address = Some(call.peer.clone());
     let words = format!("{} {name}", crate::commands::words(CLUSTER_JOIN.name));
     let record = audit::PendingRecord::begin(&call.app, &creator, words).await;
-    let has_joined = join(&ctx, &name, &application).await.is_ok();
+    let mut verdict = Verdict::default();
+    let has_joined = join(&ctx, &name, &application, &mut verdict).await.is_ok();
     ctx.unlock_cluster();
     record.write(has_joined).await;
     let mut reports = problems(ctx.reports.list());
@@ -62,7 +65,7 @@ pub async fn respond(call: Call) -> Reply {
     } else if !ctx.reports.has_errors() {
         reports.push(Report::error(messages::internal_error()));
     }
-    Reply::json(&Verdict { reports })
+    Reply::json(&Verdict { reports, ..verdict })
 }
 
 /// The entry is stored on all nodes, and its token becomes part of a header.
@@ -80,7 +83,7 @@ fn find(ctx: &Ctx, Application { token, host, .. }: &Application) -> Result<Opti
 }
 
 /// The cluster lock is kept until the host is a member, because a second addition could cost the quorum before that.
-async fn join(ctx: &Ctx, name: &str, application: &Application) -> Done {
+async fn join(ctx: &Ctx, name: &str, application: &Application, verdict: &mut Verdict) -> Done {
     // Hosts that join at the same time take turns, which may last longer than a command waits for the lock.
     static TURN: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
     probe(ctx, name, &application.host).await?;
@@ -90,17 +93,31 @@ async fn join(ctx: &Ctx, name: &str, application: &Application) -> Done {
 
     let previous = conf::known_hosts(ctx)?.remove(name);
     set_known_host(ctx, name, Some(application.host.clone())).await?;
-    if admit(ctx, grant, application).await.is_err() {
+    if admit(ctx, grant, application, verdict).await.is_err() {
         let is_listed = cluster_files::node_names(&ctx.app).iter().any(|node| node == name);
-        if !is_listed && runner::entry::unfinished(&ctx.app).is_none() {
+        let record = runner::entry::load(&ctx.app.paths).ok().map(|entry| entry.record);
+        verdict.is_unfinished = record.is_none_or(|record| record.is_some_and(|it| it.nodes == [name]));
+        if !is_listed && !verdict.is_unfinished {
+            verdict.backed_out_of = cluster_files::cluster_name(&ctx.app);
             set_known_host(ctx, name, previous).await?;
         }
         return Err(Stop);
     }
+    hand_over_tokens(ctx, name).await;
     let sha256 = store::hash(&application.token);
     stored(ctx, store::edit(&ctx.app.paths, |grants| grants.retain(|grant| grant.sha256 != sha256)))?;
     warn_of_missing_fencing(ctx).await;
     Ok(())
+}
+
+/// These tokens are root on the members, so only a member gets them. After a failure, the replication brings them.
+async fn hand_over_tokens(ctx: &Ctx, name: &str) {
+    let quiet = ctx.reporting_to(Sink::default());
+    if runner::introduce(&quiet, &[name.to_owned()], &cluster_files::node_names(&ctx.app)).await.is_err() {
+        let reason = format!("{name} gets the other nodes' tokens later: {}", quiet.error_summary());
+        ctx.warning(messages::cluster_request_failed(reason));
+    }
+    ctx.app.replication.unsettle(Kind::Hosts);
 }
 
 /// A host that takes a node's name is sent the change too, and refuses it, because it is in no cluster yet.
@@ -144,21 +161,25 @@ async fn take(ctx: &Ctx, application: &Application) -> Done<Grant> {
 }
 
 /// Gives the host its files, starts it, and waits for it.
-async fn admit(ctx: &Ctx, grant: Grant, application: &Application) -> Done {
-    let Grant { mut node, replaces, skip_offline, .. } = grant;
+async fn admit(ctx: &Ctx, grant: Grant, application: &Application, verdict: &mut Verdict) -> Done {
+    let Grant { mut node, replaces, skip_offline, no_watchdog_validation, .. } = grant;
     let names = [node.name.clone()];
     if !replaces && node.addrs.is_none() {
         node.addrs = Some(application.links.iter().map(IpAddr::to_string).collect());
     }
     let force_flags = Vec::from_iter(skip_offline.then_some("SKIP_OFFLINE_NODES")).into();
-    nodes::join(ctx, &AddNodes { nodes: vec![node], force_flags, ..AddNodes::default() }).await?;
+    let request = AddNodes { nodes: vec![node], force_flags, no_watchdog_validation, ..AddNodes::default() };
+    nodes::join(ctx, &request).await?;
 
     let [name] = &names;
     if replaces {
         // The old machine may have come back meanwhile.
         joining::require_vacant(ctx, name).await?;
     }
-    if lifecycle::enable_and_start(ctx, &names, true, true, Wait::No).await.is_ok() {
+    if matches!(find(ctx, application), Ok(None)) {
+        // The token was revoked meanwhile.
+        ctx.report(Report::error(messages::join_token_not_accepted()));
+    } else if lifecycle::enable_and_start(ctx, &names, true, true, Wait::No).await.is_ok() {
         if joining::arrives(ctx, name).await {
             return Ok(());
         }
@@ -168,28 +189,33 @@ async fn admit(ctx: &Ctx, grant: Grant, application: &Application) -> Done {
             joining::ARRIVAL_TIMEOUT.as_secs()
         ))));
     }
-    back_out(ctx, name, replaces).await;
+    if back_out(ctx, name, replaces).await {
+        verdict.backed_out_of = cluster_files::cluster_name(&ctx.app);
+    }
     Err(Stop)
 }
 
-/// Takes out a host that has not arrived. A new node that stays away would count against the quorum.
-async fn back_out(ctx: &Ctx, name: &str, replaces: bool) {
+/// Takes out a host that has not arrived, and returns whether it could. A new node that stays away would count against
+/// the quorum.
+async fn back_out(ctx: &Ctx, name: &str, replaces: bool) -> bool {
     let (quiet, names) = (ctx.reporting_to(Sink::default()), vec![name.to_owned()]);
     let outcome = if !joining::can_back_out(ctx, name).await {
-        format!("{name} stays a node, because it may have run services; see 'rhapsody status'")
+        Err(format!("{name} stays a node, because it may have run services; see 'rhapsody status'"))
     } else if !replaces && remove(&quiet, &names).await.is_err() {
-        format!(
+        Err(format!(
             "{name} could not be taken out again ({}); run 'rhapsody cluster node remove {name} --skip-offline'",
             quiet.error_summary()
-        )
+        ))
     } else {
         if replaces {
             let erase = PeerRequest::get("remote/cluster_destroy", &ctx.user);
             lifecycle::send_and_report(&quiet, &names, &erase, "CLUSTER_DESTROY_SUCCESS").await;
         }
-        format!("the cluster is as before, and {name} can try the same token again")
+        Ok(format!("the cluster is as before, and {name} can try the same token again"))
     };
-    ctx.report(Report::error(messages::join_failed(outcome)));
+    let (Ok(text) | Err(text)) = &outcome;
+    ctx.report(Report::error(messages::join_failed(text)));
+    outcome.is_ok()
 }
 
 async fn remove(ctx: &Ctx, names: &[String]) -> Done {

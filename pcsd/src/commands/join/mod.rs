@@ -8,11 +8,10 @@ mod init;
 pub mod member;
 mod newcomer;
 mod store;
-mod token;
 pub mod tokens;
 
 pub use init::run as init;
-pub use newcomer::run as join;
+pub use newcomer::{is_joining, run as join};
 
 use super::{Ctx, Done};
 use crate::host_info;
@@ -35,9 +34,15 @@ struct Application {
 }
 
 /// The response. The join has failed if it has an error.
-#[derive(Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize)]
 struct Verdict {
     reports: Vec<Report>,
+    /// The name of the cluster, if the host may have got its files, and the members have taken it out again.
+    #[serde(default)]
+    backed_out_of: Option<String>,
+    /// The addition has stopped half way, and the members still need their access to the host.
+    #[serde(default)]
+    is_unfinished: bool,
 }
 
 fn has_cluster(ctx: &Ctx) -> bool {

@@ -1,45 +1,140 @@
 //! `cluster join`, on the host that joins.
 
-use super::token::Token;
-use super::{Application, PATH, Verdict, addresses, has_cluster, own_entry, require_no_cluster};
-use crate::commands::{Ctx, Done, stop_unless};
+use super::addresses::{self, Network};
+use super::{Application, PATH, Verdict, has_cluster, own_entry, require_no_cluster};
+use crate::commands::{Ctx, Done, Stop, conf, stop_unless};
+use crate::known_hosts::Host;
 use crate::peers::{self, PeerError};
+use crate::{cluster_files, local_node, permissions};
 use rhapsody_api::{Report, messages};
+use rhapsody_host::files;
 use rhapsody_rest::join::JoinCluster;
+use rhapsody_rest::join::token::Token;
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::Duration;
 
 /// The member responds when the host has joined, or has been taken out again.
 const TIMEOUT: Duration = Duration::from_secs(30 * 60);
+const HOW_TO_REPEAT: &str =
+    "run 'rhapsody cluster destroy --yes' here, and then 'rhapsody cluster join' with the same token";
+
+/// A second join could be erased by the end of the first.
+static JOINING: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
+
+pub fn is_joining() -> bool {
+    JOINING.try_lock().is_err()
+}
 
 pub async fn run(ctx: &Ctx, request: JoinCluster) -> Done {
-    let text = request.token.trim();
-    let token = Token::parse(text).ok_or_else(|| {
+    let (token, text) = Token::find(&request.token).ok_or_else(|| {
         ctx.stop(messages::join_token_invalid(
             "this is not a whole join token; copy the line that 'rhapsody cluster join-token create' prints",
         ))
     })?;
+    let refuse = |reason: String| ctx.stop(messages::join_refused(reason));
+    let _joining =
+        JOINING.try_lock().map_err(|_| refuse("a join is still running on this host".to_owned()))?;
+    if has_files_for(ctx, &token) {
+        return Err(refuse(format!(
+            "this host already has the files of that cluster, so nothing was changed; unless 'rhapsody status' on a \
+             member shows {} as online, {HOW_TO_REPEAT}",
+            token.node
+        )));
+    }
     require_no_cluster(ctx)?;
     check_name(ctx, &token.node, request.force_flags.force())?;
-    let source = |link: &IpAddr| {
-        let no_route = || format!("this host has no route to {link}, where the cluster has a link");
-        addresses::source_for(*link).ok_or_else(|| ctx.stop(messages::join_refused(no_route())))
-    };
-    let links = token.links.iter().map(source).collect::<Done<_>>()?;
-    let sources = token.member.iter().filter_map(|member| addresses::source_for(member.ip()));
+    let network = Network::of_host();
+    let links = network.choose(&token.links, &request.addrs).map_err(refuse)?;
+    if !links.is_empty() {
+        ctx.info(messages::join_addresses_chosen(
+            &token.node,
+            &Vec::from_iter(links.iter().map(IpAddr::to_string)),
+        ));
+    }
+    // An address that the administrator has chosen for a link also serves the commands in that network.
+    let on_link = |member: IpAddr| links.get(token.links.iter().position(|link| *link == member)?).copied();
+    let sources =
+        token.member.iter().filter_map(|it| on_link(it.ip()).or_else(|| network.lasting_source(it.ip())));
+    let before = Before::read(ctx)?;
     let host = own_entry(ctx, addresses::destinations(&addresses::of_pcsd(&ctx.app, sources)))?;
 
-    let issued = [host.token.clone()];
-    let response = apply(&token, &Application { token: text.to_owned(), host, links }).await;
-    let may_go_on = matches!(response, Err(PeerError::ConnectionLost(_) | PeerError::TimedOut(_)));
-    if !may_go_on && !has_cluster(ctx) {
-        // A cluster that this host has not joined must keep no access to it.
-        let removed = ctx.app.tokens.remove(&issued);
-        removed.map_err(|error| ctx.stop(messages::unable_to_save_tokens(format!("{error:#}"))))?;
+    let issued = host.token.clone();
+    let verdict = match apply(&token, &Application { token: text, host, links }).await {
+        Ok(verdict) => verdict,
+        Err(error) => {
+            let is_unfinished = matches!(error, PeerError::ConnectionLost(_) | PeerError::TimedOut(_));
+            let reports = vec![Report::error(messages::join_failed(explain(&token, &error)))];
+            Verdict { reports, is_unfinished, backed_out_of: None }
+        }
+    };
+    ctx.report_all(verdict.reports.clone());
+    if !ctx.reports.has_errors() {
+        return Ok(());
     }
-    let verdict = response.map_err(|error| ctx.stop(messages::join_failed(explain(&token, &error))))?;
-    ctx.report_all(verdict.reports);
-    stop_unless(!ctx.reports.has_errors())
+    let kept = match before.restore(ctx, &verdict, issued).await {
+        Ok(true) => return Err(Stop),
+        Ok(false) => {
+            "the members have not confirmed that the join is backed out, so this host erases nothing"
+                .to_owned()
+        }
+        Err(reason) => format!("this host cannot erase what it was given ({reason})"),
+    };
+    ctx.warning(messages::join_failed(format!(
+        "{kept}. It may have the cluster's authkey, its secrets and the members' tokens. If it is not to become a member, \
+         renew those: see 'Change keys and passwords' in the manual's Operations"
+    )));
+    Err(Stop)
+}
+
+/// Whether corosync.conf lists this node beside the token's member, as after an interrupted join.
+fn has_files_for(ctx: &Ctx, token: &Token) -> bool {
+    let nodes = crate::corosync::usable(&ctx.app.paths).unwrap_or_default().settings().nodes;
+    let is_member = |address: &str| token.member.iter().any(|member| address.parse() == Ok(member.ip()));
+    let (own, others): (Vec<_>, Vec<_>) = nodes.iter().partition(|node| node.name == token.node);
+    !own.is_empty() && others.iter().flat_map(|node| &node.addresses).any(|(_, address)| is_member(address))
+}
+
+/// What a join replaces on a host, and the removal of a node leaves there.
+struct Before {
+    hosts: BTreeMap<String, Host>,
+    authkey: Option<Vec<u8>>,
+    permissions: Option<String>,
+}
+
+impl Before {
+    fn read(ctx: &Ctx) -> Done<Before> {
+        let authkey = files::read_optional(&ctx.app.paths.corosync_authkey()).unwrap_or_default();
+        Ok(Before {
+            hosts: conf::known_hosts(ctx)?,
+            authkey,
+            permissions: permissions::text(&ctx.app.paths).ok(),
+        })
+    }
+
+    /// Erases what a failed join has brought, and returns true. It does not if the members may still count on this host.
+    async fn restore(self, ctx: &Ctx, verdict: &Verdict, issued: String) -> Result<bool, String> {
+        let app = &ctx.app;
+        let has_key = files::read_optional(&app.paths.corosync_authkey()).unwrap_or_default() != self.authkey;
+        let is_that_cluster = |name: &String| cluster_files::cluster_name(app).is_none_or(|own| own == *name);
+        if verdict.backed_out_of.as_ref().is_some_and(is_that_cluster) && (has_key || has_cluster(ctx)) {
+            local_node::destroy(app).await?;
+        }
+        if verdict.is_unfinished || has_cluster(ctx) {
+            return Ok(false);
+        }
+        let forget = || {
+            app.known_hosts.change(|hosts| *hosts = self.hosts)?;
+            if let Some(text) =
+                self.permissions.filter(|text| permissions::text(&app.paths).ok().as_ref() != Some(text))
+            {
+                permissions::overwrite(&app.paths, text.as_bytes())?;
+            }
+            // A cluster that this host has not joined must keep no access to it.
+            app.tokens.remove(&[issued])
+        };
+        forget().map(|_| true).map_err(|error| format!("{error:#}"))
+    }
 }
 
 /// Fence devices go by the name, so they would switch off another machine than the one that has it in the cluster.
@@ -79,8 +174,9 @@ fn explain(token: &Token, error: &PeerError) -> String {
         ),
         PeerError::Unreachable(reason) => format!("cannot connect to the member at {member}: {reason}"),
         PeerError::ConnectionLost(_) | PeerError::TimedOut(_) => format!(
-            "the member at {member} has stopped answering, so the result is unknown; 'rhapsody status' on a \
-             member shows whether the join has ended, or how to finish it"
+            "the member at {member} has stopped answering, so the result is unknown; when it is back, see \
+             'rhapsody status' there. Unless that shows {} as online, {HOW_TO_REPEAT}",
+            token.node
         ),
         _ => format!("the member at {member} has refused the request: {error}"),
     }

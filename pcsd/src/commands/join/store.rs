@@ -14,6 +14,8 @@ pub struct Grant {
     pub node: NewNode,
     pub replaces: bool,
     pub skip_offline: bool,
+    #[serde(default)]
+    pub no_watchdog_validation: bool,
     pub created_by: String,
     pub expires_at: u64,
     /// The certificate of the host that has begun to join. From then on, only that host can try again.

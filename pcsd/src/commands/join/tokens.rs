@@ -2,7 +2,6 @@
 
 use super::addresses;
 use super::store::{self, Grant};
-use super::token::Token;
 use crate::auth::tokens::random_hex;
 use crate::cluster_files;
 use crate::commands::{Ctx, Done, conf, runner};
@@ -12,10 +11,13 @@ use rhapsody_host::unix_seconds;
 use rhapsody_procedures::joining;
 use rhapsody_rest::Nothing;
 use rhapsody_rest::cluster::NewNode;
+use rhapsody_rest::join::token::Token;
 use rhapsody_rest::join::{CreateJoinToken, CreatedJoinToken, JoinToken, RevokeJoinToken};
 use std::net::IpAddr;
 
 const LIFETIME_S: u64 = 3600;
+/// 128 bits, in hexadecimal.
+const SECRET_DIGITS: usize = 32;
 const TOKENS_MAX: usize = 128;
 const NAME_BYTES_MAX: usize = 255;
 
@@ -25,7 +27,9 @@ pub(super) fn stored<T>(ctx: &Ctx, result: Result<T, String>) -> Done<T> {
 
 /// Refuses what the join would refuse now, so that the administrator learns it on the node where it can be put right.
 pub async fn create(ctx: &Ctx, request: CreateJoinToken) -> Done<CreatedJoinToken> {
-    let CreateJoinToken { node: name, addrs, watchdog, devices, skip_offline, .. } = request;
+    let CreateJoinToken {
+        node: name, addrs, watchdog, devices, skip_offline, no_watchdog_validation, ..
+    } = request;
     let (members, node) = (ctx.nodes()?, NewNode { name: name.clone(), addrs, watchdog, devices });
     let is_plain =
         name.len() <= NAME_BYTES_MAX && !name.contains(|c: char| c.is_whitespace() || c.is_control());
@@ -44,12 +48,14 @@ pub async fn create(ctx: &Ctx, request: CreateJoinToken) -> Done<CreatedJoinToke
 
     let secret = random_hex().map_err(|error| ctx.stop(messages::unable_to_make_key("join token", error)))?;
     let token = describe_member(ctx, &conf::read(ctx)?, &name, !replaces && node.addrs.is_none()).await?;
-    let text = Token { secret, ..token }.text();
+    let text = Token { secret: secret[..SECRET_DIGITS].to_owned(), ..token }.text();
+    let text = text.ok_or_else(|| ctx.stop(messages::internal_error()))?;
     let grant = Grant {
         sha256: store::hash(&text),
         node,
         replaces,
         skip_offline,
+        no_watchdog_validation,
         created_by: ctx.user.name.clone(),
         expires_at: unix_seconds() + LIFETIME_S,
         taken_by: None,

@@ -5,7 +5,7 @@ pub mod entry;
 pub mod nodes;
 mod steps;
 
-pub use steps::{RELOAD_TIMEOUT, add_known_hosts};
+pub use steps::{RELOAD_TIMEOUT, add_known_hosts, introduce};
 
 use super::resource::simulate;
 use super::{Ctx, Done, readiness, rolling};

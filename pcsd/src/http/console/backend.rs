@@ -51,6 +51,7 @@ pub async fn render(
 /// The cluster as the user may see it.
 async fn view_for(app: &Arc<App>, user: &User) -> Result<Arc<view::View>, Error> {
     if !Access::Needs(Permission::Read).allows(user, &app.paths) {
+        Box::pin(crate::commands::audit::refusals::log(app, user, "console")).await;
         return Err(Error::new(403, messages::not_authorized_to_ask(&user.name)));
     }
     view::get(app, user).await.map_err(console_error)

@@ -84,6 +84,9 @@ pub async fn remove_file(call: Call) -> Result<Reply, Reply> {
     }
     let mut results = Map::new();
     for (label, target) in checked {
+        if target == Target::Settings {
+            crate::permissions::forget(&call.app.paths);
+        }
         let (code, message) = match files::remove(&target.path(&call.app)) {
             Ok(true) => ("deleted", String::new()),
             Ok(false) => ("not_found", String::new()),

@@ -78,7 +78,8 @@ pub async fn get_configs(call: Call) -> Result<Reply, Reply> {
         SETTINGS: {"type": "file", "text": permissions::text(&call.app.paths).ok()},
     });
     let mut response = json!({"status": "ok", "cluster_name": name, "configs": configs});
-    if !crate::commands::sync_options::is_on(&call.app.paths) {
+    // The members would otherwise send their tokens to a host whose join may still fail.
+    if !crate::commands::sync_options::is_on(&call.app.paths) || crate::commands::join::is_joining() {
         response["paused"] = json!(true);
     }
     Ok(Reply::v0(&response))
@@ -141,7 +142,7 @@ fn store_known_hosts(app: &App, text: &str, force: bool, merge: bool) -> anyhow:
 }
 
 fn store_settings(app: &App, text: &str, force: bool, merge: bool) -> anyhow::Result<SyncResult> {
-    permissions::parse(text.as_bytes())?;
+    permissions::parse(text.as_bytes(), &Default::default())?;
     let overwrite = if force { Overwrite::Anything } else { Overwrite::Older };
     let outcome = Target::Settings.write(app, text.as_bytes(), overwrite)?;
     Ok(if outcome == Outcome::Conflict && !merge { SyncResult::Rejected } else { SyncResult::Accepted })

@@ -3,6 +3,7 @@
 use crate::commands::{self, Sink};
 use crate::http::{Call, JSON, Reply};
 use rhapsody_api::task::{Command, CommandOptions, TaskResult};
+use rhapsody_api::{Report, messages};
 use serde_json::{Value, json};
 
 const NOT_A_JSON_OBJECT: &str = "Request body is missing, has wrong format or wrong/missing headers.";
@@ -14,6 +15,10 @@ pub async fn run(call: Call) -> Reply {
         Err(reply) => return reply,
     };
     let reports = Sink::for_client(call.connected.clone());
+    if call.has_idempotency_key {
+        let text = "Idempotency-Key has no effect here, so a repeated request runs again; use /v1";
+        reports.push(Report::warning(messages::request_refused(text)));
+    }
     let ident = uuid::Uuid::new_v4().to_string();
     let redacted = commands::without_secrets(&command);
     let is_read = commands::is_read(&command.command_name);

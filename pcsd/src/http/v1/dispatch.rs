@@ -9,6 +9,7 @@ use super::{cluster_file, command, limited, login, reads, table};
 use crate::admission;
 use crate::app::App;
 use crate::auth::User;
+use crate::commands::audit::refusals;
 use crate::http::JSON;
 use crate::permissions::Access;
 use crate::serve::Peer;
@@ -91,14 +92,15 @@ async fn handle(app: Arc<App>, route: &'static Route, request: Request) -> Respo
 async fn respond(app: Arc<App>, route: &'static Route, request: Request) -> HandlerResult {
     let (mut head, body) = request.into_parts();
     let peer: Peer = head.extensions.remove().ok_or_else(messages::internal_error)?;
-    let user = authorize(&app, route, &peer, &head.headers).await?;
+    let line = format!("{} {}", head.method, head.uri.path());
+    let user = authorize(&app, route, &peer, &head.headers, &line).await?;
     let segments = RawPathParams::from_request_parts(&mut head, &()).await;
     let segments = segments.map_err(|error| Problem::refused(400, &error.body_text()))?;
     let id = segments.iter().next().map(|(_, id)| id.to_owned()).unwrap_or_default();
     let query = Query::parse(head.uri.query().unwrap_or_default(), &route.query)?;
     let conditions = Conditions::from_headers(&head.headers);
     let call = Call { app, user, peer, id, query, headers: head.headers };
-    limited::check_path(&call, route).await?;
+    limited::check_path(&call, route, &line).await?;
     let as_toml = route.as_toml.filter(|_| cluster_file::is_preferred(&call.headers));
     let mut response = match as_toml {
         Some(handler) => handler(call).await?,
@@ -124,8 +126,14 @@ async fn act(call: Call, route: &'static Route, body: Body) -> HandlerResult {
     }
 }
 
-/// Returns the user of a request, if that user may use the route.
-async fn authorize(app: &App, route: &Route, peer: &Peer, headers: &HeaderMap) -> Result<User, Problem> {
+/// Returns the user of a request, if that user may use the route. `line` is the request for the log.
+async fn authorize(
+    app: &Arc<App>,
+    route: &Route,
+    peer: &Peer,
+    headers: &HeaderMap,
+    line: &str,
+) -> Result<User, Problem> {
     let user = match route.access {
         Access::Public => User::in_groups("", Some(Vec::new())),
         _ => admission::authenticate(app, peer, headers).await.ok_or_else(messages::not_authenticated)?,
@@ -133,6 +141,7 @@ async fn authorize(app: &App, route: &Route, peer: &Peer, headers: &HeaderMap) -
     let is_allowed =
         route.access.allows(&user, &app.paths) || (user.limit().is_some() && limited::allows(route));
     if !is_allowed {
+        Box::pin(refusals::log(app, &user, line)).await;
         return Err(messages::not_authorized(&user.name, &format!("{} {}", route.method, route.path)).into());
     }
     Ok(user)

@@ -5,6 +5,7 @@ use super::problem::Problem;
 use super::view;
 use crate::app::App;
 use crate::auth::User;
+use crate::commands::audit::refusals;
 pub use crate::commands::preview::Preview;
 use crate::commands::resource::awaited::Expectation;
 use crate::commands::{self, Ctx, Sink, preview, repetition};
@@ -59,6 +60,7 @@ pub async fn run(
 ) -> Result<Outcome, Problem> {
     let command = commands::declaration(name).ok_or_else(|| messages::command_unknown(name))?;
     if !permissions::may_run(&user, command, &app.paths) {
+        Box::pin(refusals::log(&app, &user, &refusals::words(command, &params))).await;
         return Err(messages::not_authorized(&user.name, name).into());
     }
     if options.if_match.is_some() {
@@ -91,8 +93,13 @@ impl Execution<'_> {
         let _permit = self.app.request_limits.acquire(&self.user, self.command).await;
         let ctx = self.context();
         let is_fulfilled = self.is_fulfilled(&params).await;
-        let (preview, result) =
-            Box::pin(preview::run(&ctx, self.name, params)).await.map_err(|_| self.problem())?;
+        let words = refusals::words(self.command, &params);
+        let Ok((preview, result)) = Box::pin(preview::run(&ctx, self.name, params)).await else {
+            if refusals::is_among(&self.sink.list()) {
+                Box::pin(refusals::log(&self.app, &self.user, &format!("{words} --dry-run"))).await;
+            }
+            return Err(self.problem());
+        };
         // An empty diff rules out a change only for a command that changes nothing but the CIB.
         let changed = !preview.diff.is_empty() || (self.command.effect != Effect::Cib && !is_fulfilled);
         Ok(self.outcome(changed, Some(preview), result))

@@ -20,11 +20,14 @@ pub fn allows(route: &Route) -> bool {
 }
 
 /// Refuses a limited token if the path names a resource that is not its own.
-pub async fn check_path(call: &Call, route: &Route) -> Result<(), Problem> {
+pub async fn check_path(call: &Call, route: &Route, line: &str) -> Result<(), Problem> {
     let Some(limit) = call.user.limit() else { return Ok(()) };
     if !route.path.contains("{id}") || FOR_ANY_TOKEN.contains(&route.name.as_str()) {
         return Ok(());
     }
     let checked = limit.check(&view::get(&call.app, &call.user).await?.cib, &[&call.id]);
+    if checked.is_err() {
+        Box::pin(commands::audit::refusals::log(&call.app, &call.user, line)).await;
+    }
     checked.map_err(|reason| messages::not_authorized_by_limit(&call.user.name, &limit.0, &reason).into())
 }

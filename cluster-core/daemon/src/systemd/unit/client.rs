@@ -7,7 +7,7 @@ use crate::agent::rc;
 use crate::systemd::bus::{Bus, MANAGER, Refused, UNIT_INTERFACE, unit_properties};
 use crate::systemd::message::{Message, Object};
 use crate::systemd::state::{Outcome, State};
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 /// The first interval for polling a unit whose state is changing. It doubles with each poll.
 const POLL_MIN: Duration = Duration::from_millis(2);
@@ -103,6 +103,12 @@ impl Systemd {
     pub fn property(&mut self, unit: &str, interface: &str, name: &str) -> Result<Message, Outcome> {
         let path = self.call_manager("LoadUnit", &[unit])?.map_err(to_failure)?.text().unwrap_or_default();
         self.call(unit_properties(&path), "Get", &[interface, name])?.map_err(to_failure)
+    }
+
+    /// A time that the manager has noted, if this version of systemd has that property.
+    pub fn manager_time(&mut self, name: &str) -> Result<Option<SystemTime>, Outcome> {
+        let reply = self.call(unit_properties(MANAGER.path), "Get", &[MANAGER.interface, name])?;
+        Ok(reply.ok().and_then(|reply| reply.microseconds()).map(|us| UNIX_EPOCH + Duration::from_micros(us)))
     }
 
     /// The outer error is a timeout, and the inner one is systemd's reply.

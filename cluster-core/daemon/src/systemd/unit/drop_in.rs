@@ -22,6 +22,10 @@ pub fn exists(unit: &str) -> bool {
     directory(unit).join(DROP_IN).exists()
 }
 
+pub fn is_ours(path: &Path) -> bool {
+    path.starts_with(RUNTIME_UNITS) && (path.ends_with(DROP_IN) || path.ends_with(OLD_DROP_IN))
+}
+
 pub fn write(unit: &str) -> Result<(), Outcome> {
     let directory = directory(unit);
     fs::create_dir_all(&directory)

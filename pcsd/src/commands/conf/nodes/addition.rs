@@ -20,7 +20,7 @@ use std::collections::BTreeMap;
 
 /// Adds nodes to the cluster. If a step fails, the cluster's files are removed from the new hosts again.
 pub async fn add(ctx: &Ctx, params: AddNodes) -> Done {
-    let (ledger, new) = read_ledger(ctx, &params).await?;
+    let (ledger, new) = read_ledger(ctx, &params, false).await?;
     if !ledger.resume(ctx).await? {
         check_and_run(ctx, ledger, &params, &new, false).await?;
     }
@@ -30,7 +30,7 @@ pub async fn add(ctx: &Ctx, params: AddNodes) -> Done {
 
 /// The same for a host with a join token, which is not started yet. It may take the name of a node that is down.
 pub async fn join(ctx: &Ctx, params: &AddNodes) -> Done {
-    let (ledger, new) = read_ledger(ctx, params).await?;
+    let (ledger, new) = read_ledger(ctx, params, true).await?;
     if ledger.resume(ctx).await? {
         Ok(())
     } else if ctx.nodes()?.iter().any(|node| new.contains(node)) {
@@ -41,11 +41,12 @@ pub async fn join(ctx: &Ctx, params: &AddNodes) -> Done {
 }
 
 /// Also returns the names of the hosts.
-async fn read_ledger(ctx: &Ctx, params: &AddNodes) -> Done<(Ledger, Vec<String>)> {
+async fn read_ledger(ctx: &Ctx, params: &AddNodes, is_join: bool) -> Done<(Ledger, Vec<String>)> {
     let flags = &params.force_flags;
     let new: Vec<String> = params.nodes.iter().map(|node| node.name.clone()).collect();
     let mut command =
         runner::command(ctx, &declared::CLUSTER_ADD_NODES, &new, flags.force(), flags.skip_offline())?;
+    command.is_join = is_join;
     // The command that the status prints has only the names.
     if params
         .nodes

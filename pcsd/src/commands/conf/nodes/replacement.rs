@@ -15,7 +15,7 @@ pub(super) async fn check_and_run(ctx: &Ctx, ledger: Ledger, params: &AddNodes, 
     require_addresses(ctx, &conf, names).await?;
     check_hosts(ctx, names, &conf, ctx.app.engine().capabilities().engine, false).await?;
     quorum_device::check_installed(ctx, &conf, names).await?;
-    let sbd_files = sbd::setup::plan_new_nodes(ctx, &params.nodes, true).await?;
+    let sbd_files = sbd::setup::plan_new_nodes(ctx, &params.nodes, !params.no_watchdog_validation).await?;
     nodes.reached.extend_from_slice(names);
     admitted.run(ctx, Plan::replacement(&conf, names, sbd_files), nodes).await
 }

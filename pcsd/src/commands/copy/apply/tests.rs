@@ -72,6 +72,14 @@ fn an_edit_after_the_staging_stays() {
 }
 
 #[test]
+fn a_file_that_is_opened_after_the_staging_stays() {
+    let node = Node::staged();
+    let _open = File::options().append(true).open(node.at(FILE)).unwrap();
+    assert!(node.take(Step::Install).unwrap_err().contains("is open for writing"));
+    assert_eq!(node.read(FILE), "old");
+}
+
+#[test]
 fn a_link_that_appears_after_the_staging_is_not_followed() {
     for (path, moved) in
         [("/etc/web", "/away/conf.d/site.conf"), ("/etc/web/conf.d", "/away/site.conf"), (FILE, "/away")]

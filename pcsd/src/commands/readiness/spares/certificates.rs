@@ -4,6 +4,7 @@ use super::reader::Reader;
 use super::usage::{Kind, Usage};
 use super::{files, settings};
 use rhapsody_readiness::{Finding, warning};
+use rhapsody_tls::names_as_issuer;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use std::collections::BTreeSet;
@@ -48,9 +49,35 @@ pub fn expiring(reader: &Reader, usage: &Usage, id: &str, here: &str, now: i64) 
     paths.iter().filter_map(examine).collect()
 }
 
-/// A chain is refused as soon as one of its certificates has expired.
+/// A chain is refused as soon as one of its certificates has expired. Any other file, such as one with an old and a new
+/// authority, serves until the last has.
 fn chain_expiry(pem: &[u8]) -> Option<i64> {
-    let chain: Vec<_> = CertificateDer::pem_slice_iter(pem).map_while(Result::ok).collect();
-    let ends = chain.iter().filter_map(|certificate| rhapsody_tls::validity(certificate)).map(|(_, end)| end);
-    ends.min().filter(|_| chain.len() <= CHAIN_MAX)
+    let all: Vec<_> = CertificateDer::pem_slice_iter(pem).map_while(Result::ok).collect();
+    let first = all.first().filter(|_| all.len() <= CHAIN_MAX)?;
+    let is_chain = !names_as_issuer(first, first) && all.iter().any(|other| names_as_issuer(first, other));
+    let ends = all.iter().filter_map(|certificate| rhapsody_tls::validity(certificate)).map(|(_, end)| end);
+    if is_chain { ends.min() } else { ends.max() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use rcgen::{CertificateParams, CertifiedIssuer, DnType, KeyPair, date_time_ymd};
+
+    #[test]
+    fn a_chain_ends_with_its_first_certificate_and_a_list_of_authorities_with_its_last() {
+        let parameters = |name: &str, year| {
+            let mut parameters = CertificateParams::default();
+            parameters.distinguished_name.push(DnType::CommonName, name);
+            parameters.not_after = date_time_ymd(year, 1, 1);
+            parameters
+        };
+        let key = || KeyPair::generate().unwrap();
+        let [old, new] =
+            [2020, 2040].map(|year| CertifiedIssuer::self_signed(parameters("ca", year), key()).unwrap());
+        let leaf = parameters("shop", 2030).signed_by(&key(), &old).unwrap();
+        let end = |pems: &[String]| chain_expiry(pems.concat().as_bytes()).unwrap();
+        assert_eq!(end(&[old.pem(), new.pem()]), end(&[new.pem()]));
+        assert_eq!(end(&[leaf.pem(), old.pem()]), end(&[old.pem()]));
+    }
 }

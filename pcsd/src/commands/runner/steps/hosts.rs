@@ -67,13 +67,18 @@ pub async fn erase(ctx: &Ctx, nodes: &[String], form: &[(&str, &str)]) -> Outcom
     send_each(ctx, nodes, |_| request.clone(), judge).await
 }
 
-/// Lets every node authenticate to every other one, and gives the `new` ones their files.
-pub async fn equip(ctx: &Ctx, nodes: &[String], new: &[String], after: &Conf) -> Done {
-    let known_hosts = conf::known_hosts(ctx)?;
+/// Lets every node authenticate to every other one, and gives the `new` ones their files. A host with a join token gets
+/// the members' tokens only once it is a member.
+pub async fn equip(ctx: &Ctx, nodes: &[String], new: &[String], after: &Conf, is_join: bool) -> Done {
     let members: Vec<String> = nodes.iter().filter(|name| !new.contains(name)).cloned().collect();
-    add_known_hosts(ctx, new, entries_for(&conf::names(after), &known_hosts)).await?;
-    add_known_hosts(ctx, &members, entries_for(new, &known_hosts)).await?;
+    introduce(ctx, new, &if is_join { new.to_vec() } else { conf::names(after) }).await?;
+    introduce(ctx, &members, new).await?;
     send_keys_and_permissions(ctx, new).await
+}
+
+/// Gives nodes this node's entries for the `hosts`.
+pub async fn introduce(ctx: &Ctx, nodes: &[String], hosts: &[String]) -> Done {
+    add_known_hosts(ctx, nodes, entries_for(hosts, &conf::known_hosts(ctx)?)).await
 }
 
 /// Keeps the running cluster from fencing those of the `named` hosts that `after` adds to it.

@@ -4,7 +4,7 @@ mod conf;
 mod hosts;
 
 pub use conf::RELOAD_TIMEOUT;
-pub use hosts::add_known_hosts;
+pub use hosts::{add_known_hosts, introduce};
 
 use crate::commands::hosts::unreachable_report;
 use crate::commands::{Ctx, Done, quorum_device, services, setup};
@@ -87,7 +87,9 @@ pub async fn perform(ctx: &Ctx, order: Order<'_>) -> Outcome {
             hosts::erase(ctx, nodes, &[("added", "1"), ("engine", &engine)]).await
         }
         Action::Discard => hosts::erase(ctx, nodes, &[]).await,
-        Action::Equip => as_a_whole(hosts::equip(ctx, nodes, &record.nodes, &parse(&plan.after)).await),
+        Action::Equip => {
+            as_a_whole(hosts::equip(ctx, nodes, &record.nodes, &parse(&plan.after), command.is_join).await)
+        }
         Action::Forget => as_a_whole(hosts::forget(ctx, nodes, &record.nodes).await),
 
         Action::WriteConf => conf::write(ctx, nodes, &plan.after, WriteMode::Derived, skip_offline).await,

@@ -1,5 +1,4 @@
-//! HTTPS for checks. Unlike an ordinary client, it accepts an expired certificate, which no restart or move would renew,
-//! and only notes the date.
+//! HTTPS for checks and webhooks. ureq's own refuses what `openssl req -x509` makes, and sends only the URL's name.
 
 use crate::http::Trust;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
@@ -9,15 +8,13 @@ use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
 use rustls::{CertificateError, ClientConfig, ClientConnection, DigitallySignedStruct, Error};
 use rustls::{RootCertStore, SignatureScheme, StreamOwned};
-use std::io::{Read, Write};
+use std::io::{self, ErrorKind, Read, Write};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
-use ureq::Agent;
 use ureq::http::Uri;
 use ureq::http::uri::Authority;
-use ureq::unversioned::resolver::DefaultResolver;
 use ureq::unversioned::transport::{Buffers, ConnectionDetails, Connector, LazyBuffers, NextTimeout};
-use ureq::unversioned::transport::{TcpConnector, Transport, TransportAdapter};
+use ureq::unversioned::transport::{ConnectProxyConnector, TcpConnector, Transport, TransportAdapter};
 
 /// An expiry is noted this long before.
 const NOTICE_S: u64 = 30 * 24 * 60 * 60;
@@ -25,16 +22,25 @@ const NOTICE_S: u64 = 30 * 24 * 60 * 60;
 pub const NOT_SOON: u64 = u64::MAX;
 /// The most certificates of a chain whose dates are considered.
 const CHAIN_MAX: usize = 8;
+/// The ways in which a handshake fails for a name that the server does not have.
+const REFUSALS: [ErrorKind; 3] =
+    [ErrorKind::InvalidData, ErrorKind::UnexpectedEof, ErrorKind::ConnectionReset];
 
 /// It is set by the handshake: to the time at which the server's certificate expires, if that is soon or past.
 pub type Expiry = Arc<OnceLock<Option<u64>>>;
 
-/// What a check requires of a server's certificate.
+/// What a request requires of a server's certificate.
 #[derive(Debug, Clone)]
 pub struct Tls {
     trust: Trust,
-    /// The certificate must have one of these. The first is sent to the server.
+    url: Uri,
+    /// The certificate must have one of these. They are sent to the server in turn, until it shows such a certificate.
     names: Vec<ServerName<'static>>,
+    accepts_expired: bool,
+}
+
+fn parse_name(host: &str) -> Option<ServerName<'static>> {
+    ServerName::try_from(host.trim_matches(['[', ']']).to_owned()).ok()
 }
 
 impl Tls {
@@ -44,32 +50,46 @@ impl Tls {
         host_header: Option<&str>,
         server_name: Option<&str>,
     ) -> Result<Tls, String> {
-        let parse = |host: &str| ServerName::try_from(host.trim_matches(['[', ']']).to_owned()).ok();
         let header = host_header.and_then(|text| text.parse::<Authority>().ok());
-        let names = match server_name {
-            Some(name) => vec![parse(name).ok_or(format!("server_name={name} is not the name of a host"))?],
-            None => {
-                url.host().into_iter().chain(header.as_ref().map(Authority::host)).flat_map(parse).collect()
+        let mut names = match server_name {
+            Some(name) => {
+                vec![parse_name(name).ok_or(format!("server_name={name} is not the name of a host"))?]
             }
+            None => header
+                .as_ref()
+                .map(Authority::host)
+                .into_iter()
+                .chain(url.host())
+                .flat_map(parse_name)
+                .collect(),
         };
-        Ok(Tls { trust, names })
+        names.dedup();
+        Ok(Tls { trust, url: url.clone(), names, accepts_expired: false })
     }
 
-    /// Returns a client with the settings of `plain`, for one request.
+    /// For a check, because no restart or move would renew a certificate. It only notes the date.
+    pub fn accepting_expired(self) -> Tls {
+        Tls { accepts_expired: true, ..self }
+    }
+
+    pub fn connector(&self) -> (impl Connector + use<>, Expiry) {
+        let expiry = Expiry::default();
+        (Handshake { tls: self.clone(), expiry: expiry.clone() }, expiry)
+    }
+
+    /// Reading the system's authorities costs more than the rest of a check, so only a handshake does it.
     #[allow(deprecated, reason = "rustls deprecates its ring provider for lacking post-quantum algorithms")]
-    pub fn client(&self, plain: &Agent) -> Result<(Agent, Expiry), String> {
+    fn config(&self) -> Result<(Arc<ClientConfig>, Expiry), ureq::Error> {
         let provider = Arc::new(rustls::crypto::ring::default_provider());
-        let verifier = Verifier::new(self, provider.signature_verification_algorithms)?;
+        let verifier = Verifier::new(self, provider.signature_verification_algorithms)
+            .map_err(|reason| io::Error::new(ErrorKind::InvalidData, reason))?;
         let expiry = verifier.expiry.clone();
         let config = ClientConfig::builder_with_provider(provider)
-            .with_safe_default_protocol_versions()
-            .map_err(|error| error.to_string())?
+            .with_safe_default_protocol_versions()?
             .dangerous()
             .with_custom_certificate_verifier(Arc::new(verifier))
             .with_no_client_auth();
-        let name = self.names.first().ok_or("the host of the URL is not valid")?.clone();
-        let connector = ().chain(TcpConnector::default()).chain(Handshake { config: Arc::new(config), name });
-        Ok((Agent::with_parts(plain.config().clone(), connector, DefaultResolver::default()), expiry))
+        Ok((Arc::new(config), expiry))
     }
 }
 
@@ -135,6 +155,9 @@ impl ServerCertVerifier for Verifier {
             return Ok(ServerCertVerified::assertion());
         }
         let leaf = leaf?;
+        if !self.tls.accepts_expired && self.verify_chain(&leaf, intermediates, now.as_secs()).1.is_some() {
+            return Err(CertificateError::Expired.into());
+        }
         // `openssl req -x509` marks its certificate as an authority, which cannot end a chain.
         let is_trusted_itself = self.trusted.iter().any(|trusted| trusted == certificate);
         if !is_trusted_itself {
@@ -184,29 +207,65 @@ impl ServerCertVerifier for Verifier {
     }
 }
 
-/// ureq's own connector takes no verifier.
+/// Connects, also through a proxy, and adds TLS where the URL needs it.
 #[derive(Debug)]
 struct Handshake {
-    config: Arc<ClientConfig>,
-    name: ServerName<'static>,
+    tls: Tls,
+    expiry: Expiry,
 }
 
-impl<Socket: Transport> Connector<Socket> for Handshake {
-    type Out = Session;
+impl Connector for Handshake {
+    type Out = Box<dyn Transport>;
 
-    fn connect(
-        &self,
-        details: &ConnectionDetails,
-        socket: Option<Socket>,
-    ) -> Result<Option<Session>, ureq::Error> {
-        let Some(socket) = socket else { return Ok(None) };
-        let mut socket = TransportAdapter::new(socket.boxed(), details.current_time.clone());
-        socket.set_timeout(details.timeout);
-        let mut connection = ClientConnection::new(self.config.clone(), self.name.clone())?;
-        connection.complete_io(&mut socket)?;
-        let buffers =
-            LazyBuffers::new(details.config.input_buffer_size(), details.config.output_buffer_size());
-        Ok(Some(Session { stream: StreamOwned::new(connection, socket), buffers }))
+    fn connect(&self, details: &ConnectionDetails, _: Option<()>) -> Result<Option<Self::Out>, ureq::Error> {
+        let plain = ().chain(ConnectProxyConnector::default()).chain(TcpConnector::default());
+        let open = || {
+            Ok::<_, ureq::Error>(
+                plain.connect(details, None::<()>)?.ok_or(ureq::Error::ConnectionFailed)?.boxed(),
+            )
+        };
+        if !details.needs_tls() {
+            return open().map(Some);
+        }
+        // The connection to a proxy comes here too.
+        let tls = match details.uri.authority() == self.tls.url.authority() {
+            true => self.tls.clone(),
+            false => Tls::new(self.tls.trust.clone(), details.uri, None, None).map_err(io::Error::other)?,
+        };
+        let mut first_failure = None;
+        for name in &tls.names {
+            let (config, expiry) = tls.config()?;
+            let mut connection = ClientConnection::new(config, name.clone())?;
+            let mut socket = TransportAdapter::new(open()?, details.current_time.clone());
+            socket.set_timeout(details.timeout);
+            match connection.complete_io(&mut socket) {
+                Ok(_) => {
+                    self.note(&expiry);
+                    let buffers = LazyBuffers::new(
+                        details.config.input_buffer_size(),
+                        details.config.output_buffer_size(),
+                    );
+                    return Ok(Some(
+                        Session { stream: StreamOwned::new(connection, socket), buffers }.boxed(),
+                    ));
+                }
+                Err(error) if REFUSALS.contains(&error.kind()) => {
+                    _ = first_failure.get_or_insert((error, expiry))
+                }
+                Err(error) => return Err(error.into()),
+            }
+        }
+        let (error, expiry) = first_failure.ok_or(ureq::Error::Tls("the host of the URL is not valid"))?;
+        self.note(&expiry);
+        Err(error.into())
+    }
+}
+
+impl Handshake {
+    fn note(&self, seen: &Expiry) {
+        if let Some(expiry) = seen.get() {
+            let _ = self.expiry.set(*expiry);
+        }
     }
 }
 

@@ -1,0 +1,83 @@
+//! Finds out whether systemd would start a unit from files that have changed since it read them.
+//!
+//! Its property `NeedDaemonReload` is not enough. That also reacts to our drop-in, and it misses a file that is put in
+//! place with an older time, as by a copy, an undo or a package. So the times of the inodes' last changes count too.
+
+use super::client::Systemd;
+use super::drop_in;
+use crate::systemd::bus::UNIT_INTERFACE;
+use crate::systemd::state::Outcome;
+use rhapsody_host::{Paths, files};
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+/// A file here may override a unit, or belong to one that starts with it.
+const LOCAL_UNITS: &str = "/etc/systemd/system";
+
+/// Its time is that of our last reload, because an older systemd notes only that of the boot.
+fn reload_marker() -> PathBuf {
+    Paths::from_env().run().join("units-read")
+}
+
+impl Systemd {
+    /// Call it before the drop-in is written.
+    pub(super) fn has_unread_changes(&mut self, unit: &str) -> Result<bool, Outcome> {
+        let drop_ins = self.property(unit, UNIT_INTERFACE, "DropInPaths")?.texts().unwrap_or_default();
+        let (ours, mut paths): (Vec<PathBuf>, Vec<PathBuf>) =
+            drop_ins.into_iter().map(PathBuf::from).partition(|path| drop_in::is_ours(path));
+        if ours.is_empty() && !drop_in::exists(unit) && self.needs_daemon_reload(unit)? {
+            return Ok(true);
+        }
+        paths.extend(self.property(unit, UNIT_INTERFACE, "FragmentPath")?.text().map(PathBuf::from));
+        // A generator writes its units during a reload.
+        paths.retain(|path| !path.starts_with("/run/systemd") || path.starts_with("/run/systemd/system"));
+        paths.extend(with_entries(Path::new(LOCAL_UNITS)).iter().flat_map(|path| with_entries(path)));
+        let mut read_at = reload_marker().metadata().and_then(|marker| marker.modified()).ok();
+        for name in ["UnitsLoadTimestamp", "UnitsLoadStartTimestamp"] {
+            read_at = read_at.max(self.manager_time(name)?);
+        }
+        Ok(paths.iter().any(|path| has_changed_since(path, read_at.unwrap_or(UNIX_EPOCH))))
+    }
+
+    /// If systemd refuses the reload, the unit is started all the same.
+    pub(super) fn read_changes(&mut self) -> Result<(), Outcome> {
+        let _ = files::write_volatile(&reload_marker(), b"", 0o600);
+        if self.call_manager("Reload", &[])?.is_err() {
+            let _ = files::remove(&reload_marker());
+        }
+        Ok(())
+    }
+}
+
+fn with_entries(path: &Path) -> Vec<PathBuf> {
+    path.read_dir()
+        .into_iter()
+        .flatten()
+        .flatten()
+        .map(|entry| entry.path())
+        .chain([path.to_owned()])
+        .collect()
+}
+
+/// A time in the future is from before the clock was set back, and would cost a reload at each start.
+fn has_changed_since(path: &Path, time: SystemTime) -> bool {
+    path.metadata().is_ok_and(|file| {
+        let changed = UNIX_EPOCH + Duration::new(file.ctime().max(0) as u64, file.ctime_nsec() as u32);
+        (file.is_file() || file.is_dir()) && time < changed && changed <= SystemTime::now()
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_file_that_arrives_with_an_old_time_has_changed() {
+        let (before, file) =
+            (SystemTime::now() - Duration::from_secs(5), tempfile::NamedTempFile::new().unwrap());
+        file.as_file().set_modified(UNIX_EPOCH).unwrap();
+        assert!(has_changed_since(file.path(), before));
+        assert!(!has_changed_since(file.path(), SystemTime::now()));
+    }
+}
