@@ -90,7 +90,8 @@ pub fn sweep_kept(tree: &Tree, store: &Store) {
     for parent in places.flat_map(|place| place.directory().try_clone()).chain(File::open(&store.directory)) {
         let Ok(kept) = open_existing(&parent, KEPT) else { continue };
         for entry in by_descriptor(&kept).read_dir().into_iter().flatten().flatten() {
-            if !entry.file_name().to_string_lossy().parse().is_ok_and(|inode| needed.contains(&inode)) {
+            if !entry.file_name().to_string_lossy().parse::<u64>().is_ok_and(|inode| needed.contains(&inode))
+            {
                 let _ = std::fs::remove_file(entry.path());
             }
         }

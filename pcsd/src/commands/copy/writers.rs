@@ -16,7 +16,7 @@ pub fn find(files: &BTreeSet<FileId>) -> Result<BTreeMap<FileId, String>, String
     if files.is_empty() {
         return Ok(writers);
     }
-    let inodes = files.iter().map(|(_, inode)| *inode).collect();
+    let inodes: BTreeSet<u64> = files.iter().map(|(_, inode)| *inode).collect();
     for entry in fs::read_dir("/proc").map_err(|error| format!("cannot read /proc: {error}"))?.flatten() {
         let Some(pid) = entry.file_name().to_str().and_then(|name| name.parse::<u32>().ok()) else {
             continue;
@@ -50,7 +50,7 @@ fn mappings(process: &Path, inodes: &BTreeSet<u64>) -> Vec<PathBuf> {
     let written = |line: &str| {
         let mut fields = line.splitn(6, ' ');
         fields.nth(1).filter(|access| access.contains('w') && access.ends_with('s'))?;
-        fields.nth(2)?.parse().ok().filter(|inode| inodes.contains(inode))?;
+        fields.nth(2)?.parse::<u64>().ok().filter(|inode| inodes.contains(inode))?;
         Some(process.join("root").join(fields.next()?.trim_start().strip_prefix('/')?))
     };
     String::from_utf8_lossy(&fs::read(process.join("maps")).unwrap_or_default())

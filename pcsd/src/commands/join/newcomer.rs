@@ -90,7 +90,8 @@ pub async fn run(ctx: &Ctx, request: JoinCluster) -> Done {
 /// Whether corosync.conf lists this node beside the token's member, as after an interrupted join.
 fn has_files_for(ctx: &Ctx, token: &Token) -> bool {
     let nodes = crate::corosync::usable(&ctx.app.paths).unwrap_or_default().settings().nodes;
-    let is_member = |address: &str| token.member.iter().any(|member| address.parse() == Ok(member.ip()));
+    let is_member =
+        |address: &str| token.member.iter().any(|member| address.parse::<IpAddr>() == Ok(member.ip()));
     let (own, others): (Vec<_>, Vec<_>) = nodes.iter().partition(|node| node.name == token.node);
     !own.is_empty() && others.iter().flat_map(|node| &node.addresses).any(|(_, address)| is_member(address))
 }

@@ -71,7 +71,8 @@ pub async fn erase(ctx: &Ctx, nodes: &[String], form: &[(&str, &str)]) -> Outcom
 /// the members' tokens only once it is a member.
 pub async fn equip(ctx: &Ctx, nodes: &[String], new: &[String], after: &Conf, is_join: bool) -> Done {
     let members: Vec<String> = nodes.iter().filter(|name| !new.contains(name)).cloned().collect();
-    introduce(ctx, new, &if is_join { new.to_vec() } else { conf::names(after) }).await?;
+    let introduced = if is_join { new.to_vec() } else { conf::names(after) };
+    introduce(ctx, new, &introduced).await?;
     introduce(ctx, &members, new).await?;
     send_keys_and_permissions(ctx, new).await
 }
