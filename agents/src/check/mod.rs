@@ -18,9 +18,9 @@ mod restart;
 mod start;
 mod state;
 mod target;
-mod tls;
 
 use crate::ocf::{Env, Exit, Failure, Outcome};
+use crate::tls;
 use record::{Record, Store, now_ms};
 use rustix::time::{ClockId, clock_gettime};
 use state::Limits;
