@@ -51,6 +51,7 @@ pub struct NodeDrain {
     #[serde(deserialize_with = "crate::time_fields::optional_seconds")]
     #[schemars(schema_with = "crate::time_fields::optional_schema")]
     pub watch_s: Option<u64>,
+    /// Besides `FORCE`, there are the narrower `ACCEPT_STANDBY` and `ACCEPT_UNCHECKED_REPLICAS`.
     pub force_flags: ForceFlags,
 }
 
@@ -91,6 +92,7 @@ pub struct RebootRequest {
     pub watch_s: Option<u64>,
     /// Only return the order of the nodes and the predicted moves.
     pub dry_run: bool,
+    /// Besides `FORCE`, there are the narrower `ACCEPT_STANDBY` and `ACCEPT_UNCHECKED_REPLICAS`.
     pub force_flags: ForceFlags,
 }
 
@@ -235,7 +237,7 @@ pub struct Rehearse {
     #[schemars(schema_with = "crate::time_fields::optional_schema")]
     pub watch_s: Option<u64>,
     /// `FORCE` tries a start that is expected to fail. It also promotes a replica although it lacks data, or its query
-    /// has failed.
+    /// has failed. `ACCEPT_UNCHECKED_REPLICAS` accepts only the latter.
     #[serde(default, skip_serializing_if = "is_unforced")]
     pub force_flags: ForceFlags,
 }

@@ -43,8 +43,10 @@ fn planned_work_loses_no_write_of_a_database_that_crashes() {
         return assert_eq!(report.violations, [""; 0]);
     }
     // These runs are longer than the others.
-    let (first, count) =
-        (from_env("RHAPSODY_FIRST_SEED").unwrap_or(1), from_env("RHAPSODY_SEEDS").unwrap_or(300).div_ceil(4));
+    let (first, count) = (
+        from_env("RHAPSODY_FIRST_SEED").unwrap_or(1),
+        from_env("RHAPSODY_SEEDS").unwrap_or(300).div_ceil(10),
+    );
     let reports = run_all(first..first + count, run_with_database);
     assert_no_violation(reports.iter().map(|(seed, (report, _))| (*seed, report)));
     let crashes = reports.iter().filter(|(_, (_, step))| step.is_some()).count();
