@@ -89,6 +89,12 @@ impl Story {
             }
             data => Vec::from_iter(self.single_line(data, &event.text)),
         };
+        // No event has marked the end of one that has timed out, so its line comes late.
+        if let Some(failover) =
+            self.failovers.expire(event.wall_ms).filter(|ended| ended.outage_ms().is_some())
+        {
+            lines.insert(0, failover_end_line(self.last_failover.insert(failover)));
+        }
         for failover in self.failovers.observe(event) {
             match failover.duration_ms {
                 // The failover begins with this event.
@@ -96,12 +102,8 @@ impl Story {
                     lines.extend(self.correct_last_failover(&failover));
                     lines.push(line(Priority::Notice, format!("Start fail-over: {}.", failover.reason())))
                 }
-                Some(_) if ends_transition => {
+                Some(_) if ends_transition || failover.outage_ms().is_some() => {
                     lines.push(failover_end_line(self.last_failover.insert(failover)))
-                }
-                // No event has marked its end, so this line comes late, and before those of the present event.
-                Some(_) if failover.outage_ms().is_some() => {
-                    lines.insert(0, failover_end_line(self.last_failover.insert(failover)))
                 }
                 Some(_) => {}
             }

@@ -116,7 +116,7 @@ impl Failover {
     /// When the outage began. A health check fails several times before the cluster reacts.
     #[doc(hidden)]
     pub fn outage_began_ms(&self) -> u64 {
-        self.first_failed_check_ms.unwrap_or(self.started_ms)
+        self.first_failed_check_ms.map_or(self.started_ms, |ms| ms.min(self.started_ms))
     }
 
     /// For how long the recovered resources were down; `None` while it is in progress, or if there are none.

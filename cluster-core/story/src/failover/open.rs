@@ -38,6 +38,10 @@ pub(super) struct OpenFailover {
     affected: Option<BTreeSet<String>>,
     /// When the last resource was recovered.
     recovered_ms: Option<u64>,
+    /// The resources that were demoted, and have not been promoted since.
+    demoted: BTreeSet<String>,
+    /// The CIB has changed since the last transition began.
+    pub may_be_aborted: bool,
 }
 
 /// The result of an operation that changes a resource's role.
@@ -59,6 +63,8 @@ impl OpenFailover {
             unclean: BTreeSet::new(),
             affected: Some(BTreeSet::new()),
             recovered_ms: None,
+            demoted: BTreeSet::new(),
+            may_be_aborted: false,
         }
     }
 
@@ -97,6 +103,15 @@ impl OpenFailover {
         let EventData::ViewInstalled { members, before: Some(before), .. } = data else { return false };
         let node = &self.failover.node;
         members.contains(node) && !before.contains(node) && self.is_recovered() && self.operations.is_empty()
+    }
+
+    /// Whether it is known what was stopped, and all of that runs again in its role.
+    pub fn is_complete(&self) -> bool {
+        let is_back = |id: &String| self.failover.recovered.keys().any(|key| without_instance(key) == id);
+        self.operations.is_empty()
+            && self.demoted.is_empty()
+            && self.is_recovered()
+            && self.affected.as_ref().is_some_and(|affected| affected.iter().all(is_back))
     }
 
     fn is_recovered(&self) -> bool {
@@ -146,6 +161,7 @@ impl OpenFailover {
                     self.failover.extend_phase("scheduling", now_ms);
                 }
                 (self.has_transition, self.in_transition) = (true, true);
+                self.may_be_aborted = false;
             }
             EventData::Fenced { node } => {
                 self.failover.extend_phase("fencing", now_ms);
@@ -176,6 +192,11 @@ impl OpenFailover {
         self.operations.remove(&(result.node.clone(), result.resource.clone()));
         if !brings_up(&result.operation) {
             self.mark_affected(&result.resource);
+        }
+        match result.operation.as_str() {
+            "demote" => _ = self.demoted.insert(without_instance(&result.resource).to_owned()),
+            "promote" if !result.failed => _ = self.demoted.remove(without_instance(&result.resource)),
+            _ => {}
         }
         // A failure aborts the transition. Another one starts only if something is left to do.
         if result.failed {

@@ -1,5 +1,7 @@
-//! Remembers the stops of a move or a restart. If the start then fails, the outage has begun with the stop.
+//! Remembers the stops of a move or a restart. If the start then fails, or the monitor right after it, the outage has
+//! begun with the stop.
 
+use super::STAY_UP_MS;
 use super::open::IDLE_TIMEOUT_MS;
 use rhapsody_protocol::EventData;
 use std::collections::{BTreeMap, BTreeSet};
@@ -8,6 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(super) struct Stops {
     /// By resource: when its stop ended, in the work that is going on. A stop after a failed start is left out.
     stopped_ms: BTreeMap<String, u64>,
+    /// By resource: the end of such a stop, and of the successful start after it.
+    restarted_ms: BTreeMap<String, (u64, u64)>,
     /// The resources whose last start has failed.
     failed: BTreeSet<String>,
     /// The node and resource of each start or stop in flight.
@@ -43,6 +47,18 @@ impl Stops {
         None
     }
 
+    /// The time of the stop, if the resource has been started again so recently that it has not stayed up.
+    pub fn take_recent(&mut self, resource: &str, now_ms: u64) -> Option<u64> {
+        let (stopped_ms, started_ms) = self.restarted_ms.remove(resource)?;
+        (now_ms.saturating_sub(started_ms) <= STAY_UP_MS).then_some(stopped_ms)
+    }
+
+    /// Forgets the stops, which belong to a failover that has its own record.
+    pub fn clear(&mut self) {
+        self.stopped_ms.clear();
+        self.restarted_ms.clear();
+    }
+
     fn on_result(&mut self, resource: &str, is_start: bool, failed: bool, now_ms: u64) -> Option<u64> {
         if !is_start {
             if !failed && !self.failed.contains(resource) {
@@ -55,6 +71,10 @@ impl Stops {
         } else {
             self.failed.remove(resource);
         }
-        self.stopped_ms.remove(resource).filter(|_| failed)
+        let stopped_ms = self.stopped_ms.remove(resource)?;
+        if !failed {
+            self.restarted_ms.insert(resource.to_owned(), (stopped_ms, now_ms));
+        }
+        failed.then_some(stopped_ms)
     }
 }

@@ -326,3 +326,21 @@ fn the_further_fencing_of_a_returning_node_is_no_part_of_the_outage() {
         assert_eq!((ended[0].outage_ms(), ended[0].phases.last().unwrap().name), (Some(53_000), "recovery"));
     }
 }
+
+#[test]
+fn a_moved_resource_that_fails_at_once_is_down_from_its_stop_until_its_start() {
+    for (failed_ms, outage_ms) in [(31_000, 36_000), (36_000, 1000)] {
+        let (_, ended) = track([
+            (1000, succeeded("check", "stop", "n1")),
+            (1001, started("check", "start", "n2")),
+            (30_000, succeeded("check", "start", "n2")),
+            (failed_ms, failed("check", "monitor", "n2")),
+            (36_010, TRANSITION_START),
+            (36_020, succeeded("check", "stop", "n2")),
+            // This aborts the transition, so that it has no end.
+            (36_500, CONFIG_CHANGE),
+            (37_000, succeeded("check", "start", "n1")),
+        ]);
+        assert_eq!(ended[0].outage_ms(), Some(outage_ms));
+    }
+}

@@ -83,8 +83,10 @@ impl Tracker {
         if matches!(data, EventData::TransitionEnded { .. }) && open.has_transition() {
             return self.end();
         }
+        open.may_be_aborted |= changes_configuration(&data) || matches!(data, EventData::Attribute { .. });
         open.advance(data, now_ms);
-        None
+        // An aborted transition has no end, and no other follows if nothing is left to do.
+        if open.may_be_aborted && open.is_complete() { self.end() } else { None }
     }
 
     /// Ends and returns the failover in progress, if it has been idle for longer than its timeout.
@@ -93,7 +95,9 @@ impl Tracker {
     }
 
     fn end(&mut self) -> Option<Failover> {
-        Some(self.open.take()?.end())
+        let open = self.open.take()?;
+        self.stops.clear();
+        Some(open.end())
     }
 
     /// Returns the failover that a failed start begins, if it leaves a resource down that was being moved or restarted.
@@ -138,7 +142,11 @@ impl Tracker {
             EventData::OperationDone {
                 node, resource, interval_ms: Some(1..), failed: true, reason, ..
             } if !data.is_degraded() && !data.is_restarted_in_place() => {
-                let failover = Failover::new(event, FailoverCause::ResourceFailed, node);
+                let mut failover = Failover::new(event, FailoverCause::ResourceFailed, node);
+                if let Some(stopped_ms) = self.stops.take_recent(resource, event.wall_ms) {
+                    failover.started_ms = stopped_ms;
+                    failover.extend_phase("detection", event.wall_ms);
+                }
                 return Some(Failover {
                     resource: Some(resource.clone()),
                     first_failed_check_ms: self

@@ -114,7 +114,9 @@ impl Outages {
                 return true;
             }
             outage.back_ms = Some(back_ms.min(ended_ms));
+            // The failover may be only the last part of the outage.
             outage.is_announced
+                || outage.since_ms.is_some_and(|ms| ms + SAMPLING_MS < failover.outage_began_ms())
         });
     }
 
