@@ -155,7 +155,10 @@ fn a_service_that_does_not_pass_returns_to_the_node_that_it_came_from() {
     let node = Node::new("ServiceCheck", SCHEDULER);
     let now = std::time::UNIX_EPOCH.elapsed().unwrap().as_secs();
     node.write("n2", &format!("<lrm_rsc_op id='c_last_0' operation='stop' last-rc-change='{now}'/>"));
-    assert!(node.succeeds("start", "2000") && !node.succeeds("monitor", "20000"));
+    assert!(node.succeeds("start", "2000"));
+    // On a busy machine the start ends early, and leaves the service the rest of its time.
+    std::thread::sleep(std::time::Duration::from_millis(600));
+    assert!(!node.succeeds("monitor", "20000"));
     let is_banned = |name| node.updates().contains(&format!("--node {name} --name fail-count-c#move_0"));
     assert_eq!(["n1", "n2", "n3"].map(is_banned), [true, false, true]);
 }
