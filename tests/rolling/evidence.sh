@@ -71,8 +71,8 @@ test_cluster_stop() {
   cluster 3 3
   services
   ok n1 rhapsody node standby n3
-  refused 'n3 is in standby .*--accept-standby' n2 rhapsody node drain n1 --wait=2
-  refused 'n3 is in standby .*--accept-standby' n2 rhapsody cluster reboot --yes
+  refused 'n3 is in standby.*--accept-standby' n2 rhapsody node drain n1 --wait=2
+  refused 'n3 is in standby.*--accept-standby' n2 rhapsody cluster reboot --yes
   boot=$(boot_of n1)
   ok n1 systemd-run --unit upgrade systemd-inhibit --what=shutdown --mode=block sleep 900
   await says block n1 systemd-inhibit --list

@@ -54,6 +54,8 @@ mod sink;
 mod start_progress;
 mod stored_cib;
 pub mod sync_options;
+#[cfg(test)]
+mod test_clusters;
 pub mod tickets;
 mod tokens;
 mod transitions;

@@ -1,13 +1,9 @@
 //! From the events of a journal to the ban.
 
 use super::*;
-use clusters::{DB, WEB, cluster, edited, location, settled};
+use crate::commands::test_clusters::{DB, WEB, cluster, edited, location, settled};
 use rhapsody_api::core::{Event, EventData};
 use rhapsody_procedures::View;
-
-#[allow(dead_code)]
-#[path = "../../../../cluster-core/procedures/src/tests/clusters.rs"]
-mod clusters;
 
 const GROUP: &str = "<group id='g'><primitive id='link' class='ocf' provider='heartbeat' type='Dummy'/>\
                      <primitive id='web' class='ocf' provider='heartbeat' type='Dummy'/></group>";

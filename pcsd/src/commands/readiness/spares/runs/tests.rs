@@ -4,13 +4,8 @@ use super::super::processes::ServiceProcesses;
 use super::super::reader::Reader;
 use super::super::{certificates, collect};
 use super::*;
-use clusters::{WEB, cluster, edited, set_transient};
-use rhapsody_procedures::{View, records};
+use crate::commands::test_clusters::{WEB, cluster, edited, set_transient};
 use rhapsody_scheduler::config::Agent;
-
-#[allow(dead_code)]
-#[path = "../../../../../../cluster-core/procedures/src/tests/clusters.rs"]
-mod clusters;
 
 const HOUR_MS: i64 = 3_600_000;
 

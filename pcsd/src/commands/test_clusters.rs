@@ -1,0 +1,8 @@
+//! The simulated clusters of the procedures' tests.
+
+#[allow(dead_code)]
+#[path = "../../../cluster-core/procedures/src/tests/clusters.rs"]
+mod clusters;
+
+pub use clusters::*;
+use rhapsody_procedures::{View, records};
