@@ -24,6 +24,8 @@ pub const REASON: &str = "it was away while a primary could take writes, and ano
 pub struct History {
     /// The promotion whose primary has served without the replica, unless the replica has attached to it since.
     pub missed: Option<String>,
+    /// The latest promotion that the replica has run under, or was the first to be seen.
+    pub present_at: Option<String>,
     /// It stays set, since replication never fills a gap.
     pub has_gap: bool,
 }
@@ -35,9 +37,14 @@ impl History {
         let missed = match (has_primary, is_running) {
             (true, true) => None,
             (true, false) => Some(promotion.to_owned()),
+            // A primary that has failed between two observations may have taken writes all the same.
+            (false, false) if self.present_at.as_ref().is_some_and(|last| last != promotion) => {
+                Some(promotion.to_owned())
+            }
             (false, _) => self.missed.clone().filter(|missed| missed == promotion),
         };
-        History { missed, has_gap: self.has_gap || self.gets_gap(promotion) }
+        let present_at = self.present_at.clone().filter(|_| !is_running).or(Some(promotion.to_owned()));
+        History { missed, present_at, has_gap: self.has_gap || self.gets_gap(promotion) }
     }
 
     fn gets_gap(&self, promotion: &str) -> bool {
@@ -47,18 +54,24 @@ impl History {
     fn read(cib: &Cib, id: &str, node: &str) -> History {
         History {
             missed: records::get(cib, node, &missed_attribute(id)).map(str::to_owned),
+            present_at: records::get(cib, node, &present_attribute(id)).map(str::to_owned),
             has_gap: records::is_on(cib, node, &gap_attribute(id)),
         }
     }
 
     fn write(&self, cib: &mut Cib, id: &str, node: &str) {
         records::set(cib, node, &missed_attribute(id), self.missed.as_deref().unwrap_or_default());
+        records::set(cib, node, &present_attribute(id), self.present_at.as_deref().unwrap_or_default());
         records::set(cib, node, &gap_attribute(id), if self.has_gap { "true" } else { "" });
     }
 }
 
 fn missed_attribute(id: &str) -> String {
     format!("rhapsody-missed-{id}")
+}
+
+fn present_attribute(id: &str) -> String {
+    format!("rhapsody-present-{id}")
 }
 
 fn gap_attribute(id: &str) -> String {
@@ -124,7 +137,10 @@ pub fn update(view: &View) -> Option<Cib> {
         let has_primary = instances.iter().any(|instance| instance.promoted);
         for node in view.members() {
             let old = History::read(&view.cib, id, node);
-            let new = old.after(promotion, has_primary, instances.iter().any(|it| it.node == node));
+            // The node that is promoted is its own primary, also while it does not count as running.
+            let is_promoted = !has_primary && promotion.split('|').next() == Some(node);
+            let new =
+                old.after(promotion, has_primary, is_promoted || instances.iter().any(|it| it.node == node));
             if new == old {
                 continue;
             }

@@ -20,12 +20,12 @@ fn a_gap_needs_a_primary_without_the_replica_and_then_another_promotion() {
         ("a reboot of the replica, and then a switchover", "1Pr 1P 1Pr 1r 2Pr"),
         ("a drain of the primary, its return, and the way back", "1Pr 1r 1 2 2P 2Pr 2r 3Pr"),
         ("a stop of all instances", "1Pr 1r 1 1r 2Pr"),
-        ("a promotion that fails while the replica is away", "1Pr 1 2 3P 3Pr"),
     ] {
         assert!(!has_gap(observations), "{what}");
     }
     for (what, observations) in [
         ("a restart of the new primary during a drain", "1Pr 1 2P 2 3P 3Pr"),
+        ("a primary that fails before it is seen", "1Pr 1 2 3P 3Pr"),
         ("a switchover during a standby", "1Pr 1P 2P 2Pr"),
         ("a return between two primaries", "1P 1 1r 2Pr"),
         ("a return that is seen only after the next promotion", "1P 2Pr"),

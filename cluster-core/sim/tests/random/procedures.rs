@@ -103,6 +103,12 @@ fn a_seed_gives_one_run() {
     }
 }
 
+/// The new primary crashes before any pcsd has seen it, and its old one returns with a gap.
+#[test]
+fn a_primary_that_is_never_seen_leaves_a_known_gap() {
+    assert_eq!(run_with_database(26, None, false).0.violations, [""; 0]);
+}
+
 #[cfg(debug_assertions)]
 #[test]
 fn an_undo_after_a_promotion_is_noticed() {
