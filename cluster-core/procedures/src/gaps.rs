@@ -4,6 +4,10 @@
 //! writes then reaches the same position as a complete one, so only the history tells them apart. The history is in
 //! permanent node attributes, because it must outlive a reboot and a stop of the cluster.
 
+mod recorder;
+
+pub use recorder::Recorder;
+
 use crate::{View, records};
 use rhapsody_cib::{Cib, Element, nvpair};
 use rhapsody_readiness::{acknowledged, marks};
@@ -123,8 +127,21 @@ fn tracked(view: &View) -> BTreeSet<&str> {
         .collect()
 }
 
-/// Returns the CIB with what this view adds to the histories, or `None` if it adds nothing.
-pub fn update(view: &View) -> Option<Cib> {
+/// Whether the instance on this node has failed at about the same time as another one. A monitor finds a crash late, so
+/// the replica may have been down at the promotion that the other failure has caused.
+fn has_failed_with_another(view: &View, id: &str, node: &str) -> bool {
+    let (own, others): (Vec<_>, Vec<_>) = view
+        .failures()
+        .into_iter()
+        .filter(|failure| failure.id == id)
+        .partition(|failure| failure.node == node);
+    let window_s = view.reattach_time().as_secs() / 2;
+    own.iter().any(|own| others.iter().any(|other| own.time.abs_diff(other.time) <= window_s))
+}
+
+/// Returns the CIB with what this view adds to the histories, or `None` if it adds nothing. `has_attached` takes a
+/// primitive and a node, and tells whether that replica is known to follow its primary since its return.
+pub(crate) fn update(view: &View, has_attached: impl Fn(&str, &str) -> bool) -> Option<Cib> {
     // A change during a split could later replace the configuration of the side that wins.
     let is_unclean = |node: &str| view.node(node).is_some_and(|state| state.is_unclean());
     if !view.cluster.observed.quorate || view.members().any(is_unclean) {
@@ -137,10 +154,16 @@ pub fn update(view: &View) -> Option<Cib> {
         let has_primary = instances.iter().any(|instance| instance.promoted);
         for node in view.members() {
             let old = History::read(&view.cib, id, node);
-            // The node that is promoted is its own primary, also while it does not count as running.
-            let is_promoted = !has_primary && promotion.split('|').next() == Some(node);
-            let new =
-                old.after(promotion, has_primary, is_promoted || instances.iter().any(|it| it.node == node));
+            let is_host = promotion.split('|').next() == Some(node);
+            let is_present = match instances.iter().find(|instance| instance.node == node) {
+                Some(instance) => {
+                    instance.promoted || !has_primary || old.missed.is_none() || has_attached(id, node)
+                }
+                // The node that is promoted is its own primary, also while it does not count as running.
+                None => is_host && !has_primary,
+            };
+            let mut new = old.after(promotion, has_primary, is_present);
+            new.has_gap |= !is_host && has_failed_with_another(view, id, node);
             if new == old {
                 continue;
             }

@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// How often, and at which interval, a comparison looks whether the return of its replica has been recorded.
-const RETURN_POLLS: usize = 8;
+const RETURN_POLLS: usize = 12;
 const RETURN_POLL: Duration = Duration::from_millis(250);
 
 /// Whether a replica has its primary's data.

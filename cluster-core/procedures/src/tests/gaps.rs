@@ -51,8 +51,8 @@ fn standby(value: &str) -> impl FnOnce(&mut Cib) {
 /// The cluster after it has reacted to an edit, and the histories have been updated.
 fn recorded(view: &View, edit: impl FnOnce(&mut Cib)) -> View {
     let view = settled(view, edit);
-    let view = gaps::update(&view).map_or(view, |cib| View::new(cib, NOW));
-    assert!(gaps::update(&view).is_none(), "one update is enough");
+    let view = gaps::update(&view, |_, _| true).map_or(view, |cib| View::new(cib, NOW));
+    assert!(gaps::update(&view, |_, _| true).is_none(), "one update is enough");
     view
 }
 
@@ -112,5 +112,24 @@ fn nothing_is_recorded_until_a_lost_node_is_fenced() {
         }
     });
     assert!(lost.node("n2").unwrap().is_unclean());
-    assert!(gaps::update(&lost).is_none());
+    assert!(gaps::update(&lost, |_, _| true).is_none());
+}
+
+#[test]
+fn a_replica_stays_away_until_it_is_known_to_have_attached() {
+    let back = settled(&recorded(&mysql(""), standby("on")), standby(""));
+    assert!(gaps::update(&back, |_, _| false).is_none() && gaps::is_away(&back.cib, "db", "n2"));
+}
+
+#[test]
+fn a_replica_that_fails_together_with_its_primary_may_have_a_gap() {
+    for (time, is_possible) in [("104", true), ("500", false)] {
+        let view = recorded(&mysql(""), |cib| {
+            for (node, time) in [("n1", "100"), ("n2", time)] {
+                set_transient(cib, node, "fail-count-db#monitor_5000", "1");
+                set_transient(cib, node, "last-failure-db#monitor_5000", time);
+            }
+        });
+        assert_eq!(["n1", "n2"].map(|node| gaps::is_possible(&view.cib, "db", node)), [false, is_possible]);
+    }
 }

@@ -128,14 +128,14 @@ impl Pcsd {
 
     /// Keeps the history of the replicas, as pcsd does for the agent `mysql`.
     pub async fn record_gaps(self) {
-        let mut seen = None;
+        let (mut seen, mut recorder) = (None, gaps::Recorder::default());
         loop {
             self.pause(TICK / 2).await;
             let version = with(|site| site.world.machines[self.m].node().map(|node| node.cib_key()));
-            if std::mem::replace(&mut seen, version) != version
+            if (std::mem::replace(&mut seen, version) != version || recorder.is_waiting())
                 && let Some(view) =
                     with(|site| site.view(self.m)).filter(|view| view.is_online(&node_name(self.m)))
-                && let Some(new) = gaps::update(&view)
+                && let Ok(Some(new)) = recorder.look(&self, view.clone()).await
                 && !matches!(submit(self.m, &view.cib, &new).await, Some(Response::Applied { .. }))
             {
                 seen = None;

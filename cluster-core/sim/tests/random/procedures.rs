@@ -103,10 +103,12 @@ fn a_seed_gives_one_run() {
     }
 }
 
-/// The new primary crashes before any pcsd has seen it, and its old one returns with a gap.
+/// A primary crashes before any pcsd has seen it, or just before a replica returns.
 #[test]
-fn a_primary_that_is_never_seen_leaves_a_known_gap() {
-    assert_eq!(run_with_database(26, None, false).0.violations, [""; 0]);
+fn a_crash_that_is_found_late_leaves_a_known_gap() {
+    for seed in [26, 1096] {
+        assert_eq!(run_with_database(seed, None, false).0.violations, [""; 0]);
+    }
 }
 
 #[cfg(debug_assertions)]

@@ -4,7 +4,6 @@
 
 use crate::app::App;
 use crate::commands::readiness::planned;
-use crate::commands::resource::simulate;
 use crate::commands::rolling::{background_ctx, own_name};
 use crate::commands::{Ctx, Done, cib};
 use rhapsody_procedures::gaps;
@@ -22,6 +21,7 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 /// Runs for as long as pcsd does.
 pub async fn run(app: Arc<App>) {
     let (mut seen, mut has_promotions) = (None, false);
+    let mut recorder = gaps::Recorder::default();
     loop {
         tokio::time::sleep(if has_promotions { TICK } else { IDLE_TICK }).await;
         let Ok(version) = app.engine().version().await else { continue };
@@ -29,7 +29,7 @@ pub async fn run(app: Arc<App>) {
         let is_same = seen.zip(version).is_some_and(|(old, new): (rhapsody_engine::VersionKey, _)| {
             if has_promotions { old == new } else { (old.0, old.1) == (new.0, new.1) }
         });
-        if is_same {
+        if is_same && !(has_promotions && recorder.is_waiting()) {
             continue;
         }
         let ctx = background_ctx(&app);
@@ -37,20 +37,19 @@ pub async fn run(app: Arc<App>) {
         // Search the text first, to avoid parsing other CIBs. The agent `redis` has a property of the same name.
         has_promotions =
             snapshot.cib.contains(gaps::PROMOTION_SUFFIX) && snapshot.cib.contains("mysql_replication");
-        if !has_promotions || record(&ctx).await.is_ok() {
+        if !has_promotions || record(&ctx, &mut recorder).await.is_ok() {
             seen = version;
         }
     }
 }
 
-async fn record(ctx: &Ctx) -> Done {
+async fn record(ctx: &Ctx, recorder: &mut gaps::Recorder) -> Done {
     let view = ctx.view().await?;
     // Until it is online, this node may have an old configuration.
     if !view.is_online(&own_name(&ctx.app).await) {
         return Ok(());
     }
-    let observed = view.clone();
-    let Some(new) = simulate(ctx, move || Ok(gaps::update(&observed))).await? else { return Ok(()) };
+    let Some(new) = recorder.look(ctx, view.clone()).await? else { return Ok(()) };
     let has_gap = view.instances().any(|instance| gaps::is_possible(&new, instance.id, instance.node));
     // If another change comes first, the next tick sees a new version.
     let is_applied = ctx.apply(&view.cib, new, true).await;
