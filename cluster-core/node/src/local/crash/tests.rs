@@ -241,8 +241,9 @@ fn is_restarting(single: &SingleNode) -> bool {
     single.node.cib().to_xml().contains(&format!("{RESTARTING}a"))
 }
 
+/// The transitions of these tests do not make a failed start fatal, so it counts once.
 fn has_failed_start(single: &SingleNode) -> bool {
-    single.node.own_attribute("fail-count-a#start_0") == Some("INFINITY")
+    single.node.own_attribute("fail-count-a#start_0") == Some("1")
 }
 
 #[test]
