@@ -1,7 +1,8 @@
 //! The temporary location constraints with which planned work moves a service, or keeps a promoted role where it is.
 //!
 //! They only prefer nodes, so none keeps a service down or delays a failover. Each also requires a transient attribute
-//! on its node. A restored configuration does not bring that back, and a node that leaves the cluster loses it.
+//! on its node. A restored configuration does not bring that back, and a node that leaves the cluster loses it. Only the
+//! hold of a failed rehearsal needs none.
 
 use super::view::{Placement, View, promotion_score_attribute};
 use crate::{Ctx, transient};
@@ -30,7 +31,7 @@ pub struct Terms<'a> {
     pub work: &'a str,
     /// The embedded engine removes the constraints if this node is lost. The default is the node that each prefers.
     pub owner: Option<&'a str>,
-    /// When the work began, which identifies it. A prediction leaves it out, so that it needs no attribute.
+    /// When the work began, which identifies it. Without it, the constraints need no attribute.
     pub began: Option<i64>,
     pub until: Option<i64>,
 }

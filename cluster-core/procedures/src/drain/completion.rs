@@ -9,7 +9,9 @@ use crate::view::View;
 use crate::{Ctx, Done, Stop};
 use crate::{comma_list, update_cib};
 use rhapsody_api::messages;
-use rhapsody_cib::Cib;
+use rhapsody_cib::{Cib, Score};
+use rhapsody_scheduler::Cluster;
+use rhapsody_scheduler::config::Task;
 use std::time::Duration;
 
 /// How long a drain that is rolled back waits for the services to return.
@@ -33,8 +35,28 @@ pub fn progress(view: &View, node: &str) -> Progress {
         let failures = view.failures().into_iter().filter(|failure| down.contains(&failure.id));
         let causes: String =
             failures.map(|failure| format!("; {}", view.describe_failure(&failure))).collect();
-        Progress::Stuck(format!("{} did not start elsewhere{causes}", comma_list(down)))
+        let is_final = down.iter().any(|id| fails_again(view, id, record.reason.since));
+        let reason = format!("{} did not start elsewhere{causes}", comma_list(down));
+        if is_final { Progress::Failed(reason) } else { Progress::Stuck(reason) }
     }
+}
+
+/// Whether a promotion or a start has failed twice on a node, and the next one is not running. The cluster may repeat those
+/// without end, and is then never idle.
+fn fails_again(view: &View, id: &str, since: i64) -> bool {
+    let Cluster { config, observed, .. } = &view.cluster;
+    let is_trying = view.services().filter(|&primitive| config[primitive].name == id).any(|primitive| {
+        observed[primitive].pending.is_some_and(|pending| matches!(pending.task, Task::Promote | Task::Start))
+    });
+    let has_failed_twice = |node: &str, task: &str| {
+        let number =
+            |prefix: &str| view.attribute(node, &format!("{prefix}-{id}#{task}_0"))?.parse::<i64>().ok();
+        // A fatal failure has the count INFINITY, and the next node gets its try.
+        number("fail-count").is_some_and(|count| (2..Score::INFINITY.0.into()).contains(&count))
+            && number("last-failure").is_some_and(|time| time >= since)
+    };
+    !is_trying
+        && view.members().any(|node| has_failed_twice(node, "promote") || has_failed_twice(node, "start"))
 }
 
 /// Why a drain has not succeeded.

@@ -19,6 +19,8 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 const AFTER_FAILURE: &str = "no role is moved back after a failure";
+/// Stands for the node in the id of a hold, which the loss of no node removes.
+const NO_OWNER: &str = "its-user";
 /// The agent whose comparison proves that two copies are equal.
 const DRBD: &str = "drbd";
 
@@ -107,16 +109,18 @@ impl Mover<'_> {
         if holds.is_empty() {
             return self.end().await;
         }
-        self.activate(&holds).await;
         let store = |cib: &mut Cib| {
             remove_rehearsal(cib);
             let mut record = self.record.clone();
-            let terms = Terms { work: OF_REHEARSAL, began: Some(record.reason.since), ..Terms::default() };
+            // It has no time limit, attribute or owning node, because it must outlast a stop of the cluster.
+            let terms = Terms { work: OF_REHEARSAL, owner: Some(NO_OWNER), ..Terms::default() };
             record.constraints = preferences::add(cib, &holds, &terms);
             (record.reason.until, record.held) = (None, Some(cause.to_owned()));
             records::write(cib, &self.here, REHEARSAL, &record);
         };
-        self.update_as_owner(store).await
+        self.update_as_owner(store).await?;
+        preferences::deactivate(self.ctx, self.record.reason.since).await;
+        Ok(())
     }
 
     /// Whether each former primary has become a replica whose disks DRBD calls up to date. No consent replaces that.
@@ -222,7 +226,5 @@ pub async fn end(ctx: &Ctx, request: RehearsalEnd) -> Done {
         }
         Ok(())
     };
-    update_cib(ctx, edit).await?;
-    preferences::deactivate(ctx, record.reason.since).await;
-    Ok(())
+    update_cib(ctx, edit).await
 }

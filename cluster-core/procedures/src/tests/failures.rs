@@ -3,6 +3,7 @@
 use super::clusters::*;
 use super::{UNFORCED, drained};
 use crate::drain::{self, undo};
+use crate::follow::Progress;
 use crate::gate::Watch;
 use crate::preferences;
 use crate::records::{self, STANDBY_REASON};
@@ -43,6 +44,15 @@ fn a_drain_whose_promotions_have_all_failed_is_undone() {
     assert_eq!(obstacle(&unpromoted), None);
     assert!(obstacle(&failed(&out, &["n2"], "promote_0")).is_some(), "n3 has been promoted");
     assert!(obstacle(&failed(&unpromoted, &["n2"], "monitor_5000")).is_some(), "one may have succeeded");
+}
+
+#[test]
+fn a_promotion_that_fails_twice_ends_the_wait() {
+    let out = failed(&drained(&cluster(DB, ""), "n1", UNFORCED), &["n2", "n3"], "promote_0");
+    let after = |count| {
+        drain::progress(&edited(&out, |cib| set_transient(cib, "n2", "fail-count-db#promote_0", count)), "n1")
+    };
+    assert!(matches!([after("1"), after("2")], [Progress::Stuck(_), Progress::Failed(_)]));
 }
 
 #[test]
