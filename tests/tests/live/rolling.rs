@@ -81,7 +81,8 @@ fn no_role_is_moved_back_after_a_failure() {
     c.ok("n1", "rhapsody node return n1 && rhapsody resource cleanup && rhapsody status wait 60");
 
     c.ok("n1", "rhapsody constraint location add home db-clone n2 1000");
-    c.refused("n1", &format!("({crash}) & rhapsody cluster rehearse --yes"), &["cluster rehearse --end"]);
+    let report = c.ok("n1", &format!("({crash}) & rhapsody cluster rehearse --yes; test $? = 2"));
+    assert!(report.contains("cluster rehearse --end"), "{report}");
     c.shows("n1", "rhapsody status", &["A failed rehearsal", "Promoted: [ n1 ]"]);
     c.ok("n1", "rhapsody cluster stop --all && rhapsody cluster start --all --wait=60");
     c.shows("n1", "rhapsody status", &["A failed rehearsal", "Promoted: [ n1 ]"]);
