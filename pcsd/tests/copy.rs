@@ -343,3 +343,22 @@ async fn a_file_does_not_leave_the_protection_of_its_directory() {
     cluster.succeeds(FILE, json!({"to": ["n2"]})).await;
     cluster.succeeds(DIRECTORY, json!({})).await;
 }
+
+#[tokio::test]
+async fn an_undo_opens_no_directory_of_the_source_and_breaks_no_copied_link() {
+    let cluster = Cluster::start().await;
+    for (n, mode) in [(0, 0o700), (1, 0o755), (2, 0o755)] {
+        fs::set_permissions(cluster.at(n, DIRECTORY), fs::Permissions::from_mode(mode)).unwrap();
+    }
+    cluster.succeeds(DIRECTORY, json!({})).await;
+    cluster.succeeds(DIRECTORY, undo()).await;
+    assert_eq!([0, 1].map(|n| mode(&cluster.at(n, DIRECTORY))), [0o700, 0o755]);
+
+    cluster.write(0, "/etc/second", "two", 2);
+    symlink("second", cluster.at(0, "/etc/current")).unwrap();
+    for path in ["/etc/second", "/etc/current"] {
+        cluster.succeeds(path, json!({})).await;
+    }
+    cluster.fails("/etc/second", undo(), "/etc/current leads to /etc/second").await;
+    assert_eq!(cluster.read("/etc/current"), ["two"; 3]);
+}

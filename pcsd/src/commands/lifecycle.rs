@@ -97,6 +97,7 @@ pub async fn start(ctx: &Ctx, params: Where) -> Done {
 }
 
 async fn start_locally(ctx: &Ctx, wait: Wait) -> Done {
+    super::join::warn_of_interruption(ctx);
     crate::address_warnings::own_missing(&ctx.app).into_iter().for_each(|message| ctx.warning(message));
     ctx.info(messages::cluster_start_started(&[]));
     let started = tokio::select! {

@@ -50,6 +50,9 @@ impl Plan {
             let originals = listings[source].found.iter().filter(|(_, it)| is_link(&it.version.content));
             links.extend(originals.map(|(path, _)| (path.clone(), request.paths.contains(path))));
         }
+        if request.undo {
+            links.extend(self.staying_copies(request).map(|path| (path.clone(), false)));
+        }
         let changes = self.work.values().flat_map(|work| &work.changes);
         links.extend(changes.filter(|it| is_link(&it.to.content)).map(|it| (it.path.clone(), !request.undo)));
         let asked = self.work.iter().filter(|(node, _)| !links.is_empty() && !listings[*node].is_superficial);
@@ -58,6 +61,13 @@ impl Plan {
             (node.clone(), LinkQuery { links: links.clone(), changes, roots: request.paths.clone() })
         });
         queries.collect()
+    }
+
+    /// The paths that were copied with those of an undo or later, and stay. A link among them may need what the undo removes.
+    fn staying_copies<'a>(&'a self, request: &'a CopyFiles) -> impl Iterator<Item = &'a String> {
+        let undone = self.pending.0.values().map(|note| note.copy).min().unwrap_or_default();
+        let later = self.known.0.iter().filter(move |(_, note)| !note.is_undone && note.copy >= undone);
+        later.map(|(path, _)| path).filter(|path| !request.paths.iter().any(|root| is_within(path, root)))
     }
 
     pub(super) fn object_to_links(
@@ -86,6 +96,10 @@ impl Plan {
                     wrong.push((node, link, format!("leads to {end}, which would {state}")));
                 } else if is_missing && is_changed && route.works_now {
                     self.object(node, link, &format!("would lead to {end}, which is missing"), true);
+                } else if is_missing && route.works_now && request.undo {
+                    let reason =
+                        format!("leads to {end}, which would be missing; name that link in the undo too");
+                    self.object(node, link, &reason, true);
                 }
             }
         }

@@ -263,7 +263,8 @@ impl Plan {
                 None => *node == previous.source || found(listing, path).version.is_like(&previous.version),
             };
             if let Some(listing) = listings.get(&previous.source)
-                && previous.version.content != Content::Absent
+                // The mode of a directory protects the files that the source keeps in it.
+                && !matches!(previous.version.content, Content::Absent | Content::Directory)
                 && listings.iter().all(has_it)
                 && !replaced.iter().any(|(node, at, _)| **node == previous.source && at == path)
                 && !found(listing, path).version.is_like(&previous.version)

@@ -11,7 +11,7 @@ mod store;
 pub mod tokens;
 
 pub use init::run as init;
-pub use newcomer::{is_joining, run as join};
+pub use newcomer::{is_joining, run as join, warn_of_interruption};
 
 use super::{Ctx, Done};
 use crate::host_info;
