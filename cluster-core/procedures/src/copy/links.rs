@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 
 /// Asks a node to follow links as if it had made its changes.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[non_exhaustive]
 pub struct LinkQuery {
     /// Each link, and whether the entries of a directory behind it count.
     pub links: BTreeMap<String, bool>,
@@ -19,6 +20,7 @@ pub struct LinkQuery {
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[non_exhaustive]
 pub struct Route {
     /// Each path on the way, with what it has. A directory whose entries count has their digest, like a file.
     pub steps: Vec<(String, Content)>,
@@ -30,6 +32,10 @@ pub struct Route {
 pub type Routes = BTreeMap<String, Route>;
 
 impl Route {
+    pub fn new(steps: Vec<(String, Content)>, works_now: bool) -> Route {
+        Route { steps, works_now }
+    }
+
     pub fn end(&self) -> &Content {
         self.steps.last().map_or(&Content::Absent, |(_, content)| content)
     }

@@ -26,7 +26,7 @@ pub fn follow(tree: &Tree, query: &LinkQuery) -> Result<Routes, String> {
         }
         let now = resolve(tree, link, &BTreeMap::new())?;
         let works_now = now.is_none_or(|steps| steps.last().is_some_and(|(_, end)| *end != Content::Absent));
-        routes.insert(link.clone(), Route { steps, works_now });
+        routes.insert(link.clone(), Route::new(steps, works_now));
     }
     Ok(routes)
 }

@@ -47,8 +47,9 @@ pub async fn create(ctx: &Ctx, request: CreateJoinToken) -> Done<CreatedJoinToke
     runner::nodes::query(ctx, &others, skip_offline).await?;
 
     let secret = random_hex().map_err(|error| ctx.stop(messages::unable_to_make_key("join token", error)))?;
-    let token = describe_member(ctx, &conf::read(ctx)?, &name, !replaces && node.addrs.is_none()).await?;
-    let text = Token { secret: secret[..SECRET_DIGITS].to_owned(), ..token }.text();
+    let mut token = describe_member(ctx, &conf::read(ctx)?, &name, !replaces && node.addrs.is_none()).await?;
+    token.secret = secret[..SECRET_DIGITS].to_owned();
+    let text = token.text();
     let text = text.ok_or_else(|| ctx.stop(messages::internal_error()))?;
     let grant = Grant {
         sha256: store::hash(&text),
@@ -94,7 +95,10 @@ async fn describe_member(ctx: &Ctx, conf: &Conf, node: &str, needs_links: bool) 
         return Err(ctx.stop(messages::join_refused(reason)));
     }
     let links = links.into_iter().flatten().filter(|_| needs_links).collect();
-    Ok(Token { node: node.to_owned(), member, links, pin: ctx.app.tls.fingerprint(), secret: String::new() })
+    let mut token = Token::default();
+    (token.node, token.member, token.links) = (node.to_owned(), member, links);
+    token.pin = ctx.app.tls.fingerprint();
+    Ok(token)
 }
 
 fn shown(grant: &Grant) -> JoinToken {
