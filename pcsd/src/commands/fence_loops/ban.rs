@@ -44,7 +44,7 @@ pub fn target(stop: &FailedStop, view: &View, history: &[FenceEvent]) -> Option<
     let primitive = tree::find(cib, &stop.resource).filter(|found| !tree::is_stonith(cib, *found))?;
     let top = tree::top(cib, primitive);
     let members: Vec<String> = tree::primitives_in(cib, top).into_iter().map(|e| tree::id(cib, e)).collect();
-    // The node is back already. Its next fencing, if there is one, is judged anew.
+    // The node is back already. Its next fencing, if there is one, is judged again.
     if members.iter().any(|id| view.is_active_on(id, &stop.node)) {
         return None;
     }
