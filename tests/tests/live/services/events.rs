@@ -111,7 +111,8 @@ fn a_check_costs_one_restart_and_one_move(engine: &str) {
         rhapsody(&c, "status wait 120");
     };
     reset(&c);
-    let budget_s = ["restart checked", "move checked n1"]
+    // The move comes first, because a restart can change the node.
+    let budget_s = ["move checked n1", "restart checked"]
         .map(|words| observe(&c, 0, &|| drop(rhapsody(&c, &format!("resource {words}"))))[1])
         .iter()
         .sum::<f64>();

@@ -7,7 +7,8 @@ use std::time::Duration;
 /// The file on disk says that the store is open, and the one in /run that it runs. With only the first, it has crashed.
 const STORE: &str = r#"#!/bin/sh
 case $1 in
-meta-data) exec echo '<resource-agent name="store"><version>1.0</version><parameters/><actions/></resource-agent>' ;;
+meta-data) exec echo '<resource-agent name="store"><version>1.0</version><parameters/>
+  <actions><action name="monitor" timeout="20s"/></actions></resource-agent>' ;;
 validate-all) exit 0 ;;
 esac
 [ ! -e /srv/open ] || [ -e /run/store ] || { echo 'ocf-exit-reason:it has crashed' >&2; exit 1; }
