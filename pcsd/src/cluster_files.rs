@@ -51,6 +51,7 @@ pub async fn remove_all(app: &App) -> anyhow::Result<()> {
     crate::mirror::cib::remove(&app.paths)?;
     files::remove(&seen::path(&app.paths)).context("cannot remove the state of planned work")?;
     app.readiness.runs.erase(&app.paths).context("cannot remove the record of the services' runs")?;
+    app.readiness.fencings.erase(&app.paths).context("cannot remove the record of the takeovers")?;
     for path in [app.paths.corosync_conf(), app.paths.corosync_authkey(), app.paths.pacemaker_authkey()] {
         files::remove(&path).with_context(|| format!("cannot remove {}", path.display()))?;
     }

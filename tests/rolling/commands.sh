@@ -108,16 +108,16 @@ test_rehearsal() {
   refused 'n1 -> n3 .* FAILED: the start of web failed on n3 \(the licence is missing\)' \
     n1 rhapsody cluster rehearse --yes
   { runs_on web n1 && is_clean n1; } || fail "the placement was not restored"
-  expect 'web.*: proved on n2 on 20' n3 rhapsody cluster check
+  expect 'start of web failed on n3' n3 rhapsody cluster check
   refused '"result": "incomplete"' n1 rhapsody cluster rehearse web --yes --output-format json
 
   ok n1 rm $shared/fail-web-start-n3
   ok n1 rhapsody resource cleanup
   ok n2 rhapsody cluster rehearse --yes
-  expect 'web: proved on n3' n1 rhapsody cluster check
+  expect 'web.*: last ran on n3 on 20' n1 rhapsody cluster check
   ! grep -q 'whether .*web.* can start' "$work/out" || fail "web is still unknown"
-  ok n3 touch /var/lib/dpkg/status
-  ! says 'proved on n3' n1 rhapsody cluster check || fail "the proof has outlived a change of n3"
+  ok n3 touch /var/lib/dpkg/info/bash.list
+  expect 'last ran on n3 .*1 package since' n1 rhapsody cluster check
   ok n1 rhapsody config export
   never_fenced
 }

@@ -3,7 +3,7 @@
 
 packages=(resource-agents resource-agents-paf kmod psmisc curl openssl locales libcap2-bin nginx-light apache2 haproxy
   php8.2-fpm gunicorn python3-redis python3-pymysql openjdk-17-jdk-headless libcommons-lang3-java postgresql-15
-  pgbouncer ssl-cert mariadb-server redis-server openssh-server openssh-client podman crun busybox-static)
+  pgbouncer ssl-cert mariadb-server redis-server openssh-server openssh-client podman crun busybox-static logrotate)
 address=10.77.0.100
 pg=/usr/lib/postgresql/15/bin
 

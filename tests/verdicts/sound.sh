@@ -80,3 +80,17 @@ sound_newer_jdk() {
   start shop
   script n2 'mv /opt/jdk-17.0.1 /opt/jdk-17.0.2; ln -sfn jdk-17.0.2 /opt/jdk'
 }
+
+sound_generated_settings() {
+  application 'open("/etc/shop.conf").read()' pass "ExecStartPre=+/bin/sh -c 'date >/etc/shop.conf'"
+  start shop
+}
+
+sound_tested() {
+  nginx
+  start web
+  rehearse site
+  follow_advice
+  grep -q '^Ready .* worked when they were last tried' "$work/check" || fail "something is left untested"
+  rhapsody resource move site n1
+}

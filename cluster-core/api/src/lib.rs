@@ -16,6 +16,8 @@ pub mod messages;
 pub mod readiness;
 pub mod report;
 pub mod task;
+#[doc(hidden)]
+pub mod tested;
 
 pub use code::Class;
 pub use report::{Message, Report, Severity};

@@ -88,6 +88,21 @@ impl Paths {
     }
 }
 
+/// What `cluster check` knows of the past.
+impl Paths {
+    /// The last run of each service on this node.
+    #[doc(hidden)]
+    pub fn service_runs(&self) -> PathBuf {
+        self.pcsd("service-runs.json")
+    }
+
+    /// The last tested fencing of each node, and the last takeover of each service.
+    #[doc(hidden)]
+    pub fn takeovers(&self) -> PathBuf {
+        self.pcsd("takeovers.json")
+    }
+}
+
 /// The quorum device: the files of its client on a node, and those of the witness.
 impl Paths {
     /// The certificates of corosync-qdevice.

@@ -50,6 +50,8 @@ pub use returning::store_consent as store_consent_to_return;
 pub use returning::{START_STATE, command as return_node};
 pub use rhapsody_ops::{Claim, Stop};
 pub use runner::{Ctx, Done, Runner};
+#[doc(hidden)]
+pub use view::Failure;
 pub use view::{Instance, View};
 pub use watch::{TICK, Watch};
 

@@ -311,8 +311,8 @@ fn a_proof_replaces_an_inconclusive_probe() {
         rhapsody_readiness::text::report(&rhapsody_readiness::check(&view.cib, &site, Scope::All)).join("\n")
     };
     let [proved, other] = [Some(("web".to_owned(), Ok(1_800_000_000))), None].map(report);
-    assert!(proved.contains("web: proved on n2 on 2027-01-1") && !proved.contains("it hangs"), "{proved}");
-    assert!(!other.contains("proved on") && other.contains("it hangs"), "{other}");
+    assert!(proved.contains("web starts on n2") && !proved.contains("it hangs"), "{proved}");
+    assert!(other.contains("it hangs"), "{other}");
 }
 
 #[test]

@@ -203,6 +203,15 @@ impl View {
         changes.map(|record| record.time).max().unwrap_or(0)
     }
 
+    /// When the primitive was last stopped on the node, in seconds since 1970.
+    #[doc(hidden)]
+    pub fn stopped_at(&self, id: &str, node: &str) -> Option<i64> {
+        let Cluster { config, observed, .. } = &self.cluster;
+        let histories = observed[config.resource_or_instance(id)?].histories.iter();
+        let records = histories.filter(|it| config[it.node].name == node).flat_map(|it| observed.records(it));
+        records.filter(|record| record.task == Task::Stop).map(|record| record.time).max()
+    }
+
     /// The promotion score on a node, or 0. An attribute with the instance number precedes one without.
     fn promotion_score(&self, primitive: ResourceIdx, node: &NodeState) -> i32 {
         let resource = &self.cluster.config[primitive];

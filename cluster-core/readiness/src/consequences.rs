@@ -67,9 +67,6 @@ fn simulate_once(
     add_losses_and_placement(&mut failure, before, &after);
     add_recoveries(&mut failure, base, &state.events, &after);
     add_doubted_survivors(&mut failure, base);
-    if !broken.nodes.is_empty() {
-        failure.notes.extend(proofs::notes(base, &failure.recoveries));
-    }
     add_failed_start_notes(&mut failure, base, &state.events);
     if failure.lost.is_empty() {
         failure.notes.extend(state.events.causes.iter().map(text::cause));

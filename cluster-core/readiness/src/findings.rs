@@ -47,6 +47,7 @@ pub fn all(base: &Baseline) -> Vec<Finding> {
         replication::findings(base),
         addresses::findings(base),
         crate::checks::findings(&base.cib, base.site.now),
+        crate::tested::findings(base),
         alerts::findings(&base.cib),
         base.durations.findings.clone(),
     ];

@@ -91,6 +91,12 @@ impl Layout {
         self.active.get(service).is_some_and(|nodes| nodes.iter().any(|active| active == node))
     }
 
+    /// Whether the service has a primary, and so replicates its data.
+    #[doc(hidden)]
+    pub fn has_primary(&self, service: &str) -> bool {
+        self.promoted.contains_key(service)
+    }
+
     /// Whether an unpromoted instance runs on the node, while another one is promoted.
     pub fn is_replica_on(&self, service: &str, node: &str) -> bool {
         self.runs_on(service, node) && self.promoted.get(service).is_some_and(|nodes| !nodes.contains(node))

@@ -40,10 +40,13 @@ mod settle;
 mod site;
 mod start_order;
 mod state;
+#[doc(hidden)]
+pub mod tested;
 pub mod text;
 mod validation;
 mod verdict;
 mod watchdogs;
+mod wholes;
 
 pub use agents::has_process;
 pub use candidates::{Candidate, candidates, discoverable};
@@ -77,6 +80,13 @@ pub fn check(cib: &Cib, site: &Site, scope: Scope) -> Readiness {
     check_baseline(&Baseline::new(cib, site), scope)
 }
 
+/// Like [`check`], with the dated facts.
+#[doc(hidden)]
+pub fn check_with_facts(cib: &Cib, site: &Site, scope: Scope) -> tested::Checked {
+    let base = Baseline::new(cib, site);
+    tested::add(&base, check_baseline(&base, scope), true)
+}
+
 fn check_baseline(base: &Baseline, scope: Scope) -> Readiness {
     let mut predictor = Predictor::new(base);
     let faults = fault::infrastructure_faults(base).into_iter();
@@ -99,10 +109,24 @@ fn check_baseline(base: &Baseline, scope: Scope) -> Readiness {
 /// Predicts the simultaneous failure of everything in `names`. A name may be prefixed with its kind, as in `node:n1`
 /// or `stop:n1`.
 pub fn check_combination(cib: &Cib, site: &Site, names: &[String]) -> Result<Readiness, String> {
+    predict_combination(&Baseline::new(cib, site), names)
+}
+
+/// Like [`check_combination`], with the dated facts.
+#[doc(hidden)]
+pub fn check_combination_with_facts(
+    cib: &Cib,
+    site: &Site,
+    names: &[String],
+) -> Result<tested::Checked, String> {
     let base = Baseline::new(cib, site);
+    Ok(tested::add(&base, predict_combination(&base, names)?, false))
+}
+
+fn predict_combination(base: &Baseline, names: &[String]) -> Result<Readiness, String> {
     let mut faults = Vec::new();
     for name in names {
-        let fault = fault::parse(&base, name)?;
+        let fault = fault::parse(base, name)?;
         if !faults.contains(&fault) {
             faults.push(fault);
         }
@@ -110,7 +134,7 @@ pub fn check_combination(cib: &Cib, site: &Site, names: &[String]) -> Result<Rea
     if faults.is_empty() {
         return Err("name at least one node, resource, fence device, disk or link, or the witness".to_owned());
     }
-    Ok(report(&base, vec![Predictor::new(&base).predict(&faults)]))
+    Ok(report(base, vec![Predictor::new(base).predict(&faults)]))
 }
 
 /// Completes the predictions with the findings, the verdict, and the state of the witness, watchdogs and certificates.

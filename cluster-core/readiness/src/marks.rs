@@ -4,6 +4,17 @@ use rhapsody_api::readiness::{Evidence, ResourceProblem};
 
 /// The code of the finding about a file that is newer than the service's process.
 pub const CHANGED_SINCE_START: &str = "changed-since-start";
+/// The code of the finding about a service's open file on its node's own disk.
+#[doc(hidden)]
+pub const LOCAL_DATA: &str = "local-data";
+/// The code of the finding about a witness that runs on a cluster node.
+#[doc(hidden)]
+pub const WITNESS_ON_NODE: &str = "witness-on-node";
+/// The beginning of the reason for an assumption that a finding explains.
+#[doc(hidden)]
+pub const SEE_WARNING: &str = "see the warning";
+/// The codes of the findings that only another test settles.
+pub(crate) const FAILED_TESTS: [&str; 2] = ["takeover-failed", "fencing-failed"];
 /// The end of the fix of a loss that a comparison predicts. The evidence has no field that tells those from the results
 /// of other probes.
 pub const COMPARED_AGAIN: &str = "'rhapsody cluster check' compares it again";

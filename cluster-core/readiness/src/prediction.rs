@@ -126,7 +126,12 @@ fn is_cut_off(base: &Baseline, faults: &[Fault], node: &str) -> bool {
 /// the vote, or if no nodes are still connected.
 fn split_winner(base: &Baseline, members: &Names, cut_off: &Names, witness: WitnessReach) -> Names {
     let mut lone_sides = cut_off.iter().map(|node| Names::from([node.clone()]));
-    let lone_winner = lone_sides.clone().find(|side| base.votes.wins_split(side, &(members - side), witness));
+    let wins = |side: &Names| match base.site.witness_node() {
+        // Only its own side reaches a witness on a node.
+        Some(host) => side.contains(host) && base.votes.count(side, witness).quorate,
+        None => base.votes.wins_split(side, &(members - side), witness),
+    };
+    let lone_winner = lone_sides.clone().find(wins);
     if let Some(side) = lone_winner {
         return side;
     }

@@ -194,6 +194,16 @@ pub fn has_quorum(site: &Site, members: &[String], remaining: &[String], with_wi
     Some(votes.count(&names(remaining), reach).quorate)
 }
 
+pub fn witness_lost_with(node: &str) -> LossCause {
+    LossCause {
+        resource: None,
+        node: None,
+        code: "witness".to_owned(),
+        text: format!("the witness runs on {node}, and is lost with it"),
+        fix: Some("move the witness to a machine outside the cluster".to_owned()),
+    }
+}
+
 /// Why the witness gives no vote to a node, according to the node's attribute or else to the probes.
 fn witness_problem(site: &Site, cluster: &Cluster, node: &str) -> Option<String> {
     let reported = cluster.observed[cluster.config.node(node)?].attr(rhapsody_options::WITNESS_ATTRIBUTE);

@@ -5,7 +5,7 @@ mod effects;
 mod timetable;
 
 use crate::baseline::Baseline;
-use crate::quorum::WitnessReach;
+use crate::quorum::{WitnessReach, witness_lost_with};
 use crate::services::Names;
 use crate::state::{Broken, Events, State};
 use crate::watchdogs::QuorumSupport;
@@ -74,13 +74,18 @@ struct Run<'a> {
 impl Run<'_> {
     /// Counts the votes. Watchdogs may reset nodes as a result, and then the votes are counted again.
     fn decide_quorum(&mut self) {
-        let (votes, witness) = (&self.base.votes, self.broken.witness);
+        let votes = &self.base.votes;
         loop {
+            // A witness outlives an orderly stop of the cluster on its machine.
+            let is_lost = |node: &&String| self.down.contains(*node) && !self.broken.stopping.contains(*node);
+            let lost_host = self.base.site.witness_node().filter(is_lost);
+            let witness = if lost_host.is_some() { WitnessReach::Unreachable } else { self.broken.witness };
             let was_quorate = self.is_quorate;
             self.is_quorate = votes.count(&self.members, witness).quorate;
             if was_quorate && !self.is_quorate {
                 let failed = &self.down | &self.broken.stopping;
                 self.events.add_causes(votes.causes(&self.members, &failed, witness));
+                self.events.add_causes(lost_host.map(|node| witness_lost_with(node)));
             }
             if !self.apply_watchdog_resets() {
                 return;

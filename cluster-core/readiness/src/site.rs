@@ -1,5 +1,7 @@
 //! The inputs of a check that are not in the CIB: the time, corosync.conf and the probe results.
 
+use crate::marks::WITNESS_ON_NODE;
+use crate::tested::{FencingRecord, LastRuns};
 use rhapsody_api::readiness::{Evidence, Finding, NodeEvidence};
 use rhapsody_conf::{Conf, Severity};
 use rhapsody_node::config::{CorosyncConf, TieBreaker};
@@ -36,6 +38,12 @@ pub struct Site {
     pub conf_errors: Vec<String>,
     /// What the nodes report about their own files. It is known without probes.
     pub file_findings: Vec<Finding>,
+    #[doc(hidden)]
+    pub runs: LastRuns,
+    #[doc(hidden)]
+    pub fencings: FencingRecord,
+    /// The node whose name or address corosync.conf gives for the witness.
+    witness_node: Option<String>,
 }
 
 impl Site {
@@ -53,6 +61,7 @@ impl Site {
             now,
             conf_errors,
             corosync: Some(corosync_settings(conf)),
+            witness_node: node_named_as_witness(conf),
             consensus_ms: conf.consensus_ms(),
             links: conf.settings().links.iter().map(|link| link.number).collect(),
             ..Site::default()
@@ -64,6 +73,15 @@ impl Site {
         self.evidence.as_ref()?.nodes.get(node)
     }
 
+    /// The cluster node on which the witness runs, according to corosync.conf or else to the probes.
+    pub(crate) fn witness_node(&self) -> Option<&String> {
+        let host = &self.corosync.as_ref()?.quorum.device.as_ref()?.host;
+        let id = format!("{WITNESS_ON_NODE}@{host}");
+        let mut probed = self.evidence.iter().flat_map(|evidence| &evidence.nodes);
+        let found = probed.find(|(_, probed)| probed.findings.iter().any(|finding| finding.id == id));
+        self.witness_node.as_ref().or(found.map(|(node, _)| node))
+    }
+
     pub(crate) fn standing(&self, service: &str, node: &str) -> Option<&Standing> {
         self.standings.get(node)?.get(service)
     }
@@ -72,6 +90,18 @@ impl Site {
     pub(crate) fn is_silent(&self, node: &str) -> bool {
         self.evidence.as_ref().is_some_and(|evidence| !evidence.nodes.contains_key(node))
     }
+}
+
+fn node_named_as_witness(conf: &Conf) -> Option<String> {
+    let host = conf.witness()?.host;
+    let is_host = |node: &rhapsody_conf::Node| {
+        node.addresses
+            .iter()
+            .map(|(_, address)| address)
+            .chain([&node.name])
+            .any(|name| name.eq_ignore_ascii_case(&host))
+    };
+    conf.settings().nodes.into_iter().find(is_host).map(|node| node.name)
 }
 
 /// Extracts the settings that determine quorum and its timing.

@@ -1,8 +1,15 @@
 //! Formats predictions as text, for all front ends.
 
-use crate::verdict::{self, NOT_RUN, assumptions, unknowns};
+mod claims;
+
+#[doc(hidden)]
+pub use claims::{conclusion, doubts, facts};
+
+use crate::findings::code;
+use crate::marks::CHANGED_SINCE_START;
+use crate::tested::{Checked, Tested};
 use rhapsody_api::readiness::{FailureKind, Finding, LossCause, PredictedFailure, Readiness, Recovery};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// A list names about this many items, and counts the rest.
 const NAMED_MAX: usize = 5;
@@ -12,7 +19,6 @@ const CAUSES_MAX: usize = 3;
 pub(crate) const FIRST_FAILS_ON: &str = " first fails on ";
 /// Precedes the cause of a resource that another one follows.
 pub(crate) const CANNOT_RUN_THERE: &str = " cannot run there: ";
-const REHEARSE: &str = "run 'rhapsody cluster rehearse' at a quiet time";
 /// A longer title gets a line of its own.
 const TITLE_WIDTH_MAX: usize = 28;
 
@@ -29,6 +35,22 @@ pub(crate) fn list<T: ToString>(names: impl IntoIterator<Item = T>) -> String {
         Some(more @ 2..) => format!("{} and {more} more", names[..NAMED_MAX].join(", ")),
         _ => names.join(", "),
     }
+}
+
+/// Like [`list`], with "and" before the last name.
+pub(crate) fn list_with_and<T: ToString>(names: impl IntoIterator<Item = T>) -> String {
+    let names: Vec<String> = names.into_iter().map(|name| name.to_string()).collect();
+    match names.split_last() {
+        Some((last, others)) if (1..=NAMED_MAX).contains(&others.len()) => {
+            format!("{} and {last}", others.join(", "))
+        }
+        _ => list(names),
+    }
+}
+
+/// A date such as `2026-11-20`, in the local time zone.
+pub(crate) fn date(seconds: i64) -> String {
+    rhapsody_cib::time::format_local(seconds).split(' ').next().unwrap_or_default().to_owned()
 }
 
 /// Quotes a word for a shell.
@@ -175,6 +197,10 @@ fn finding_lines(finding: &Finding) -> Vec<String> {
     let Finding { id, text, .. } = finding;
     match &finding.acknowledged {
         Some(reason) => vec![format!("Acknowledged: {text} ({reason})")],
+        // Ordinary administration causes this one.
+        None if code(finding) == CHANGED_SINCE_START => {
+            vec![format!("Unknown: {text}; {} [{id}]", finding.fix.as_deref().unwrap_or_default())]
+        }
         None => {
             let first = format!("{}: {text} [{id}]", if finding.error { "Problem" } else { "Warning" });
             [first].into_iter().chain(finding.fix.iter().map(|fix| format!("  fix: {fix}"))).collect()
@@ -184,70 +210,74 @@ fn finding_lines(finding: &Finding) -> Vec<String> {
 
 /// The output of `cluster check`: the failures of nodes, and other failures only if they lose a service or have a note.
 pub fn report(readiness: &Readiness) -> Vec<String> {
-    let is_notable = |failure: &&PredictedFailure| {
-        let is_harmless = failure.lost.is_empty() && failure.notes.is_empty();
-        failure.kind == FailureKind::Node
-            || readiness.failures.len() == 1
-            || !(is_harmless || same_as(readiness, failure).is_some())
-    };
-    report_showing(readiness, &readiness.failures.iter().filter(is_notable).collect::<Vec<_>>())
+    report_with_facts(&readiness.clone().into(), false)
 }
 
 /// The output of `cluster check --full`.
 pub fn full_report(readiness: &Readiness) -> Vec<String> {
-    report_showing(readiness, &readiness.failures.iter().collect::<Vec<_>>())
+    report_with_facts(&readiness.clone().into(), true)
 }
 
 /// The lines that list the predictions' assumptions, and how to verify them. Services share the line for a reason.
 pub fn assumed(readiness: &Readiness) -> Vec<String> {
-    let mut ids: BTreeMap<(&str, &str), Vec<&str>> = BTreeMap::new();
-    let mut sentences = Vec::new();
-    for assumption in assumptions(readiness) {
-        match verdict::parse_assumption(assumption) {
-            Some((id, node, reason)) => ids.entry((node, reason)).or_default().push(id),
-            None => sentences.push(assumption.clone()),
-        }
-    }
-    sentences.extend(ids.iter().map(|((node, reason), ids)| verdict::assumption(&list(ids), node, reason)));
-    let needs_advice = sentences.iter().any(|sentence| !sentence.contains("; run "));
-    let advice = needs_advice.then(|| format!("  to find out: {REHEARSE}"));
-    sentences.iter().map(|sentence| format!("Unknown: {sentence}")).chain(advice).collect()
+    doubts(readiness, None)
 }
 
-/// A sentence about the services that have not run on their spares, if nothing else is unknown.
-fn only_not_run(readiness: &Readiness) -> Option<String> {
-    let (mut ids, mut nodes) = (BTreeSet::new(), BTreeSet::new());
-    for unknown in unknowns(readiness) {
-        let (id, node, _) = verdict::parse_assumption(unknown).filter(|(.., reason)| *reason == NOT_RUN)?;
-        ids.insert(id);
-        nodes.insert(node);
-    }
-    let verb = if ids.len() == 1 { "has" } else { "have" };
-    let place = if nodes.len() == 1 { nodes.first()? } else { "their spares" };
-    (!ids.is_empty()).then(|| format!("{} {verb} not run on {place} yet; {REHEARSE}", list(ids)))
-}
-
-/// A report that lists the failures in `shown` and counts the others. Empty lines separate its sections.
-fn report_showing(readiness: &Readiness, shown: &[&PredictedFailure]) -> Vec<String> {
-    let mut lines = failure_table(readiness, shown);
+/// Empty lines separate the sections of a report.
+#[doc(hidden)]
+pub fn report_with_facts(checked: &Checked, is_full: bool) -> Vec<String> {
+    let (readiness, tested) = (&checked.readiness, checked.tested.as_ref());
+    let is_notable = |failure: &&PredictedFailure| {
+        let is_harmless = failure.lost.is_empty() && failure.notes.is_empty();
+        is_full
+            || failure.kind == FailureKind::Node
+            || readiness.failures.len() == 1
+            || !(is_harmless || same_as(readiness, failure).is_some())
+    };
+    let shown = readiness.failures.iter().filter(is_notable);
+    let shown: Vec<_> = shown.map(|failure| by_service(failure, tested.filter(|_| !is_full))).collect();
+    let mut lines = failure_table(readiness, &shown);
     match readiness.failures.len() - shown.len() {
         0 => {}
-        1 => lines.push("1 more failure loses nothing else; --full shows it.".to_owned()),
-        count => lines.push(format!("{count} more failures lose nothing else; --full shows them.")),
+        1 => lines.push("--full shows 1 more failure.".to_owned()),
+        count => lines.push(format!("--full shows {count} more failures.")),
     }
-    let mut remarks: Vec<String> = readiness.findings.iter().flat_map(finding_lines).collect();
+    let mut remarks = tested.map(facts).unwrap_or_default();
+    remarks.extend(readiness.findings.iter().flat_map(finding_lines));
     // The verdict says all about a cluster that is merely new.
-    if !readiness.ready || only_not_run(readiness).is_none() {
-        remarks.extend(assumed(readiness));
+    if !readiness.ready || claims::only_not_run(readiness, tested).is_none() {
+        remarks.extend(doubts(readiness, tested));
     }
     remarks.extend(readiness.unchecked.iter().map(|what| format!("Not checked: {what}")));
-    for section in [remarks, vec![verdict(readiness)]] {
+    let advice = tested.into_iter().flat_map(|tested| tested.advice.clone());
+    for section in [remarks, [conclusion(readiness, tested)].into_iter().chain(advice).collect()] {
         if !lines.is_empty() && !section.is_empty() {
             lines.push(String::new());
         }
         lines.extend(section);
     }
     lines
+}
+
+/// Joins the recoveries of the parts of one service on one node.
+#[doc(hidden)]
+pub fn by_service(failure: &PredictedFailure, tested: Option<&Tested>) -> PredictedFailure {
+    let names = claims::ServiceNames::new(tested);
+    let mut joined: Vec<(&str, Recovery)> = Vec::new();
+    for recovery in &failure.recoveries {
+        let service = names.of(&recovery.resource);
+        match joined.iter_mut().find(|(other, first)| *other == service && first.node == recovery.node) {
+            Some((_, whole)) => {
+                service.clone_into(&mut whole.resource);
+                whole.after_ms = whole.after_ms.max(recovery.after_ms);
+                if recovery.action == "promote" {
+                    whole.action.clone_from(&recovery.action);
+                }
+            }
+            None => joined.push((service, recovery.clone())),
+        }
+    }
+    PredictedFailure { recoveries: joined.into_iter().map(|(_, whole)| whole).collect(), ..failure.clone() }
 }
 
 /// The causes that a report has printed, each with its node and fix, so that it prints each only once.
@@ -287,7 +317,7 @@ impl Printed {
 }
 
 /// Two columns: the title of each failure, and the lines of its outcome.
-fn failure_table(readiness: &Readiness, failures: &[&PredictedFailure]) -> Vec<String> {
+fn failure_table(readiness: &Readiness, failures: &[PredictedFailure]) -> Vec<String> {
     let widths = failures.iter().map(|failure| failure.title.chars().count());
     let width = widths.filter(|width| *width <= TITLE_WIDTH_MAX).max().unwrap_or(0);
     let (mut lines, mut printed) = (Vec::new(), Printed::default());
@@ -318,23 +348,9 @@ pub fn fatal(readiness: &Readiness) -> impl Iterator<Item = &PredictedFailure> {
         .filter(|failure| !unacknowledged(failure).is_empty() && same_as(readiness, failure).is_none())
 }
 
-/// The last line of a report, which begins with "Ready", "Not proven" or "Not ready".
+/// The sentence that begins with "Ready", "Not proven" or "Not ready".
 pub fn verdict(readiness: &Readiness) -> String {
-    let mut errors =
-        readiness.findings.iter().filter(|finding| finding.error && finding.acknowledged.is_none());
-    if let Some(reason) = summary(readiness).or_else(|| errors.next().map(|finding| finding.text.clone())) {
-        return format!("Not ready. {reason}.");
-    }
-    if let Some(sentence) = only_not_run(readiness) {
-        return format!("Not proven. No loss is predicted, but {sentence}.");
-    }
-    let has_losses = readiness.failures.iter().any(|failure| !failure.lost.is_empty());
-    match unknowns(readiness).len() {
-        0 if has_losses => "Ready, but for the acknowledged losses.".to_owned(),
-        0 => "Ready. No service would be lost.".to_owned(),
-        1 => "Not proven. No loss is predicted, but 1 thing is unknown.".to_owned(),
-        count => format!("Not proven. No loss is predicted, but {count} things are unknown."),
-    }
+    conclusion(readiness, None)
 }
 
 /// One sentence about the failures that lose a service, if there are any.

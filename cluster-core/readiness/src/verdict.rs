@@ -65,16 +65,20 @@ pub fn assumptions(readiness: &Readiness) -> Vec<&String> {
     assumptions.collect::<BTreeSet<_>>().into_iter().collect()
 }
 
-/// The assumptions, unchecked items and doubtful replicas that keep a ready cluster from being proven.
+/// The assumptions, unchecked items, doubtful replicas and failed tests that keep a ready cluster from being proven.
 pub fn unknowns(readiness: &Readiness) -> Vec<&String> {
     let unchecked = readiness.unchecked.iter().filter(|line| !is_informational(line));
-    // The predictions promote such a replica all the same.
-    let lagging = readiness
+    // The predictions recover such a service all the same.
+    let doubts = readiness
         .findings
         .iter()
-        .filter(|finding| is_stopped_replica(finding) || findings::code(finding) == marks::REPLICA_GAP)
+        .filter(|finding| {
+            is_stopped_replica(finding)
+                || findings::code(finding) == marks::REPLICA_GAP
+                || marks::FAILED_TESTS.contains(&findings::code(finding))
+        })
         .filter(|finding| finding.acknowledged.is_none());
-    assumptions(readiness).into_iter().chain(unchecked).chain(lagging.map(|finding| &finding.text)).collect()
+    assumptions(readiness).into_iter().chain(unchecked).chain(doubts.map(|finding| &finding.text)).collect()
 }
 
 /// Whether an `unchecked` line leaves the verdict as it is. The API has these lines only as text.

@@ -1,6 +1,9 @@
 //! Tests the predictions for clusters that look healthy but would not fail over, and for healthy ones that must raise
 //! no alarm.
 
+#[path = "predictions/facts.rs"]
+mod facts;
+
 use rhapsody_cib::Cib;
 use rhapsody_conf::Conf;
 use rhapsody_readiness::*;
@@ -202,17 +205,17 @@ If svc fails on n1      svc starts on n2, in about 10 s
 Not checked: agents, files and fence devices: the nodes were not probed; run the check on a node, as root
 Not checked: the power of n1, n2, n3: no device is queried, so only a timeout detects a power cut
 
-Not proven. No loss is predicted, but 1 thing is unknown."
+Not proven. No loss is predicted, but not everything could be checked."
     );
     assert_eq!(
         text::report(&Cluster::with(|c| c.probed(&[])).check())[4..],
         [
             "                        n1, n2, n3 cannot be fenced until it is repaired",
-            "4 more failures lose nothing else; --full shows them.",
+            "--full shows 4 more failures.",
             "",
             "Not checked: the power of n1, n2, n3: no device is queried, so only a timeout detects a power cut",
             "",
-            "Ready. No service would be lost."
+            "Ready for an orderly move. Only a real fencing tests a takeover after a crash."
         ]
     );
 }

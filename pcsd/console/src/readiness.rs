@@ -4,8 +4,9 @@ use crate::state::Tone;
 use crate::widgets::{base_id, commas, node_link, resource_link, table};
 use crate::{Cluster, Context};
 use maud::{Markup, html};
-use rhapsody_readiness::{FailureKind, PredictedFailure, Readiness, Verdict, text};
-use rhapsody_rest::readiness::Check;
+use rhapsody_readiness::tested::Checked;
+use rhapsody_readiness::{FailureKind, PredictedFailure, Verdict, text};
+use rhapsody_rest::readiness::{CHECK_WITH_FACTS, Check};
 use rhapsody_status::{Entry, Status};
 use std::collections::BTreeSet;
 
@@ -13,8 +14,8 @@ use std::collections::BTreeSet;
 pub const UNFENCEABLE_PREFIX: &str = "unfenceable@";
 
 /// Fetches the cached result. Returns `None` if the query fails, as it does for a user whom ACLs restrict.
-pub fn fetch(context: &Context) -> Option<Readiness> {
-    context.query(rhapsody_rest::CLUSTER_CHECK, &Check { cached: true, ..Check::default() }).ok()
+pub fn fetch(context: &Context) -> Option<Checked> {
+    context.query(CHECK_WITH_FACTS, &Check { cached: true, ..Check::default() }).ok()
 }
 
 /// Renders the predicted outcome of a failure. Losses that have all been acknowledged are shown as neutral.
@@ -37,7 +38,8 @@ fn outcome(failure: &PredictedFailure) -> Markup {
 }
 
 /// Renders the overview's card. It omits resource failures that lose no service, and failures equivalent to another.
-pub fn card(readiness: &Readiness) -> Markup {
+pub fn card(readiness: &Checked) -> Markup {
+    let tested = readiness.tested.as_ref();
     let is_shown = |failure: &&PredictedFailure| match failure.kind {
         FailureKind::Resource => !failure.lost.is_empty(),
         _ => text::same_as(readiness, failure).is_none(),
@@ -49,7 +51,7 @@ pub fn card(readiness: &Readiness) -> Markup {
                     @if failure.kind == FailureKind::Node { "If " (node_link(&failure.name)) " fails" }
                     @else { (failure.title) }
                 }
-                td { (outcome(failure)) }
+                td { (outcome(&text::by_service(failure, tested))) }
             }
         }
     };
@@ -58,26 +60,29 @@ pub fn card(readiness: &Readiness) -> Markup {
             div.heading {
                 h2 { "If something fails" }
                 @match Verdict::of(readiness) {
-                    Verdict::Ready => { span.badge.good { "Ready" } }
+                    Verdict::Ready => { span.badge.good { "Ready for an orderly move" } }
                     Verdict::NotProven => { span.badge { "Not proven" } }
                     _ => { span.badge.bad { "Not ready" } }
                 }
             }
             (table("Predicted failures", &["Failure", "Outcome"], rows))
+            @for line in tested.map(text::facts).unwrap_or_default() { p { (line) "." } }
             @for finding in readiness.findings.iter().filter(|finding| finding.acknowledged.is_none()) {
                 p.mark.(if finding.error { Tone::Bad } else { Tone::Warn }) {
                     (finding.text) "." @if let Some(fix) = &finding.fix { " Fix: " code { (fix) } }
                 }
             }
-            @for line in text::assumed(readiness) { p.muted { (line.trim_start()) "." } }
+            @for line in text::doubts(readiness, tested) { p.muted { (line) "." } }
             @for check in &readiness.unchecked { p.muted { "Not checked: " (check) "." } }
+            @if Verdict::of(readiness) == Verdict::Ready { p { (text::conclusion(readiness, tested)) } }
+            @for line in tested.iter().flat_map(|tested| &tested.advice) { p.muted { (line) } }
         }
     }
 }
 
 /// Renders the predicted placement after the loss of the node `name`, or nothing if there is no such prediction.
 pub fn without_node(context: &Context, cluster: Cluster, name: &str) -> Markup {
-    let mut failures = fetch(context).into_iter().flat_map(|readiness| readiness.failures);
+    let mut failures = fetch(context).into_iter().flat_map(|checked| checked.readiness.failures);
     let Some(failure) = failures.find(|failure| failure.kind == FailureKind::Node && failure.name == name)
     else {
         return html! {};

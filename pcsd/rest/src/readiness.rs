@@ -1,8 +1,14 @@
 //! The requests and responses of `cluster check`.
 
 pub use rhapsody_api::readiness::{Evidence, NodeEvidence, Readiness};
+use rhapsody_api::tested::{Checked, FencingRecord, Tested};
+use rhapsody_ops::Call;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+
+/// [`CLUSTER_CHECK`](crate::CLUSTER_CHECK), with the field that its declared result lacks.
+#[doc(hidden)]
+pub const CHECK_WITH_FACTS: Call<Check, Checked> = Call::new(crate::CLUSTER_CHECK.name);
 
 /// Predicts whether the cluster's services survive failures.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
@@ -28,13 +34,20 @@ pub struct ReadinessAnswer {
     pub verdict: String,
     /// The open questions because of which readiness is not proven.
     pub unknown: Vec<String>,
+    /// What has really been tested, and when. It is null until the nodes have been probed.
+    tested: Option<Tested>,
 }
 
 impl ReadinessAnswer {
     /// Copies the result of a check, and adds the verdict and open questions that `rhapsody_readiness` derives from it.
     pub fn new(readiness: &Readiness, verdict: &str, unknown: Vec<&String>) -> ReadinessAnswer {
         let unknown = unknown.into_iter().cloned().collect();
-        ReadinessAnswer { readiness: readiness.clone(), verdict: verdict.to_owned(), unknown }
+        ReadinessAnswer { readiness: readiness.clone(), verdict: verdict.to_owned(), unknown, tested: None }
+    }
+
+    #[doc(hidden)]
+    pub fn with_facts(checked: &Checked, verdict: &str, unknown: Vec<&String>) -> ReadinessAnswer {
+        ReadinessAnswer { tested: checked.tested.clone(), ..ReadinessAnswer::new(checked, verdict, unknown) }
     }
 }
 
@@ -51,6 +64,16 @@ pub struct CheckChange {
 #[serde(deny_unknown_fields)]
 pub struct Share {
     pub evidence: Evidence,
+}
+
+/// One node's record of past fencings.
+#[doc(hidden)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct NodeFencings {
+    pub record: FencingRecord,
+    /// It changes with each boot of the node.
+    pub boot: Option<String>,
 }
 
 /// The request or response of an internal command between two nodes, as JSON in a format that is private to pcsd.

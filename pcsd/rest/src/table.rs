@@ -232,6 +232,9 @@ commands! {
         readiness::Document => readiness::Document { effect: Internal };
     CLUSTER_CHECK_RESULTS "rhapsody.cluster.check_results" Superuser:
         readiness::Document => () { effect: Internal };
+    #[doc(hidden)]
+    CLUSTER_CHECK_FENCINGS "rhapsody.cluster.check_fencings" Superuser:
+        Nothing => readiness::NodeFencings { effect: Internal };
     CLUSTER_CHECK_FILES "rhapsody.cluster.check_files" Superuser:
         readiness::Document => readiness::Document { effect: Internal };
     CLUSTER_CHECK_SHARE "rhapsody.cluster.check_share" Superuser: readiness::Share => () { effect: Internal };

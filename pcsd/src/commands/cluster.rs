@@ -47,7 +47,9 @@ pub async fn fence(ctx: &Ctx, params: Fence) -> Done {
     let action = params.action.unwrap_or(FenceAction::Reboot);
     let node = params.node;
     check_acls(ctx).await?;
-    ctx.app.engine().fence(node.clone(), action).await.map_err(|error| refused(ctx, &error))?;
+    super::readiness::fencings::fence_and_record(&ctx.app, &node, action)
+        .await
+        .map_err(|error| refused(ctx, &error))?;
     ctx.info(messages::node_fenced(&node));
     Ok(())
 }

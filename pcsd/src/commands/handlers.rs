@@ -29,6 +29,7 @@ type Previewer = for<'a> fn(&'a Ctx, &'a Cib, Value) -> Running<'a, Scenario>;
 /// The types that handlers take and return. They are the declared ones, unless a handler keeps fields that those lack.
 mod calls {
     pub use crate::auth::token_sync::TOKEN_SYNC;
+    pub use rhapsody_rest::readiness::CHECK_WITH_FACTS as CLUSTER_CHECK;
     pub use rhapsody_rest::*;
 }
 
@@ -258,6 +259,7 @@ handlers! {
     CLUSTER_CHECK_USAGE => readiness::spares::describe_usage;
     CLUSTER_CHECK_COMPARE => readiness::spares::compare_locally;
     CLUSTER_CHECK_RESULTS => readiness::probes::receive_results;
+    CLUSTER_CHECK_FENCINGS => readiness::fencings::own_record;
     CLUSTER_CHECK_FILES => crate::state_files::swap;
     CLUSTER_CHECK_SHARE => readiness::probes::receive_from_older;
 
@@ -306,7 +308,7 @@ handlers! {
     CLUSTER_REHEARSAL_END => rolling::handlers::end_rehearsal;
     CLUSTER_PLANNED_WAIT => rolling::waits::query;
     CLUSTER_SURVEY_PART => rolling::survey::answer;
-    CLUSTER_FINGERPRINTS => readiness::spares::runs::recorder::fingerprints;
+    CLUSTER_FINGERPRINTS => readiness::probes::fingerprints;
     NODE_WAIT => wait::command;
 
     CLUSTER_REPORT => report::run;

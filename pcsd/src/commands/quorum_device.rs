@@ -5,6 +5,7 @@ pub mod certificates;
 pub mod status;
 
 use super::quorum_view::QuorumView;
+use super::readiness::host::addresses_of;
 use super::services::{self, control_on, send_all};
 use super::{Ctx, Done, runner};
 use crate::app::App;
@@ -25,6 +26,7 @@ pub async fn prepare(ctx: &Ctx, before: &Conf, after: &Conf, nodes: &Nodes) -> D
         return Ok(());
     }
     services::require(ctx, Daemon::Qdevice)?;
+    warn_of_witness_on_node(ctx, after).await;
     check_installed(ctx, after, &nodes.reached).await?;
     let old_server = signing_host(before);
     let Some(server) = signing_host(after).filter(|new| old_server.as_ref() != Some(new)) else {
@@ -37,6 +39,27 @@ pub async fn prepare(ctx: &Ctx, before: &Conf, after: &Conf, nodes: &Nodes) -> D
     }
     let cluster = after.settings().cluster_name.unwrap_or_default();
     install(ctx, &nodes.reached, enroll(ctx, &server, &cluster).await?).await
+}
+
+async fn warn_of_witness_on_node(ctx: &Ctx, conf: &Conf) {
+    let Some(host) = conf.witness().map(|witness| witness.host) else { return };
+    let (nodes, addresses) = (conf.settings().nodes, addresses_of(&host).await);
+    let mut names = Vec::new();
+    for node in &nodes {
+        names.push((&node.name, &node.name));
+        names.extend(node.addresses.iter().map(|(_, address)| (&node.name, address)));
+    }
+    let resolved = futures_util::future::join_all(names.iter().map(|(_, name)| addresses_of(name))).await;
+    let mut pairs = names.iter().zip(resolved);
+    let found = pairs.find(|((_, name), own)| {
+        name.eq_ignore_ascii_case(&host) || own.iter().any(|it| addresses.contains(it))
+    });
+    if let Some(((node, _), _)) = found {
+        ctx.warning(messages::service_at_risk(format!(
+            "The witness runs on the node {node}. If {node} fails, both their votes are lost, which can end the quorum; \
+             use a machine outside the cluster"
+        )));
+    }
 }
 
 /// After `quorum device update`: enrols the nodes again if the witness was reinstalled, and so has another authority.

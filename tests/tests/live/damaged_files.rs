@@ -46,8 +46,11 @@ const UNCHECKED: [&str; 6] = [
 const MAY_BE_EMPTY: [&str; 2] = ["/etc/rhapsody/pcsd.toml", "/var/lib/rhapsody/engine"];
 
 /// Each node has its own version of these, which changes by itself. All other files of the other nodes must not change.
-const CHANGING: [&str; 2] =
-    ["/var/lib/rhapsody/pcsd/service-runs.json", "/var/lib/rhapsody/pcsd/planned-work.json"];
+const CHANGING: [&str; 3] = [
+    "/var/lib/rhapsody/pcsd/service-runs.json",
+    "/var/lib/rhapsody/pcsd/takeovers.json",
+    "/var/lib/rhapsody/pcsd/planned-work.json",
+];
 
 /// The name of each fault, and a command that applies it to `$f`.
 const FAULTS: [(&str, &str); 3] = [

@@ -55,7 +55,11 @@ fn a_node_that_hangs_is_fenced_and_its_server_moves() {
     await_page_of(&active, &server);
     cluster.ok("n1", "rhapsody resource defaults update resource-stickiness=100");
     cluster.ok("n1", "rhapsody cluster rehearse --yes --watch 1s");
-    cluster.shows("n1", &format!("rhapsody cluster check --fail {active}"), &["web starts on", "Ready."]);
+    cluster.shows(
+        "n1",
+        &format!("rhapsody cluster check --fail {active}"),
+        &["web starts on", "Ready for an orderly move."],
+    );
 
     cluster.must(&["pause", &active]);
     let witness = cluster.other_than(&[&active]);

@@ -18,7 +18,7 @@ fn a_spare_that_cannot_start_the_service_is_found() {
     assert!(c.ok("n2", "rhapsody cluster check --no-probes").contains("Not proven"));
     assert!(!c.ok("n2", "rhapsody status").contains("proven"), "that is no warning");
     let ready = c.ok("n1", "rhapsody cluster check");
-    c.shows("n2", "rhapsody cluster check --no-probes", &["Ready."]);
+    c.shows("n2", "rhapsody cluster check --no-probes", &["Ready for an orderly move."]);
     assert!(ready.contains("svc starts on n2") && !ready.contains("Not checked"), "{ready}");
     let dry_run = c.ok("n1", "rhapsody resource ban svc n2 --dry-run");
     assert!(dry_run.contains("If n1 fails, svc stays down (n2: banned by"), "{dry_run}");
@@ -33,6 +33,22 @@ fn a_spare_that_cannot_start_the_service_is_found() {
     c.ok("n1", "rhapsody cluster check acknowledge svc 'a test'");
     assert!(c.ok("n1", "rhapsody cluster check --no-probes").contains("(acknowledged: a test)"));
     c.refused("n1", "rhapsody cluster check --fail n9", &["'n9' is not a node"]);
+}
+
+#[test]
+#[ignore = "fences twice; make recovery runs it"]
+fn only_the_fencing_of_a_running_node_tests_its_device() {
+    if !can_run_live() {
+        return;
+    }
+    let c = Cluster::start("switched", 3, &[]);
+    c.ok("n2", "rhapsody stonith create power fence_rhapsody_lab pcmk_host_list='n1 n2 n3' --wait=60");
+    c.ok("n2", "rhapsody stonith fence n1 --off");
+    c.shows("n3", "rhapsody cluster check || true", &["n1: last switched", "n2, n3: no tested fencing"]);
+    let record = || c.ok("n2", "cat /var/lib/rhapsody/pcsd/takeovers.json");
+    let first = record();
+    c.ok("n2", "rhapsody stonith fence n1 --off; rhapsody stonith test n3; rhapsody stonith history cleanup; sleep 5");
+    assert_eq!(record(), first);
 }
 
 /// Two nodes with a web server and its address on n1. The server needs the module `/etc/app/pricing.py`.
@@ -73,7 +89,7 @@ fn only_a_run_proves_a_spare_and_a_change_or_a_failure_ends_the_proof() {
         let report = c.on("n1", "rhapsody cluster rehearse --yes --watch 1s");
         assert!(report.code == 2 && report.stdout.contains(reason), "{}", report.all());
     };
-    says(&["Not proven", "app has not run on n2 yet"]);
+    says(&["Not proven", "site has not run on n2 yet"]);
 
     c.ok("n2", "rm /etc/app/pricing.py");
     fails("FAILED: the start of app failed on n2");
@@ -93,13 +109,13 @@ fn only_a_run_proves_a_spare_and_a_change_or_a_failure_ends_the_proof() {
     });
     assert_eq!(epoch(), before);
     c.ok("n1", "rhapsody resource clear site --wait=120");
-    says(&["proved on n2", "Ready."]);
+    says(&["site: last ran on n2", "Ready for an orderly move."]);
 
     c.ok("n1", "sleep 3; echo 'RATE = 19' > /etc/app/pricing.py");
     says(&["pricing.py has changed on n1 since app started", "Not proven"]);
     c.refused("n1", "rhapsody cluster rehearse", &["pricing.py has changed", "may not come back"]);
     c.ok("n1", "rhapsody resource restart app");
-    says(&["pricing.py has changed on n1 since it ran there", "Not proven"]);
+    says(&["pricing.py differs between n1 and n2", "Not proven"]);
     // Of two rehearsals that begin together, one is refused, and does not disturb the other.
     let rehearse = |node| c.on(node, "rhapsody cluster rehearse --yes --watch 5s").all();
     let report = std::thread::scope(|scope| {
@@ -108,7 +124,9 @@ fn only_a_run_proves_a_spare_and_a_change_or_a_failure_ends_the_proof() {
     });
     assert!(report.contains("Result: passed") && !report.contains("does not run"), "{report}");
     assert!(report.contains("Tested from another node: http://10.77.0.100:8080/"), "{report}");
-    says(&["Ready."]);
+    says(&["pricing.py differs between n1 and n2", "Not proven"]);
+    c.ok("n2", "echo 'RATE = 19' > /etc/app/pricing.py");
+    says(&["(1 changed file since)", "Ready for an orderly move."]);
 
     c.ok("n2", "nft 'add table ip t; add chain ip t c { type filter hook input priority 0; }'");
     c.ok("n2", "nft add rule ip t c ip daddr 10.77.0.100 drop");

@@ -20,7 +20,7 @@ fn a_node_is_drained_and_returned_and_a_failover_is_rehearsed() {
 
     let report = c.ok("n2", "rhapsody cluster rehearse --yes --watch 1s");
     assert!(report.contains("n1 -> n2") && report.ends_with("Result: passed\n"), "{report}");
-    c.shows("n1", "rhapsody cluster check", &["job: proved on n2 on 20"]);
+    c.shows("n1", "rhapsody cluster check", &["job: last ran on n2 on 20"]);
     let cib = c.ok("n1", "rhapsody cluster cib");
     assert!(!cib.contains("for-now") && !cib.contains("standby"), "{cib}");
     c.refused("n1", "rhapsody cluster reboot --dry-run", &["does not run under systemd"]);

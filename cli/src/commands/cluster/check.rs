@@ -12,9 +12,10 @@ use crate::target_live::LiveTarget;
 use rhapsody_cib::Cib;
 use rhapsody_ops::property::set::Request;
 use rhapsody_ops::table;
-use rhapsody_readiness::{Readiness, Scope, Site, Verdict, acknowledged, text, unknowns};
-use rhapsody_rest::readiness::{Check, CheckChange, ReadinessAnswer};
-use rhapsody_rest::{CLUSTER_CHECK, CLUSTER_CHECK_CHANGE};
+use rhapsody_readiness::tested::Checked;
+use rhapsody_readiness::{Scope, Site, Verdict, acknowledged, text, unknowns};
+use rhapsody_rest::CLUSTER_CHECK_CHANGE;
+use rhapsody_rest::readiness::{CHECK_WITH_FACTS, Check, CheckChange, ReadinessAnswer};
 use rhapsody_text::printable;
 
 /// The exit code for a cluster that does not pass the check.
@@ -31,10 +32,14 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     let readiness = get_readiness(context, Check { fail, probe, cached: false })?;
     let verdict = Verdict::of(&readiness);
     if format == "json" {
-        context.line(json::line(&ReadinessAnswer::new(&readiness, verdict.as_str(), unknowns(&readiness))));
+        context.line(json::line(&ReadinessAnswer::with_facts(
+            &readiness,
+            verdict.as_str(),
+            unknowns(&readiness),
+        )));
     } else {
-        let report = if context.options.has("--full") { text::full_report } else { text::report };
-        report(&readiness).iter().for_each(|line| context.line(printable::line(line)));
+        let report = text::report_with_facts(&readiness, context.options.has("--full"));
+        report.iter().for_each(|line| context.line(printable::line(line)));
     }
     context.flush()?;
     // `ready` is also true if the verdict is "not proven".
@@ -43,20 +48,22 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
 }
 
 /// Runs the check in pcsd, or with `-f` in this process.
-fn get_readiness(context: &mut Context, request: Check) -> Result<Readiness, Failure> {
+fn get_readiness(context: &mut Context, request: Check) -> Result<Checked, Failure> {
     let conf = context.options.value("--corosync_conf").map(target_conf::read).transpose()?;
     if !context.options.has("-f") {
         return match conf {
             Some(_) => Err(Failure::message("--corosync_conf can only be used with -f")),
-            None => context.run_on_node(CLUSTER_CHECK, &request),
+            None => context.run_on_node(CHECK_WITH_FACTS, &request),
         };
     }
     let cib = model::cib(context)?;
     let site = Site::new(model::now(), conf.as_ref());
     if request.fail.is_empty() {
-        Ok(rhapsody_readiness::check(&cib, &site, Scope::All))
+        Ok(rhapsody_readiness::check(&cib, &site, Scope::All).into())
     } else {
-        rhapsody_readiness::check_combination(&cib, &site, &request.fail).map_err(Failure::Message)
+        rhapsody_readiness::check_combination(&cib, &site, &request.fail)
+            .map(Checked::from)
+            .map_err(Failure::Message)
     }
 }
 
@@ -66,7 +73,7 @@ pub fn acknowledge(context: &mut Context, words: &[String]) -> Done {
         return Err(Failure::message("give the reason why it is acceptable"));
     }
     if !context.options.force() {
-        let reported = acknowledged::candidates(&get_readiness(context, Check::default())?);
+        let reported = acknowledged::candidates(&get_readiness(context, Check::default())?.readiness);
         if !reported.contains(id) {
             let reported = if reported.is_empty() { "nothing".to_owned() } else { reported.join(", ") };
             return Err(Failure::Message(format!(

@@ -13,7 +13,7 @@ const PROBLEMS_SHOWN: usize = 4;
 pub fn page(context: &Context) -> Result<Page, Error> {
     let cluster = context.cluster()?;
     let readiness = readiness::fetch(context);
-    let problems = problems::collect(context, cluster, readiness.as_ref());
+    let problems = problems::collect(context, cluster, readiness.as_deref());
     // The cluster's state must be shown even if the failovers cannot be read. The page of all failovers has the error.
     let latest_failover = context.backend.failovers_with_detection().unwrap_or_default().into_iter().next();
     let is_failing_over =
@@ -27,7 +27,7 @@ pub fn page(context: &Context) -> Result<Page, Error> {
         div.heading {
             h1.mark.(tone) aria-live="polite" { (title) }
             @if is_failing_over { a.badge.busy href="#failover" { "Failover in progress" } }
-            (vitals::render(cluster, readiness.as_ref()))
+            (vitals::render(cluster, readiness.as_deref()))
         }
         @if !problems.is_empty() { (problem_list(&problems)) }
         (board_heading(context, cluster))

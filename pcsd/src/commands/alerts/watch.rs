@@ -211,5 +211,8 @@ async fn current_services(app: &App) -> Option<Services> {
 
 async fn current_verdict(app: &App) -> Option<ReadinessVerdict> {
     let readiness = readiness::latest(app, Scope::All).await?;
-    Some(ReadinessVerdict { is_ready: readiness.ready, text: text::verdict(&readiness) })
+    Some(ReadinessVerdict {
+        is_ready: readiness.ready,
+        text: text::conclusion(&readiness, readiness.tested.as_ref()),
+    })
 }

@@ -3,6 +3,7 @@
 use super::{Facts, probe, risks, sbd};
 use crate::commands::Ctx;
 use crate::commands::quorum_view::QuorumView;
+use crate::commands::readiness::fencings::fence_and_record;
 use rhapsody_api::core::{FenceAction, Quorum};
 use rhapsody_cib::Cib;
 use rhapsody_conf::Conf;
@@ -57,7 +58,7 @@ pub async fn run(
     }
 
     let began = Instant::now();
-    engine.fence(node.to_owned(), FenceAction::Reboot).await.map_err(|error| error.to_string())?;
+    fence_and_record(&ctx.app, node, FenceAction::Reboot).await.map_err(|error| error.to_string())?;
     let fenced_ms = began.elapsed().as_millis() as u64;
     tested.fenced_after_ms = Some(fenced_ms);
     warn_of_slow_devices(ctx, facts, &devices, node, fenced_ms);

@@ -1,12 +1,14 @@
 //! Computes the prediction for the cluster's current state, and caches it with the probe results that it rests on.
 
 use super::resources::Validations;
+use super::store::Store;
 use super::{blocking, spares};
 use crate::app::App;
 use rhapsody_cib::Cib;
 use rhapsody_engine::{EngineError, VersionKey};
 use rhapsody_procedures::View;
-use rhapsody_readiness::{Evidence, Readiness, ResourceProblem, Scope, Site, Standings};
+use rhapsody_readiness::tested::{Checked, FencingRecord, LastRuns};
+use rhapsody_readiness::{Evidence, ResourceProblem, Scope, Site, Standings};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -24,7 +26,8 @@ pub struct Cache {
     predicting: tokio::sync::Mutex<()>,
     /// Lets one round of probes run at a time.
     pub(super) probing: tokio::sync::Mutex<()>,
-    pub runs: spares::runs::Store,
+    pub runs: Store<spares::runs::Records>,
+    pub fencings: Store<FencingRecord>,
 }
 
 #[derive(Default)]
@@ -35,6 +38,9 @@ pub(super) struct Cached {
     /// The services and nodes for which the last comparison found no difference.
     alike: spares::Alike,
     standings: Standings,
+    runs: LastRuns,
+    /// A copy of the stored record, so that no prediction waits for the disk.
+    fencings: FencingRecord,
     pub validations: Validations,
     /// Counts the changes of `evidence`.
     pub generation: u64,
@@ -49,7 +55,7 @@ struct Prediction {
     computed_at: Instant,
     /// True if the CIB had at most [`SMALL_CIB_BYTES`].
     is_small: bool,
-    readiness: Arc<Readiness>,
+    readiness: Arc<Checked>,
 }
 
 impl Cache {
@@ -63,7 +69,7 @@ impl Cache {
         version: Option<VersionKey>,
         scope: Scope,
         age_max: Duration,
-    ) -> Option<Arc<Readiness>> {
+    ) -> Option<Arc<Checked>> {
         let cached = self.cached();
         let prediction = cached.prediction.as_ref()?;
         let is_current = version.is_some()
@@ -77,16 +83,32 @@ impl Cache {
         self.cached().prediction = None;
     }
 
-    pub(super) fn set_evidence(&self, evidence: Evidence, alike: spares::Alike, standings: Standings) {
+    pub(super) fn set_evidence(
+        &self,
+        evidence: Evidence,
+        alike: spares::Alike,
+        standings: Standings,
+        runs: LastRuns,
+    ) {
         let mut cached = self.cached();
         cached.evidence = Some(evidence);
         cached.alike = alike;
         cached.standings = standings;
+        cached.runs = runs;
         cached.generation += 1;
     }
 
-    /// Ends the cached proofs of a node that has left, and of a service that has failed since. Otherwise they would count
-    /// again after a reboot or a cleanup, until the next probes.
+    pub(super) fn set_fencings(&self, record: &FencingRecord) {
+        let mut cached = self.cached();
+        if cached.fencings != *record {
+            cached.fencings = record.clone();
+            // The monitor renews the prediction of a large CIB, which stays in use until then.
+            cached.prediction.iter_mut().for_each(|prediction| prediction.version = None);
+        }
+    }
+
+    /// Ends the cached proofs of a service that has failed since. Otherwise they would count again after a cleanup, until
+    /// the next probes.
     pub(super) fn end_refuted_proofs(&self, view: &View) {
         let (failures, mut cached) = (view.failures(), self.cached());
         let mut has_ended = false;
@@ -96,9 +118,9 @@ impl Cache {
                 let has_failed = failures
                     .iter()
                     .any(|failure| failure.id == *id && failure.node == *node && failure.time > proved_at);
-                if has_failed || !view.is_online(node) {
-                    let event = if has_failed { "it has failed there" } else { "the node has left" };
-                    *standing = Err(format!("{event} since the probes; run 'rhapsody cluster check'"));
+                if has_failed {
+                    *standing =
+                        Err("it has failed there since the probes; run 'rhapsody cluster check'".to_owned());
                     has_ended = true;
                 }
             }
@@ -130,6 +152,8 @@ pub(super) async fn site(app: &App) -> Site {
     let evidence = cached.evidence.clone();
     site.alike = cached.alike.clone();
     site.standings = cached.standings.clone();
+    site.runs = cached.runs.clone();
+    site.fencings = cached.fencings.clone();
     site.evidence =
         evidence.filter(|evidence| site.now.saturating_sub(evidence.taken_at) < EVIDENCE_AGE_MAX_S);
     site
@@ -141,7 +165,7 @@ pub(super) async fn predict(
     app: &App,
     scope: Scope,
     bytes_max: usize,
-) -> Result<Option<Arc<Readiness>>, EngineError> {
+) -> Result<Option<Arc<Checked>>, EngineError> {
     let cache = &app.readiness;
     if let Some(cached) = cache.find(app.engine().version().await?, scope, PREDICTION_AGE_MAX) {
         return Ok(Some(cached));
@@ -159,7 +183,8 @@ pub(super) async fn predict(
     let (version, is_small) = (snapshot.key, snapshot.cib.len() <= SMALL_CIB_BYTES);
     let generation = cache.cached().generation;
     let site = site(app).await;
-    let check = move || Cib::parse(&snapshot.cib).map(|cib| rhapsody_readiness::check(&cib, &site, scope));
+    let check =
+        move || Cib::parse(&snapshot.cib).map(|cib| rhapsody_readiness::check_with_facts(&cib, &site, scope));
     let unreadable = |error| EngineError::Failed(format!("the live CIB cannot be read: {error}"));
     let readiness = Arc::new(blocking(check).await?.map_err(unreadable)?);
     let computed_at = Instant::now();
@@ -172,7 +197,7 @@ pub(super) async fn predict(
 ///
 /// For a small CIB it is computed on demand. For a large one this returns the last prediction, whatever its age and
 /// scope; the monitor renews that when the cluster is quiet.
-pub async fn latest(app: &App, scope: Scope) -> Option<Arc<Readiness>> {
+pub async fn latest(app: &App, scope: Scope) -> Option<Arc<Checked>> {
     let last = app.readiness.cached().prediction.clone().filter(|prediction| !prediction.is_small);
     match last {
         Some(prediction) => Some(prediction.readiness),

@@ -6,12 +6,14 @@ use crate::cluster_files;
 use futures_util::future::join_all;
 use rhapsody_conf::Conf;
 use rhapsody_engine::systemd;
+use rhapsody_readiness::marks::WITNESS_ON_NODE;
 use rhapsody_readiness::{Candidate, CertificateExpiry, Finding, NodeEvidence, warning};
 use rhapsody_watchdog::Announcement;
 use rhapsody_watchdog::sysconfig::Settings;
 use rustix::fs::StatVfs;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
+use std::net::IpAddr;
 use std::path::Path;
 use std::time::Duration;
 
@@ -27,10 +29,12 @@ const PAF_AGENT: &str = "pgsqlms";
 pub async fn probe(app: &App, candidates: &[Candidate], evidence: &mut NodeEvidence) {
     let here = cluster_files::own_name(app);
     let conf = crate::corosync::usable(&app.paths);
-    let ((), name_warnings) = tokio::join!(
+    let ((), name_warnings, witness) = tokio::join!(
         units::probe(app, &here, candidates, evidence),
-        unresolvable_names(&here, conf.as_ref())
+        unresolvable_names(&here, conf.as_ref()),
+        witness_here(&here, conf.as_ref())
     );
+    evidence.findings.extend(witness);
     evidence.findings.extend(name_warnings);
     evidence.findings.extend(missing_addresses(app, &here));
     evidence.findings.extend(full_disks(app, &here));
@@ -80,6 +84,22 @@ async fn look_up(here: &str, name: String) -> Option<Finding> {
     lookup.is_ok_and(|lookup| lookup.is_err()).then(|| {
         let text = format!("{here} cannot resolve {name}, an address in corosync.conf");
         warning(format!("unresolvable@{name}@{here}"), text, format!("add it to /etc/hosts on {here}"))
+    })
+}
+
+/// The addresses of a name. There are none if the lookup fails or takes too long.
+pub async fn addresses_of(name: &str) -> Vec<IpAddr> {
+    let lookup = tokio::time::timeout(LOOKUP_TIMEOUT, tokio::net::lookup_host((name, 0))).await;
+    lookup.into_iter().flatten().flatten().map(|address| address.ip()).collect()
+}
+
+/// Finds a witness on this node, also under an address that corosync.conf does not give the node.
+async fn witness_here(here: &str, conf: Option<&Conf>) -> Option<Finding> {
+    let (host, own) = (conf?.witness()?.host, super::spares::own_addresses());
+    addresses_of(&host).await.iter().any(|address| own.contains(address)).then(|| {
+        let text =
+            format!("The witness {host} runs on the node {here}, so one failure takes both their votes");
+        warning(format!("{WITNESS_ON_NODE}@{host}"), text, "move it to a machine outside the cluster")
     })
 }
 

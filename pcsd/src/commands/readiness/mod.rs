@@ -2,6 +2,7 @@
 
 mod addresses;
 mod cache;
+pub mod fencings;
 pub mod host;
 pub mod monitor;
 pub mod planned;
@@ -10,6 +11,7 @@ pub mod probes;
 pub mod replication;
 mod resources;
 pub mod spares;
+mod store;
 mod units;
 
 pub use cache::{Cache, latest};
@@ -22,6 +24,7 @@ use cache::{predict, site};
 use rhapsody_api::messages;
 use rhapsody_cib::{Cib, acl};
 use rhapsody_engine::EngineError;
+use rhapsody_readiness::tested::Checked;
 use rhapsody_readiness::{Readiness, Scope, text};
 use rhapsody_rest::readiness::{Check, CheckChange};
 use rhapsody_status::Warning;
@@ -74,7 +77,7 @@ fn sees_whole_cib(ctx: &Ctx, whole: Cib) -> bool {
 }
 
 /// `cluster check`. New probes call the agents, so they run only for a user who may write.
-pub async fn check(ctx: &Ctx, request: Check) -> Done<Readiness> {
+pub async fn check(ctx: &Ctx, request: Check) -> Done<Checked> {
     require_whole_view(ctx).await?;
     let refused = |error| cluster::refused(ctx, &error);
     if request.probe && Access::Needs(Permission::Write).allows(&ctx.user, &ctx.app.paths) {
@@ -93,9 +96,10 @@ pub async fn check(ctx: &Ctx, request: Check) -> Done<Readiness> {
 }
 
 /// Predicts the effect of several failures at once.
-async fn check_combination(ctx: &Ctx, cib: Cib, failures: Vec<String>) -> Done<Readiness> {
+async fn check_combination(ctx: &Ctx, cib: Cib, failures: Vec<String>) -> Done<Checked> {
     let site = site(&ctx.app).await;
-    let predicted = blocking(move || rhapsody_readiness::check_combination(&cib, &site, &failures)).await;
+    let predicted =
+        blocking(move || rhapsody_readiness::check_combination_with_facts(&cib, &site, &failures)).await;
     let predicted = predicted.map_err(|error| cluster::refused(ctx, &error))?;
     predicted.map_err(|reason| ctx.stop(messages::request_refused(reason)))
 }

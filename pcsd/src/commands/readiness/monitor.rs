@@ -87,7 +87,7 @@ impl Monitor {
         let verdict = Verdict::of(&readiness);
         if verdict != self.announced {
             self.announced = verdict;
-            tracing::info!("cluster check: {}", text::verdict(&readiness));
+            tracing::info!("cluster check: {}", text::conclusion(&readiness, readiness.tested.as_ref()));
             crate::http::v1::readiness::announce(&self.app, &readiness).await;
         }
     }

@@ -1,7 +1,7 @@
 //! Collects the probe results of all members, and sends the combined evidence to each of them.
 
 use super::resources::Depth;
-use super::{addresses, blocking, host, replication, resources, spares};
+use super::{addresses, blocking, fencings, host, replication, resources, spares};
 use crate::app::App;
 use crate::auth::User;
 use crate::commands::fence_test::survey;
@@ -11,6 +11,7 @@ use rhapsody_api::task::CommandOptions;
 use rhapsody_cib::Cib;
 use rhapsody_engine::EngineError;
 use rhapsody_host::unix_seconds;
+use rhapsody_readiness::tested::{FencingRecord, LastRuns};
 use rhapsody_readiness::{Evidence, Layout, NodeEvidence, Standings, acknowledged};
 use rhapsody_rest::fencing::{ProbeDevices, Probed};
 use rhapsody_rest::readiness::{Document, Share};
@@ -18,20 +19,25 @@ use rhapsody_rest::{
     CLUSTER_CHECK_NODE, CLUSTER_CHECK_READ, CLUSTER_CHECK_RESULTS, CLUSTER_CHECK_SHARE, Nothing,
 };
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 /// The timeout for a node's response. It is longer than the node's own limit for its probes.
 const NODE_TIMEOUT: Duration = Duration::from_secs(40);
-const SHARE_TIMEOUT: Duration = Duration::from_secs(5);
+pub(super) const SHARE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The evidence as it is sent to other nodes. A pcsd of 0.3.0 ignores the further field.
-#[derive(Serialize, Deserialize)]
+/// The evidence as it is sent to other nodes. An older pcsd ignores the fields that it does not know.
+#[derive(Default, Serialize, Deserialize)]
 struct Results {
     #[serde(flatten)]
     evidence: Evidence,
     #[serde(default)]
     standings: Standings,
+    #[serde(default)]
+    runs: LastRuns,
+    #[serde(default)]
+    fencings: FencingRecord,
 }
 
 /// Probes all online members and the fence devices, compares the spares, and gives every member the result.
@@ -54,14 +60,18 @@ pub async fn renew(app: &Arc<App>, depth: Depth) -> Result<(), EngineError> {
 
     probe_members(&ctx, &view.local, &others, depth, &mut evidence).await;
     let reached: Vec<String> = others.into_iter().filter(|node| evidence.nodes.contains_key(node)).collect();
-    let (_, comparisons) =
-        tokio::join!(survey::run(&ctx, &mut evidence), spares::run(&ctx, &view.local, &reached));
+    let (_, comparisons, fencings) = tokio::join!(
+        survey::run(&ctx, &mut evidence),
+        spares::run(&ctx, &view.local, &reached),
+        fencings::collect(&ctx, &reached)
+    );
     let standings = comparisons.standings(&layout, &evidence, &acknowledged);
+    let runs = comparisons.last_runs();
     let alike = comparisons.add_to(&layout, &mut evidence);
 
-    let results = Results { evidence, standings };
+    let results = Results { evidence, standings, runs, fencings };
     send_results(&ctx, &reached, &results, &alike).await;
-    app.readiness.set_evidence(results.evidence, alike, results.standings);
+    app.readiness.set_evidence(results.evidence, alike, results.standings, results.runs);
     Ok(())
 }
 
@@ -149,19 +159,25 @@ pub async fn receive_from_older(ctx: &Ctx, Share { mut evidence }: Share) -> Don
         let reason = "the last probes were those of an older pcsd; run 'rhapsody cluster check' on this node";
         spares::mark_not_compared(&layout.unwrap_or_default(), &mut evidence, |_, _| Some(reason.to_owned()));
     }
-    store_evidence(ctx, Results { evidence, standings: Standings::new() }, spares::Alike::new());
+    store_evidence(ctx, Results { evidence, ..Results::default() }, spares::Alike::new());
     Ok(())
+}
+
+/// Answers a pcsd of 0.3.0, which counts no rehearsal as a proof without such a value.
+pub async fn fingerprints(_: &Ctx, _: Nothing) -> Done<BTreeMap<String, String>> {
+    Ok(BTreeMap::new())
 }
 
 /// Receives the evidence and the comparison of the spares from the node that has collected them.
 pub async fn receive_results(ctx: &Ctx, results: Document) -> Done {
-    let (results, alike) = spares::parse_request(ctx, results)?;
+    let (results, alike): (Results, _) = spares::parse_request(ctx, results)?;
+    fencings::merge(&ctx.app, vec![results.fencings.clone()]).await;
     store_evidence(ctx, results, alike);
     Ok(())
 }
 
-fn store_evidence(ctx: &Ctx, Results { evidence, standings }: Results, alike: spares::Alike) {
+fn store_evidence(ctx: &Ctx, Results { evidence, standings, runs, .. }: Results, alike: spares::Alike) {
     // Use this node's clock, because the evidence expires by it.
     let taken_at = unix_seconds() as i64;
-    ctx.app.readiness.set_evidence(Evidence { taken_at, ..evidence }, alike, standings);
+    ctx.app.readiness.set_evidence(Evidence { taken_at, ..evidence }, alike, standings, runs);
 }

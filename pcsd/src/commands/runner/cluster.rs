@@ -94,7 +94,7 @@ impl Survey for Ctx {
 
     fn check(&self) -> Pending<'_, Done<Vec<Finding>>> {
         Box::pin(async {
-            Ok(readiness::check(self, Check { probe: true, ..Check::default() }).await?.findings)
+            Ok(readiness::check(self, Check { probe: true, ..Check::default() }).await?.readiness.findings)
         })
     }
 

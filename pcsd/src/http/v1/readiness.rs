@@ -6,7 +6,8 @@ use super::execute;
 use crate::app::App;
 use crate::http::JSON;
 use rhapsody_api::messages;
-use rhapsody_readiness::{Readiness, Verdict, text, unknowns};
+use rhapsody_readiness::tested::Checked;
+use rhapsody_readiness::{Verdict, text, unknowns};
 use rhapsody_rest::readiness::ReadinessAnswer;
 use serde_json::json;
 use std::sync::Arc;
@@ -15,20 +16,21 @@ use std::sync::Arc;
 pub async fn get(call: Call) -> HandlerResult {
     let command = rhapsody_rest::CLUSTER_CHECK.name;
     let result = execute::result_of(call.app.clone(), call.user.clone(), command).await?;
-    let readiness: Readiness = serde_json::from_value(result).map_err(|_| messages::internal_error())?;
-    let response = ReadinessAnswer::new(&readiness, Verdict::of(&readiness).as_str(), unknowns(&readiness));
+    let readiness: Checked = serde_json::from_value(result).map_err(|_| messages::internal_error())?;
+    let response =
+        ReadinessAnswer::with_facts(&readiness, Verdict::of(&readiness).as_str(), unknowns(&readiness));
     Ok(call.reply(200, JSON, json!(response).to_string().into()))
 }
 
 /// Publishes an event for a changed verdict.
-pub async fn announce(app: &Arc<App>, readiness: &Readiness) {
+pub async fn announce(app: &Arc<App>, readiness: &Checked) {
     let time_ms = jiff::Timestamp::now().as_millisecond() as u64;
     let event = ClusterEvent {
         id: format!("{time_ms}-readiness"),
         kind: EventKind::Readiness,
         code: "readiness".to_owned(),
         time_ms,
-        text: text::verdict(readiness),
+        text: text::conclusion(readiness, readiness.tested.as_ref()),
         failed: !readiness.ready,
         fields: json!({"ready": readiness.ready, "verdict": Verdict::of(readiness).as_str()}),
         ..Default::default()

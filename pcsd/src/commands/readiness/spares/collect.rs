@@ -3,14 +3,14 @@
 pub mod paths;
 mod running;
 
-use super::files::{self, is_below, parent};
+use super::files::{is_below, parent};
 use super::runs::Run;
+use super::unit::Unit;
 use super::usage::{Kind, Need, PathUse, Port, Usage};
-use super::{Host, Usages, certificates, masks, network, packages, programs, settings};
-use crate::commands::readiness::units::{pair_with_properties, unit_name};
+use super::{Host, Usages, certificates, masks, network, packages, settings};
 use rhapsody_host::system;
 use rhapsody_readiness::marks::CHANGED_SINCE_START;
-use rhapsody_readiness::{Candidate, has_process, warning};
+use rhapsody_readiness::{Candidate, warning};
 use std::collections::BTreeMap;
 
 /// The contents of these directories are created at boot, or by the service.
@@ -35,45 +35,28 @@ const IGNORED_PATHS: [&str; 16] = [
     "/etc/fstab",
     "/etc/mtab",
 ];
-/// The settings of a unit that name directories which systemd creates, each with their parent directory.
-const CREATED_BY_SYSTEMD: [(&str, &str); 2] =
-    [("StateDirectory=", "/var/lib"), ("LogsDirectory=", "/var/log")];
-
-/// What systemd has loaded for a resource.
-#[derive(Default)]
-pub struct Unit {
-    /// The unit file and the drop-ins.
-    pub files: Vec<String>,
-    /// The names of the units that it requires.
-    required: Vec<String>,
-}
 
 /// Describes each service whose first active node is this one.
 pub fn describe_services(host: &Host) -> Usages {
     let is_first_here = |candidate: &&Candidate| {
         host.layout.active.get(&candidate.id).and_then(|nodes| nodes.first()) == Some(&host.name)
     };
-    let services: Vec<&Candidate> = host.candidates.iter().filter(is_first_here).collect();
-    let (units, mounts) = (units(&services), files::mounts());
-    let has_default_route = network::has_default_route();
-    let mut usages = Usages::new();
-    for candidate in services {
-        let mut usage = describe_service(host, candidate, units.get(&candidate.id), &mounts);
-        usage.has_default_route = has_default_route;
+    let (mut usages, has_default_route) = (Usages::new(), network::has_default_route());
+    for candidate in host.candidates.iter().filter(is_first_here) {
+        let mut usage = describe_service(host, candidate);
         add_state_of_inputs(host, candidate, &mut usage);
-        usages.insert(candidate.id.clone(), usage);
+        usages.insert(candidate.id.clone(), Usage { has_default_route, ..usage });
     }
     add_packages(&mut usages);
     usages
 }
 
-/// Adds the last change of what the service uses, and the findings about those files.
+/// Adds the state of what the service uses, and the findings about those files.
 pub fn add_state_of_inputs(host: &Host, candidate: &Candidate, usage: &mut Usage) {
     let (id, here) = (&candidate.id, &host.name);
     let run = Run::observe(host, candidate, usage, None);
-    usage.tracks_changes = true;
-    usage.last_change = run.last_change(host.now_ms);
-    if let Some(name) = run.stale_input() {
+    usage.inputs = Some(run.inputs.describe(host, usage));
+    if let Some(name) = run.untried_input(host, id, usage) {
         usage.doubts.push(warning(
             format!("{CHANGED_SINCE_START}@{id}"),
             format!(
@@ -103,31 +86,12 @@ pub fn ports(host: &Host) -> BTreeMap<String, Vec<Port>> {
 
 /// Adds the packages of the programs and libraries. The package manager is queried for all services at once.
 fn add_packages(usages: &mut Usages) {
-    let owners = packages::owners(&usages.values().flat_map(required_code).collect());
-    let names = owners.iter().flat_map(BTreeMap::values).cloned().collect();
-    let versions = packages::versions(&names).unwrap_or_default();
+    let owners = packages::owners(&usages.values().flat_map(required_code).collect()).unwrap_or_default();
+    let versions = packages::versions(&owners.values().cloned().collect()).unwrap_or_default();
     for usage in usages.values_mut() {
-        record_packages(usage, owners.as_ref(), &versions);
-    }
-}
-
-/// Records the packages of one service. If a query for them has failed, the usage is partial, so that no spare counts as
-/// alike.
-pub fn record_packages(
-    usage: &mut Usage,
-    owners: Option<&BTreeMap<String, String>>,
-    versions: &BTreeMap<String, String>,
-) {
-    let code = required_code(usage);
-    let Some(owners) = owners else {
-        usage.is_partial |= !code.is_empty();
-        return;
-    };
-    for name in code.iter().filter_map(|path| owners.get(packages::without_usr(path))) {
-        match versions.get(name) {
-            Some(version) => _ = usage.packages.insert(name.clone(), version.clone()),
-            None => usage.is_partial = true,
-        }
+        let names =
+            required_code(usage).into_iter().filter_map(|path| owners.get(packages::without_usr(&path)));
+        usage.packages = names.filter_map(|name| Some((name.clone(), versions.get(name)?.clone()))).collect();
     }
 }
 
@@ -142,58 +106,27 @@ pub fn parameters_digest(candidate: &Candidate) -> String {
     masks::digest(&format!("{:?}", candidate.parameters))
 }
 
-/// The unit of each resource that is one, by the resource's id.
-pub fn units(candidates: &[&Candidate]) -> BTreeMap<String, Unit> {
-    let candidates: Vec<&Candidate> =
-        candidates.iter().copied().filter(|candidate| candidate.agent.class != "ocf").collect();
-    let names: Vec<String> = candidates.iter().map(|candidate| unit_name(candidate)).collect();
-    let options = ["show", "--property=Id,FragmentPath,DropInPaths,Requires,BindsTo"];
-    let output = programs::output("systemctl", &options, &names).unwrap_or_default();
-    let mut units = BTreeMap::new();
-    for (candidate, properties) in pair_with_properties(candidates, &output) {
-        let files = settings::named_paths(properties, None).into_iter().map(|named| named.path).collect();
-        let lists = properties
-            .lines()
-            .filter_map(|line| line.strip_prefix("Requires=").or(line.strip_prefix("BindsTo=")));
-        let required = lists.flat_map(str::split_whitespace).map(str::to_owned).collect();
-        units.insert(candidate.id.clone(), Unit { files, required });
-    }
-    units
-}
-
 /// Describes one service, from its unit, its parameters, its processes and its agent.
-pub fn describe_service(
-    host: &Host,
-    candidate: &Candidate,
-    unit: Option<&Unit>,
-    mounts: &BTreeMap<String, String>,
-) -> Usage {
+pub fn describe_service(host: &Host, candidate: &Candidate) -> Usage {
     let usage =
         Usage { node: host.name.clone(), parameters: parameters_digest(candidate), ..Usage::default() };
     let skipped = IGNORED_PATHS.into_iter().map(str::to_owned).collect();
-    let mut collector =
-        Collector { host, mounts, skipped, is_single: candidate.is_single, is_in_process: false, usage };
-    unit.into_iter().for_each(|unit| collector.add_unit(unit));
+    let mut collector = Collector { host, candidate, skipped, is_in_process: false, usage };
+    host.units.get(&candidate.id).into_iter().for_each(|unit| collector.add_unit(unit));
     collector.add_parameters(candidate);
     if let Some(agent) = host.agents.get(&candidate.id).and_then(|path| path.to_str()) {
         collector.add_agent(agent);
     }
-    match host.services.get(&candidate.id).filter(|service| !service.pids.is_empty()) {
-        Some(service) => collector.add_processes(service),
-        None => collector.usage.is_partial |= has_process(&candidate.agent),
-    }
+    host.services.get(&candidate.id).into_iter().for_each(|service| collector.add_processes(service));
     collector.usage
 }
 
 /// Builds the usage of one service.
 struct Collector<'a> {
     host: &'a Host,
-    /// The type of the file system at each mount point.
-    mounts: &'a BTreeMap<String, String>,
+    candidate: &'a Candidate,
     /// Paths that are not compared, with all below them.
     skipped: Vec<String>,
-    /// False for a clone, whose instances each have their own data.
-    is_single: bool,
     /// True once the paths come from the processes, and no longer from the unit and the parameters.
     is_in_process: bool,
     usage: Usage,
@@ -201,9 +134,8 @@ struct Collector<'a> {
 
 impl Collector<'_> {
     fn add_unit(&mut self, unit: &Unit) {
-        for path in &unit.files {
-            self.skipped.extend(directories_created_by_systemd(&self.host.reader.text(path)));
-        }
+        self.skipped.extend(unit.directories.iter().cloned());
+        self.usage.directories.clone_from(&unit.directories);
         for path in unit.files.iter().filter(|path| !is_below(path, &VOLATILE_DIRECTORIES)) {
             self.add_unit_file(path);
         }
@@ -244,17 +176,6 @@ impl Collector<'_> {
             None => self.usage.is_partial = true,
         }
     }
-}
-
-fn directories_created_by_systemd(unit_text: &str) -> Vec<String> {
-    let mut directories = Vec::new();
-    for line in unit_text.lines() {
-        for (setting, root) in CREATED_BY_SYSTEMD {
-            let names = line.strip_prefix(setting).unwrap_or_default().split_whitespace();
-            directories.extend(names.map(|name| format!("{root}/{name}")));
-        }
-    }
-    directories
 }
 
 /// Translates a source that is given by its UUID or label, as for mount(8), into the link that udev creates for it.

@@ -9,6 +9,7 @@ use super::runs::{self, Proof};
 use super::usage::Usage;
 use super::{Host, Usages, certificates, collect, packages};
 use crate::auth::accounts;
+use rhapsody_readiness::tested::LastRun;
 use rhapsody_readiness::{Candidate, Finding, warning};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,9 +17,6 @@ use std::net::IpAddr;
 
 /// The most packages that the warning about one service names.
 const PACKAGES_NAMED_MAX: usize = 3;
-
-/// The warnings that a run of the service on the spare outweighs.
-const OUTWEIGHED: [&str; 3] = ["package-differs", "program-differs", "user-differs"];
 
 /// The version of each installed package, by its name.
 type Versions = BTreeMap<String, String>;
@@ -35,8 +33,10 @@ pub struct Comparison {
     /// The ids of the warnings that no earlier run outweighs, because a service can start in spite of their cause, or
     /// because that comes and goes without a change of any file.
     pub lasting: BTreeSet<String>,
-    /// It is `None` from a pcsd of 0.3.0.
+    /// It is `None` from a pcsd of 0.4.0, whose `proof` follows other rules.
+    #[serde(rename = "run")]
     pub proof: Option<Proof>,
+    pub last_run: Option<LastRun>,
     /// True if something could not be compared.
     pub has_doubt: bool,
     /// True if the service listens on an address that the cluster moves, so that a validation without it may fail.
@@ -50,11 +50,6 @@ impl Comparison {
     pub fn is_alike(&self) -> bool {
         self.losses.is_empty() && self.warnings.is_empty() && !self.has_doubt
     }
-
-    fn add_lasting(&mut self, warning: Finding) {
-        self.lasting.insert(warning.id.clone());
-        self.warnings.push(warning);
-    }
 }
 
 /// Compares this node with the active node of each service, and judges its own last run.
@@ -63,24 +58,11 @@ pub fn compare_services(host: &Host, usages: &Usages) -> BTreeMap<String, Compar
     let usages_elsewhere = usages.values().filter(|usage| is_elsewhere(usage));
     let versions =
         packages::versions(&usages_elsewhere.flat_map(|usage| usage.packages.keys().cloned()).collect());
-    let services: Vec<&Candidate> = host
-        .candidates
-        .iter()
-        .filter(|candidate| usages.get(&candidate.id).is_some_and(is_elsewhere))
-        .collect();
-    let units = collect::units(&services);
-
-    let mut comparisons = BTreeMap::new();
-    for candidate in services {
-        let (id, usage) = (&candidate.id, &usages[&candidate.id]);
-        let mut comparison = compare_service(host, candidate, usage, versions.as_ref());
-        let unit_files = units.get(id).map_or(&[][..], |unit| &unit.files);
-        extra_drop_ins(host, id, usage, unit_files)
-            .into_iter()
-            .for_each(|extra| comparison.add_lasting(extra));
-        comparisons.insert(id.clone(), comparison);
-    }
-    comparisons
+    let compare = |candidate: &Candidate| {
+        let usage = usages.get(&candidate.id).filter(|usage| is_elsewhere(usage))?;
+        Some((candidate.id.clone(), compare_service(host, candidate, usage, versions.as_ref())))
+    };
+    host.candidates.iter().filter_map(compare).collect()
 }
 
 /// Compares one service. `versions` is `None` if the package manager did not respond.
@@ -94,7 +76,7 @@ fn compare_service(
         host.layout.moving_addresses.iter().filter_map(|text| text.parse::<IpAddr>().ok());
     let binds_moving_address =
         moving_addresses.any(|address| usage.ports.iter().any(|port| port.address == address));
-    let proof = runs::proof(host, candidate, usage);
+    let (proof, last_run) = runs::proof(host, candidate, usage);
     let mut spare = Spare {
         host,
         usage,
@@ -102,11 +84,12 @@ fn compare_service(
         here: &host.name,
         active_node: &usage.node,
         is_active: host.layout.runs_on(&candidate.id, &host.name),
-        has_run: matches!(proof, Proof::Holds { .. }),
+        has_run: matches!(proof, Proof::Holds { is_dated: false, .. }),
         result: Comparison {
             has_doubt: usage.is_partial,
             binds_moving_address,
             proof: Some(proof),
+            last_run,
             ..Comparison::default()
         },
     };
@@ -116,29 +99,10 @@ fn compare_service(
     } else {
         spare.result.has_doubt = true;
     }
-    host.unanswered_path(&candidate.id).into_iter().for_each(|path| spare.result.add_lasting(path));
+    let unanswered = host.unanswered_path(&candidate.id);
+    spare.result.lasting.extend(unanswered.iter().map(|warning| warning.id.clone()));
+    spare.result.warnings.extend(unanswered);
     spare.result
-}
-
-/// Warns of each drop-in of the service's unit that the active node does not have.
-fn extra_drop_ins(host: &Host, id: &str, usage: &Usage, unit_files: &[String]) -> Vec<Finding> {
-    let (here, active_node) = (&host.name, &usage.node);
-    let is_extra = |path: &&String| {
-        path.starts_with("/etc/")
-            && path.ends_with(".conf")
-            && !host.masks.names_a_node(path)
-            && usage.paths.iter().all(|used| used.path != **path)
-    };
-    let finding = |path: &String| {
-        let text = format!("{path} changes the unit of {id} on {here}, and is not on {active_node}");
-        difference("path-extra", path, here, active_node, text)
-    };
-    unit_files.iter().filter(is_extra).map(finding).collect()
-}
-
-/// The warning of the kind `code` that `subject` differs between this node and the active one.
-fn difference(code: &str, subject: &str, here: &str, active_node: &str, text: String) -> Finding {
-    warning(format!("{code}@{subject}@{here}"), text, format!("make {here} and {active_node} alike"))
 }
 
 fn parameter<'a>(candidate: &'a Candidate, name: &str) -> Option<&'a str> {
@@ -164,6 +128,8 @@ impl Spare<'_> {
     fn compare(&mut self, candidate: &Candidate, versions: Option<&Versions>) {
         let has_other_version = self.compare_packages(versions);
         self.compare_paths(has_other_version);
+        self.compare_inputs();
+        self.check_unit();
         self.check_certificates();
         self.check_firewall();
         self.check_default_route(candidate);
@@ -180,22 +146,35 @@ impl Spare<'_> {
     }
 
     fn warn(&mut self, code: &str, subject: &str, text: String) {
-        let warning = difference(code, subject, self.here, self.active_node, text);
-        if OUTWEIGHED.contains(&code) {
-            self.result.warnings.push(warning);
-        } else {
-            self.result.add_lasting(warning);
+        let Spare { here, active_node, .. } = *self;
+        let id = format!("{code}@{subject}@{here}");
+        self.result.warnings.push(warning(&id, text, format!("make {here} and {active_node} alike")));
+        // A run on the spare outweighs other packages and groups.
+        self.result.lasting.extend((!code.ends_with("-differs")).then_some(id));
+    }
+
+    /// Warns of each drop-in that the active node does not have, and of full disks below the unit's directories.
+    fn check_unit(&mut self) {
+        let Spare { host, usage, id, here, active_node, .. } = *self;
+        for path in host.units.get(id).into_iter().flat_map(|unit| &unit.files) {
+            let is_drop_in =
+                path.starts_with("/etc/") && path.ends_with(".conf") && !host.masks.names_a_node(path);
+            if is_drop_in && usage.paths.iter().all(|used| used.path != *path) {
+                self.warn(
+                    "path-extra",
+                    path,
+                    format!("{path} changes the unit of {id} on {here}, and is not on {active_node}"),
+                );
+            }
         }
+        usage.directories.iter().for_each(|path| self.check_writable(path));
     }
 
     fn check_certificates(&mut self) {
         let Spare { host, usage, id, here, .. } = *self;
         for certificate in certificates::expiring(&host.reader, usage, id, here, host.now_ms / 1000) {
-            if certificate.has_expired {
-                self.result.add_lasting(certificate.finding);
-            } else {
-                self.result.warnings.push(certificate.finding);
-            }
+            self.result.lasting.extend(certificate.has_expired.then(|| certificate.finding.id.clone()));
+            self.result.warnings.push(certificate.finding);
         }
     }
 
@@ -207,10 +186,7 @@ impl Spare<'_> {
     /// Compares the packages. Returns whether any has, or may have, another version here.
     fn compare_packages(&mut self, versions: Option<&Versions>) -> bool {
         let Spare { usage, id, here, active_node, .. } = *self;
-        let Some(versions) = versions else {
-            self.result.has_doubt |= !usage.packages.is_empty();
-            return !usage.packages.is_empty();
-        };
+        let Some(versions) = versions else { return !usage.packages.is_empty() };
         let differing: Vec<_> =
             usage.packages.iter().filter(|(name, version)| versions.get(*name) != Some(*version)).collect();
         if !differing.is_empty() {

@@ -4,6 +4,7 @@
 
 use crate::auth::accounts;
 use crate::commands::readiness::host::free_if_full;
+use procfs_core::{FromRead, MountEntry};
 use rustix::fs::{Mode, OFlags, StatVfsMountFlags};
 use std::collections::BTreeMap;
 use std::fs::Metadata;
@@ -12,13 +13,14 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 /// A file of this size or more is not compared.
-const COMPARED_BYTES_MAX: u64 = 1 << 20;
+pub const COMPARED_BYTES_MAX: u64 = 1 << 20;
 /// The limit for other texts, such as the tables in `/proc`.
 const TEXT_BYTES_MAX: u64 = 16 << 20;
 const ENTRIES_MAX: usize = 200;
 const BACKUP_SUFFIXES: [&str; 7] = ["~", ".bak", ".orig", ".old", ".rpmnew", ".rpmsave", ".ucf-dist"];
-/// Directories that hold only what a program has written for itself.
-const SCRATCH_DIRECTORIES: [&str; 5] = ["__pycache__", "log", "logs", "tmp", "cache"];
+/// The words in the names of what a program writes for itself, and can do without.
+const SCRATCH_WORDS: [&str; 12] =
+    ["pycache", "log", "logs", "tmp", "temp", "cache", "caches", "session", "sessions", "lock", "lck", "pid"];
 const SHARED_FILE_SYSTEMS: [&str; 8] =
     ["nfs", "nfs4", "cifs", "smb3", "ceph", "fuse.glusterfs", "gfs2", "ocfs2"];
 
@@ -64,7 +66,10 @@ pub fn is_backup(name: &str) -> bool {
 
 /// Whether a program has probably written this entry of a directory for itself. Rotated logs are such entries.
 pub fn is_scratch(name: &str) -> bool {
-    SCRATCH_DIRECTORIES.contains(&name) || name.split(['.', '-']).skip(1).any(|part| part == "log")
+    // `log.conf` is no log, but `error_log` and `access.log.1` are.
+    let mut words = name.split(|c: char| !c.is_ascii_alphabetic()).filter(|word| !["", "gz"].contains(word));
+    name.starts_with("sess_")
+        || words.next_back().is_some_and(|word| SCRATCH_WORDS.contains(&&*word.to_lowercase()))
 }
 
 /// Returns the reason, if no file can be created on the directory's file system.
@@ -88,12 +93,8 @@ pub fn automounts() -> Vec<String> {
 }
 
 fn mount_table() -> Vec<(String, String)> {
-    // A line begins with the source, the mount point and the type. A space in a path is written as `\040`.
-    let entry = |line: &str| {
-        let mut fields = line.split(' ').skip(1);
-        Some((fields.next()?.replace("\\040", " "), fields.next()?.to_owned()))
-    };
-    text("/proc/self/mounts").lines().filter_map(entry).collect()
+    let entries = Vec::<MountEntry>::from_read(text("/proc/self/mounts").as_bytes()).unwrap_or_default();
+    entries.into_iter().map(|entry| (entry.fs_file.replace("\\040", " "), entry.fs_vfstype)).collect()
 }
 
 pub fn is_shared_file_system(kind: &str) -> bool {
@@ -103,6 +104,11 @@ pub fn is_shared_file_system(kind: &str) -> bool {
 /// The name of a file's owner, or the uid if it has none.
 pub fn owner(metadata: &Metadata) -> String {
     accounts::name_of(metadata.uid()).unwrap_or_else(|| metadata.uid().to_string())
+}
+
+/// When the contents were last written, in milliseconds since 1970.
+pub fn written_ms(metadata: &Metadata) -> i64 {
+    metadata.mtime().saturating_mul(1000).saturating_add(metadata.mtime_nsec() / 1_000_000)
 }
 
 /// The bits that permit reading, writing and executing.

@@ -1,11 +1,13 @@
 //! Reads the facts about this node that both steps of the comparison need.
 
+use super::files;
 use super::firewall::Firewall;
 use super::masks::Masks;
 use super::network::{self, Socket};
 use super::processes::{Processes, ServiceProcesses};
 use super::reader::Reader;
 use super::runs::Records;
+use super::unit::{Unit, units};
 use crate::app::{App, agent_surroundings};
 use crate::cluster_files;
 use crate::commands::fence_test::probe::boot_id;
@@ -31,6 +33,9 @@ pub struct Host {
     pub candidates: Vec<Candidate>,
     /// The file of each resource's agent, if the agent has one of its own.
     pub agents: BTreeMap<String, PathBuf>,
+    pub units: BTreeMap<String, Unit>,
+    /// The type of the file system at each mount point.
+    pub mounts: BTreeMap<String, String>,
     pub masks: Masks,
     pub processes: Processes,
     /// The processes of each service that runs here.
@@ -38,6 +43,7 @@ pub struct Host {
     pub sockets: Vec<Socket>,
     /// Read only if a service has a port.
     pub firewall: OnceCell<Firewall>,
+    pub install_times: OnceCell<Vec<i64>>,
 }
 
 impl Host {
@@ -69,6 +75,9 @@ impl Host {
             secrets: agent_surroundings(&app.paths).secrets,
             masks: Masks::new(cluster_files::node_names(app), &layout.moving_addresses),
             firewall: OnceCell::new(),
+            install_times: OnceCell::new(),
+            units: units(&candidates),
+            mounts: files::mounts(),
             name,
             now_ms,
             layout,
@@ -86,6 +95,19 @@ impl Host {
         let (path, here) = (self.reader.take_unanswered().pop_first()?, &self.name);
         let text = format!("{path}, which {id} uses, does not answer on {here}");
         Some(warning(format!("path-hangs@{path}@{here}"), text, format!("repair its file system on {here}")))
+    }
+
+    /// The point and the type of the innermost mount that has the path.
+    pub fn mount_of(&self, path: &str) -> Option<(&String, &String)> {
+        self.mounts.iter().rfind(|(point, _)| files::is_below(path, &[point]))
+    }
+
+    /// Whether the service's unit has written the file while it started, and so would do that on any node.
+    pub fn is_written_by_start(&self, id: &str, path: &str) -> bool {
+        let Some(unit) = self.units.get(id) else { return false };
+        self.reader
+            .metadata(path)
+            .is_some_and(|it| it.is_file() && unit.starting_ms.contains(&files::written_ms(&it)))
     }
 
     pub fn firewall(&self) -> &Firewall {

@@ -100,6 +100,10 @@ fn mask_word(text: &str, word: &str) -> String {
     masked + &text[copied..]
 }
 
+pub fn agree(ours: &[String], theirs: &[String]) -> bool {
+    ours.iter().zip(theirs).any(|(ours, theirs)| ours == theirs)
+}
+
 pub fn digest(text: &str) -> String {
     digest_bytes(text.as_bytes())
 }

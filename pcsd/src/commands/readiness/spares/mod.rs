@@ -19,6 +19,7 @@ mod results;
 pub mod runs;
 mod settings;
 mod standing;
+mod unit;
 mod usage;
 mod users;
 

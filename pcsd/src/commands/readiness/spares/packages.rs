@@ -1,7 +1,7 @@
 //! Queries dpkg or rpm for the packages that own given files, and for their versions.
 
-use super::masks;
 use super::programs::output;
+use super::{files, masks};
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
@@ -22,10 +22,21 @@ type Owners = BTreeMap<String, String>;
 static LAST_OWNERS: Mutex<Option<(String, Owners)>> = Mutex::new(None);
 
 /// Changes whenever a package is installed or removed.
-pub fn database_stamp() -> String {
+fn database_stamp() -> String {
     let stamp =
         |path| Path::new(path).metadata().ok().map(|file| (file.len(), file.ctime(), file.ctime_nsec()));
     masks::digest(&format!("{:?}", DATABASES.map(stamp)))
+}
+
+/// When each package was installed or last updated, in milliseconds since 1970.
+pub fn install_times() -> Vec<i64> {
+    if !has_dpkg() {
+        let listing = output("rpm", &["-qa", "--qf", "%{INSTALLTIME}000\n"], [&"*".to_owned()]);
+        return listing.unwrap_or_default().lines().filter_map(|line| line.parse().ok()).collect();
+    }
+    let entries = std::fs::read_dir("/var/lib/dpkg/info").into_iter().flatten().flatten();
+    let lists = entries.filter(|entry| entry.file_name().as_encoded_bytes().ends_with(b".list"));
+    lists.filter_map(|list| list.metadata().ok()).map(|it| files::written_ms(&it)).collect()
 }
 
 fn has_dpkg() -> bool {

@@ -4,7 +4,10 @@
 use super::files::text;
 use super::reader::Reader;
 use crate::commands::readiness::units::unit_name;
+use procfs_core::FromRead;
+use procfs_core::process::Stat;
 use rhapsody_readiness::Candidate;
+use rustix::time::ClockId;
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
@@ -15,7 +18,7 @@ const DESCRIPTORS_MAX: usize = 4096;
 /// Bounds the search for a process's ancestors. `/proc` is not read atomically, so the parents could form a cycle.
 const ANCESTORS_MAX: usize = 32;
 /// The unit of a process's start time in `/proc`.
-const TICK_MS: i64 = 10;
+pub const TICK_MS: i64 = 10;
 /// Only the beginning of a pid file is read.
 const PID_FILE_BYTES: u64 = 32;
 /// A process with one of these as its last argument is the agent, not the service.
@@ -35,17 +38,13 @@ struct Process {
 impl Process {
     /// Returns `None` for a process that has ended, also if it is still a zombie.
     fn read(pid: u32) -> Option<Process> {
-        // The line is `PID (NAME) STATE PARENT ...`, and the name may contain parentheses.
-        let stat = text(format!("/proc/{pid}/stat"));
-        let (name, fields) = stat.split_once('(')?.1.rsplit_once(')')?;
-        let mut fields = fields.split_whitespace();
-        fields.next().filter(|state| *state != "Z")?;
+        let stat = Stat::from_file(format!("/proc/{pid}/stat")).ok().filter(|stat| stat.state != 'Z')?;
         let environment = text(format!("/proc/{pid}/environ"));
         let resource = environment.split('\0').find_map(|entry| entry.strip_prefix("OCF_RESOURCE_INSTANCE="));
         Some(Process {
-            name: name.to_owned(),
-            parent: fields.next()?.parse().ok()?,
-            started_ms: fields.nth(17)?.parse::<i64>().ok()? * TICK_MS,
+            name: stat.comm,
+            parent: stat.ppid as u32,
+            started_ms: stat.starttime as i64 * TICK_MS,
             cgroup: text(format!("/proc/{pid}/cgroup")),
             resource: resource.and_then(|id| id.split(':').next()).map(str::to_owned),
         })
@@ -66,6 +65,8 @@ pub struct ServiceProcesses {
     pub pids: BTreeSet<u32>,
     /// The start of the oldest process, in milliseconds since 1970.
     pub began_ms: Option<i64>,
+    /// The start of nginx's oldest worker. It replaces them all when it has accepted a new configuration.
+    pub reloaded_ms: Option<i64>,
 }
 
 /// The processes of this host, by pid.
@@ -105,9 +106,13 @@ impl Processes {
         };
         topmost.sort_unstable();
         topmost.dedup();
-        let pids = self.0.keys().copied().filter(|&pid| self.descends_from(pid, &topmost)).collect();
-        let started_ms = topmost.iter().filter_map(|pid| Some(self.0.get(pid)?.started_ms)).min();
-        ServiceProcesses { topmost, pids, began_ms: started_ms.map(|ms| boot_ms() + ms) }
+        let pids: BTreeSet<u32> =
+            self.0.keys().copied().filter(|&pid| self.descends_from(pid, &topmost)).collect();
+        let started_ms = |pid: &u32| Some(zero_ms(ClockId::Boottime) + self.0.get(pid)?.started_ms);
+        let workers =
+            pids.iter().filter(|pid| arguments(**pid).concat().trim_end() == "nginx: worker process");
+        let reloaded_ms = workers.filter_map(started_ms).min().map(|ms| ms + TICK_MS);
+        ServiceProcesses { began_ms: topmost.iter().filter_map(started_ms).min(), reloaded_ms, topmost, pids }
     }
 
     /// Returns the processes that pass the filter while their parent does not.
@@ -182,9 +187,9 @@ impl Processes {
     }
 }
 
-/// The time of the boot in milliseconds since 1970.
-fn boot_ms() -> i64 {
-    let uptime = rustix::time::clock_gettime(rustix::time::ClockId::Boottime);
+/// When the clock began to count, in milliseconds since 1970.
+pub fn zero_ms(clock: ClockId) -> i64 {
+    let uptime = rustix::time::clock_gettime(clock);
     jiff::Timestamp::now().as_millisecond() - uptime.tv_sec * 1000 - uptime.tv_nsec / 1_000_000
 }
 
@@ -241,20 +246,26 @@ pub fn shares_root(pid: u32) -> bool {
     identity(&format!("/proc/{pid}/root")) == identity("/")
 }
 
-/// Returns the targets of the process's open file descriptors.
-pub fn descriptors(pid: u32) -> Vec<String> {
-    let entries =
-        std::fs::read_dir(format!("/proc/{pid}/fd")).into_iter().flatten().flatten().take(DESCRIPTORS_MAX);
-    entries
-        .filter_map(|entry| std::fs::read_link(entry.path()).ok()?.into_os_string().into_string().ok())
-        .collect()
+/// The process's open file descriptors, each with its target.
+pub fn descriptors(pid: u32) -> impl Iterator<Item = (std::fs::DirEntry, String)> {
+    let entries = std::fs::read_dir(format!("/proc/{pid}/fd")).into_iter().flatten().flatten();
+    entries.take(DESCRIPTORS_MAX).filter_map(|entry| {
+        let target = entry.path().read_link().ok()?.into_os_string().into_string().ok()?;
+        Some((entry, target))
+    })
+}
+
+/// The targets of the descriptors that are open for writing, apart from standard output and error.
+pub fn written_files(pid: u32) -> impl Iterator<Item = String> {
+    let own = descriptors(pid).filter(|(link, _)| link.file_name() != "1" && link.file_name() != "2");
+    // The permissions of such a link are the mode in which the file was opened.
+    own.filter_map(|(link, target)| (!link.metadata().ok()?.permissions().readonly()).then_some(target))
 }
 
 /// The inodes of the sockets that the process has open.
 pub fn sockets(pid: u32) -> BTreeSet<u64> {
     descriptors(pid)
-        .iter()
-        .filter_map(|target| target.strip_prefix("socket:[")?.strip_suffix(']')?.parse().ok())
+        .filter_map(|(_, target)| target.strip_prefix("socket:[")?.strip_suffix(']')?.parse().ok())
         .collect()
 }
 

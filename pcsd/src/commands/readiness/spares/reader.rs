@@ -127,11 +127,6 @@ impl Reader {
         self.run(path, move |path| Ok(files::head(path, bytes_max))).ok()?
     }
 
-    /// See [`files::text`].
-    pub fn text(&self, path: &str) -> String {
-        self.run(path, |path| Ok(files::text(path))).unwrap_or_default()
-    }
-
     /// See [`files::comparable`].
     pub fn comparable(&self, path: &str) -> Option<String> {
         self.run(path, |path| Ok(files::comparable(path))).ok()?
@@ -336,7 +331,7 @@ mod tests {
 
         let later = Reader::default();
         assert_eq!(later.entry(&format!("{data}/file")).err(), Some(Miss::Unanswered));
-        assert_eq!(later.text(&other), "text");
+        assert_eq!(later.comparable(&other).unwrap(), "text");
         assert_eq!(later.take_unanswered(), [format!("{data}/file")].into());
 
         drop(release);

@@ -5,6 +5,7 @@ use super::runs::Proof;
 use super::{Usages, standing};
 use rhapsody_procedures::copy::command_line;
 use rhapsody_readiness::marks::COMPARED_AGAIN;
+use rhapsody_readiness::tested::LastRuns;
 use rhapsody_readiness::{Evidence, Layout, NodeEvidence, ResourceProblem, Standings};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -51,6 +52,11 @@ impl Comparisons {
             }
         }
         standings
+    }
+
+    pub fn last_runs(&self) -> LastRuns {
+        let run = |(id, comparison): (&String, &Comparison)| Some((id.clone(), comparison.last_run.clone()?));
+        self.by_node.iter().map(|(node, all)| (node.clone(), all.iter().filter_map(run).collect())).collect()
     }
 
     /// `unprobed` are the nodes that have not answered the other probes.

@@ -23,11 +23,11 @@ pub fn not_compared(node: &str) -> String {
 /// Returns `None` if nothing is known either way.
 pub fn decide(spare: &Spare, usage: &Usage, acknowledged: &BTreeMap<String, String>) -> Option<Standing> {
     let Spare { id, node, comparison, .. } = *spare;
-    let Some(proof) = comparison.proof.as_ref().filter(|_| usage.tracks_changes) else {
+    let Some(proof) = comparison.proof.as_ref().filter(|_| usage.inputs.is_some()) else {
         // Without a process, the comparison of an older pcsd is evidence enough.
         return spare
             .has_process
-            .then(|| Err(not_compared(if usage.tracks_changes { node } else { &usage.node })));
+            .then(|| Err(not_compared(if usage.inputs.is_some() { node } else { &usage.node })));
     };
     let counts = |finding: &&Finding| {
         let code = finding.id.split('@').next().unwrap_or_default();
@@ -41,25 +41,17 @@ pub fn decide(spare: &Spare, usage: &Usage, acknowledged: &BTreeMap<String, Stri
     ];
     let of_node = spare.probed.findings.iter().filter(|finding| of_node.contains(&finding.id));
     if let Some(finding) = usage.doubts.iter().chain(lasting).chain(of_node).find(counts) {
-        return Some(Err(format!("see the warning [{}]; run its fix, or acknowledge it", finding.id)));
+        return Some(Err(format!("{} [{}]; run its fix, or acknowledge it", marks::SEE_WARNING, finding.id)));
     }
-    let difference = comparison
-        .warnings
-        .iter()
-        .filter(counts)
-        .find(|warning| warning.id.contains("-differs@") || warning.id.starts_with("path-"));
+    let is_difference = |it: &&Finding| it.id.contains("-differs@") || it.id.starts_with("path-");
+    let difference = comparison.warnings.iter().filter(counts).find(is_difference);
     match (proof, difference) {
-        (Proof::Holds { weakness: Some(weakness), .. }, Some(warning)) => {
-            Some(Err(format!("{weakness}, and see the warning [{}]", warning.id)))
-        }
-        (Proof::Holds { at, .. }, _) => Some(Ok(*at)),
+        (Proof::Holds { at, is_dated: false, .. }, _) | (Proof::Holds { at, .. }, None) => Some(Ok(*at)),
         (Proof::Failed(description), _) => {
             Some(Err(format!("{description}; run 'rhapsody cluster rehearse' after the repair")))
         }
         (Proof::Ended(reason), _) if spare.has_process => Some(Err(reason.clone())),
-        (_, Some(warning)) => {
-            Some(Err(format!("it has not run there, and see the warning [{}]", warning.id)))
-        }
+        (_, Some(warning)) => Some(Err(format!("it has not run there with the difference [{}]", warning.id))),
         (_, None) => None,
     }
 }
@@ -69,7 +61,7 @@ mod tests {
     use super::*;
     use rhapsody_readiness::warning;
 
-    const HOLDS: Proof = Proof::Holds { at: 7, refutes_validation: false, weakness: None };
+    const HOLDS: Proof = Proof::Holds { at: 7, refutes_validation: false, is_dated: false };
 
     fn standing(comparison: &Comparison, usage: &Usage, acknowledged: &str) -> Option<Standing> {
         let spare =
@@ -78,7 +70,7 @@ mod tests {
     }
 
     fn usage() -> Usage {
-        Usage { node: "n1".to_owned(), tracks_changes: true, ..Usage::default() }
+        Usage { node: "n1".to_owned(), inputs: Some(BTreeMap::new()), ..Usage::default() }
     }
 
     #[test]
@@ -86,8 +78,7 @@ mod tests {
         let warnings = vec![warning("path-missing@/a@n2", "", "")];
         let mut comparison = Comparison { warnings, proof: Some(Proof::Never), ..Comparison::default() };
         assert!(standing(&comparison, &usage(), "").unwrap().is_err());
-        comparison.proof =
-            Some(Proof::Holds { at: 7, refutes_validation: false, weakness: Some(String::new()) });
+        comparison.proof = Some(Proof::Holds { at: 7, refutes_validation: false, is_dated: true });
         assert!(standing(&comparison, &usage(), "").unwrap().is_err());
         comparison.proof = Some(HOLDS);
         assert_eq!(standing(&comparison, &usage(), ""), Some(Ok(7)));
@@ -104,7 +95,7 @@ mod tests {
         let comparison = Comparison { proof: Some(HOLDS), ..Comparison::default() };
         let changed = Usage { doubts: vec![warning("changed-since-start@svc", "", "")], ..usage() };
         assert!(standing(&comparison, &changed, "").unwrap().unwrap_err().contains("changed-since-start"));
-        let older = Usage { tracks_changes: false, ..usage() };
+        let older = Usage { inputs: None, ..usage() };
         assert!(standing(&comparison, &older, "").unwrap().unwrap_err().contains("pcsd on n1 is older"));
     }
 }

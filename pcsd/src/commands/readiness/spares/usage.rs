@@ -14,7 +14,7 @@ pub struct Usage {
     pub node: String,
     /// A digest of the parameters. Rules can give each node different ones.
     pub parameters: String,
-    /// True if the service's processes were not found, or it uses something that cannot be compared.
+    /// True if it uses something that cannot be compared.
     pub is_partial: bool,
     /// The paths in use. Each comes after the file that names it.
     pub paths: Vec<PathUse>,
@@ -29,14 +29,15 @@ pub struct Usage {
     /// The version of each package that the service uses.
     pub packages: BTreeMap<String, String>,
     pub has_default_route: bool,
-    /// False from a pcsd of 0.3.0, which does not look for changes.
-    pub tracks_changes: bool,
-    pub last_change: Option<LastChange>,
+    /// The directories that systemd creates for the unit.
+    pub directories: Vec<String>,
+    /// All files and accounts of the run. It is `None` from a pcsd of 0.4.0.
+    pub inputs: Option<BTreeMap<String, Input>>,
     /// The findings about the active node that leave no spare proven.
     pub doubts: Vec<Finding>,
     /// Its other findings.
     pub warnings: Vec<Finding>,
-    /// Files that are not compared, but whose change ends a proof. They need not exist.
+    /// Further inputs, which need not exist.
     #[serde(skip)]
     pub further_files: BTreeSet<String>,
     /// The programs that its processes run.
@@ -47,13 +48,16 @@ pub struct Usage {
     pub deleted: Option<String>,
 }
 
-/// The last change of anything that the service uses on its active node.
-#[derive(Serialize, Deserialize)]
-pub struct LastChange {
-    pub name: String,
-    pub age_ms: i64,
-    /// The time since the first start with it, if that is known.
-    pub used_for_ms: Option<i64>,
+/// The state of a file or an account on the active node.
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Input {
+    /// It is the same on a node where contents and permissions are the same.
+    pub state: String,
+    /// The time since its last change, which other nodes can use whatever their clocks say.
+    pub age_ms: Option<i64>,
+    /// The digests of the contents, unless they may differ between nodes or a [`PathUse`] has them.
+    pub digests: Vec<String>,
 }
 
 /// The kind of object that a path refers to.
@@ -90,7 +94,7 @@ pub struct PathUse {
     pub owner: String,
     /// The permission bits.
     pub mode: u32,
-    /// The size.
+    /// The size, which a pcsd of 0.4.0 requires.
     pub bytes: u64,
     /// True for a directory on a file system where files can be created.
     pub is_writable: bool,

@@ -3,11 +3,11 @@
 use super::{Collector, VOLATILE_DIRECTORIES};
 use crate::commands::readiness::spares::files::{self, is_below, parent};
 use crate::commands::readiness::spares::reader::{Entry, Miss};
+use crate::commands::readiness::spares::runs::START_MS;
 use crate::commands::readiness::spares::usage::{Kind, Need, PathUse};
 use crate::commands::readiness::spares::{network, settings};
 use std::fs::Metadata;
-use std::os::unix::fs::FileTypeExt;
-use std::path::Path;
+use std::os::unix::fs::{FileTypeExt, MetadataExt};
 
 /// The most paths that are recorded for one service.
 const PATHS_MAX: usize = 600;
@@ -27,31 +27,15 @@ const PACKAGED_DIRECTORIES: [&str; 10] = [
 const CONFIGURATION_DIRECTORIES: [&str; 2] = ["/etc", "/usr/local/etc"];
 /// These hold keys and certificates, which may differ between nodes.
 const CERTIFICATE_DIRECTORIES: [&str; 2] = ["/etc/ssl", "/etc/pki"];
-/// Outside the packaged and configuration directories, only programs and files with these extensions count as
+/// Outside the packaged and configuration directories, only programs, scripts and files with these extensions count as
 /// installed. Other files are assumed to be the service's state.
-const INSTALLED_EXTENSIONS: [&str; 18] = [
-    "conf",
-    "cnf",
-    "cfg",
-    "ini",
-    "toml",
-    "yaml",
-    "yml",
-    "properties",
-    "env",
-    "pem",
-    "crt",
-    "key",
-    "py",
-    "pl",
-    "rb",
-    "js",
-    "sh",
-    "jar",
-];
+const INSTALLED_EXTENSIONS: [&str; 11] =
+    ["conf", "cnf", "cfg", "ini", "toml", "properties", "env", "pem", "crt", "key", "jar"];
 const SCRIPT_EXTENSIONS: [&str; 5] = ["py", "pl", "rb", "js", "sh"];
 /// Files with these extensions are state in any directory.
 const STATE_EXTENSIONS: [&str; 4] = ["pid", "log", "lock", "state"];
+/// Only these count as parts of a site. A service writes its sessions and state under other names.
+const PAGE_EXTENSIONS: [&str; 10] = ["html", "htm", "php", "css", "js", "png", "jpg", "gif", "svg", "pdf"];
 /// The most paths below a directory that are examined for its [`contents`](PathUse::contents).
 const CONTENTS_MAX: usize = 300;
 /// A name with this many hexadecimal digits is the id of a container, or the like, and is new with each start.
@@ -76,7 +60,7 @@ impl Collector<'_> {
             }
             return;
         }
-        if is_below(path, &VOLATILE_DIRECTORIES) {
+        if is_below(path, &VOLATILE_DIRECTORIES) || self.host.is_written_by_start(&self.candidate.id, path) {
             return;
         }
         if file_type.is_block_device() || file_type.is_char_device() {
@@ -84,6 +68,11 @@ impl Collector<'_> {
         } else if file_type.is_dir() {
             self.add_directory(path, named_by);
         } else if is_installed(path, &metadata) {
+            // A wrapper script may have written it as its first step.
+            let began_ms = self.host.services.get(&self.candidate.id).and_then(|service| service.began_ms);
+            let is_early =
+                began_ms.is_some_and(|ms| (ms..ms + START_MS).contains(&files::written_ms(&metadata)));
+            let need = if is_early { Need::Doubt } else { need };
             let kind = if files::is_executable(&metadata) { Kind::Program } else { Kind::File };
             self.add_installed_file(path, kind, need, named_by);
         } else {
@@ -143,13 +132,12 @@ impl Collector<'_> {
         let is_site =
             is_below(path, &["/srv", "/var/www"]) || !is_below(path, &["/var", "/etc", "/usr", "/dev"]);
         let is_configured = named_by.is_some_and(|file| !is_packaged(file));
-        if !(self.is_single && is_site && is_configured && path.matches('/').count() > 1) {
+        if !(self.candidate.is_single && is_site && is_configured && path.matches('/').count() > 1) {
             return;
         }
         let below = self.host.reader.files_below(path, CONTENTS_MAX).into_iter().map(|(file, _)| file);
-        let is_content = |file: &String| {
-            !STATE_EXTENSIONS.contains(&extension(file)) && !self.host.masks.names_a_node(file)
-        };
+        let is_content =
+            |file: &String| PAGE_EXTENSIONS.contains(&extension(file)) && !self.host.masks.names_a_node(file);
         let contents = below.filter(is_content).collect();
         if let Some(directory) = self.usage.paths.last_mut() {
             directory.contents = contents;
@@ -216,9 +204,7 @@ impl Collector<'_> {
         }
         let entry = self.host.reader.entry(path).ok().filter(|_| !self.is_recorded(path));
         let Some(Entry { target, metadata, .. }) = entry else { return false };
-        // The mount points are sorted, so the last one that matches is the innermost.
-        let mount = self.mounts.iter().rfind(|(point, _)| Path::new(path).starts_with(point));
-        if let Some((point, file_system)) = mount
+        if let Some((point, file_system)) = self.host.mount_of(path)
             && files::is_shared_file_system(file_system)
         {
             self.usage.mounts.insert(point.clone());
@@ -258,7 +244,13 @@ pub fn is_installed(path: &str, metadata: &Metadata) -> bool {
     if STATE_EXTENSIONS.contains(&extension) {
         return false;
     }
-    let looks_installed = files::is_executable(metadata) || INSTALLED_EXTENSIONS.contains(&extension);
+    // Programs keep their state in YAML too.
+    let has = |words: &[&str]| words.iter().any(|word| path.contains(word));
+    let is_setting =
+        has(&["conf", "setting"]) || (metadata.uid() == 0 && !has(&["state", "status", "/var/", "/data/"]));
+    let looks_installed = files::is_executable(metadata)
+        || INSTALLED_EXTENSIONS.iter().chain(&SCRIPT_EXTENSIONS).any(|known| *known == extension)
+        || (["yaml", "yml"].contains(&extension) && is_setting);
     is_configuration(path) || is_packaged(path) || (looks_installed && !path.starts_with("/var/"))
 }
 

@@ -3,11 +3,13 @@
 use super::paths::is_configuration;
 use super::{Collector, VOLATILE_DIRECTORIES};
 use crate::auth::accounts;
-use crate::commands::readiness::spares::files::is_below;
+use crate::commands::readiness::spares::files::{self, is_below};
 use crate::commands::readiness::spares::network::Protocol;
 use crate::commands::readiness::spares::processes::{self, ServiceProcesses};
 use crate::commands::readiness::spares::usage::{Account, Kind, Need, PathUse, Port};
 use crate::commands::readiness::spares::{Host, settings};
+use rhapsody_readiness::marks::LOCAL_DATA;
+use rhapsody_readiness::warning;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
@@ -16,6 +18,7 @@ const PROCESSES_MAX: usize = 64;
 /// The start of the range from which the kernel picks ports at random.
 const FIRST_EPHEMERAL_PORT: u16 = 32768;
 const COMMAND_DIRECTORIES: [&str; 4] = ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin"];
+const SYSTEM_MOUNTS: [&str; 6] = ["/", "/var", "/var/lib", "/home", "/opt", "/srv"];
 /// systemd creates these users when a unit starts.
 const DYNAMIC_UIDS: RangeInclusive<u32> = 61184..=65519;
 
@@ -34,13 +37,8 @@ impl Collector<'_> {
             // Inspect only the topmost processes and listeners. The others are workers, or jobs that happen to be
             // running.
             let listens = host.listeners().any(|socket| inodes.contains(&socket.inode));
-            if !listens && !service.topmost.contains(&pid) {
-                continue;
-            }
-            if processes::shares_root(pid) {
+            if (listens || service.topmost.contains(&pid)) && processes::shares_root(pid) {
                 self.add_process(pid);
-            } else {
-                self.usage.is_partial = true;
             }
         }
 
@@ -48,6 +46,33 @@ impl Collector<'_> {
         let uids: BTreeSet<u32> =
             pids().filter(|pid| processes::shares_root(*pid)).filter_map(processes::uid).collect();
         self.usage.users = uids.into_iter().filter_map(account).collect();
+        self.add_local_data(
+            pids().filter(|pid| processes::shares_root(*pid)).flat_map(processes::written_files),
+        );
+    }
+
+    /// Warns of the data among the files that the service has open for writing, if they would stay behind.
+    fn add_local_data(&mut self, written: impl Iterator<Item = String>) {
+        let (host, id, here) = (self.host, &self.candidate.id, &self.host.name);
+        let may_move = |(point, kind): (&String, &String)| {
+            // An agent that is not known may have mounted it, as that of ZFS does.
+            files::is_shared_file_system(kind)
+                || (host.layout.after_unknown.contains(id) && !SYSTEM_MOUNTS.contains(&point.as_str()))
+        };
+        // The reader has no metadata below a mount of the cluster.
+        let is_local = |path: &String| {
+            !host.mount_of(path).is_some_and(may_move)
+                && host.reader.metadata(path).is_some_and(|it| it.is_file())
+        };
+        let is_replicated = host.layout.has_primary(id);
+        if let Some(path) = written.filter(|path| !is_replicated && may_be_data(path)).filter(is_local).min()
+        {
+            self.usage.doubts.push(warning(
+                format!("{LOCAL_DATA}@{id}"),
+                format!("{id} writes to {path} on the disk of {here}, and those data stay behind in a failover"),
+                format!("move them to shared storage, or run 'rhapsody cluster check acknowledge {LOCAL_DATA}@{id} REASON'"),
+            ));
+        }
     }
 
     fn add_process(&mut self, pid: u32) {
@@ -61,7 +86,7 @@ impl Collector<'_> {
         }
         self.add_default_paths(program.rsplit('/').next().unwrap_or_default());
 
-        for path in processes::descriptors(pid) {
+        for (_, path) in processes::descriptors(pid) {
             if path.starts_with("/dev/") {
                 self.add(&path, Need::Warning, None);
             } else {
@@ -151,6 +176,12 @@ impl Collector<'_> {
     }
 }
 
+fn may_be_data(path: &str) -> bool {
+    !is_below(path, &VOLATILE_DIRECTORIES)
+        && !is_below(path, &["/proc", "/sys", "/dev"])
+        && !path.split('/').any(files::is_scratch)
+}
+
 fn inspected(service: &ServiceProcesses) -> impl Iterator<Item = u32> {
     service.topmost.iter().chain(&service.pids).copied().take(PROCESSES_MAX)
 }
@@ -189,4 +220,24 @@ fn account(uid: u32) -> Option<Account> {
     let name = accounts::name_of(uid).filter(|_| uid != 0 && !DYNAMIC_UIDS.contains(&uid))?;
     let (_, gid) = accounts::user_ids(&name)?;
     Some(Account { groups: accounts::groups_of(&name), name, uid, gid })
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn logs_locks_caches_and_sessions_are_no_data() {
+        for path in [
+            "/var/log/a/b",
+            "/opt/a/error_log",
+            "/opt/a/a.log.1",
+            "/var/lib/a/LOCK",
+            "/srv/proxy_cache/1/f",
+            "/opt/sess_1f",
+        ] {
+            assert!(!super::may_be_data(path), "{path}");
+        }
+        for path in ["/var/lib/shop/shop.db", "/srv/blog/posts", "/srv/catalog", "/var/lib/mysql/ibdata1"] {
+            assert!(super::may_be_data(path), "{path}");
+        }
+    }
 }

@@ -5,13 +5,11 @@ use crate::commands::readiness::spares::collect::paths::is_packaged;
 use crate::commands::readiness::spares::files::{self, is_below};
 use crate::commands::readiness::spares::reader::Miss;
 use crate::commands::readiness::spares::usage::{Kind, Need, PathUse};
+use crate::commands::readiness::spares::{masks, runs::inputs};
 use rhapsody_procedures::copy::command_line;
 use rhapsody_readiness::{Candidate, FILE_DIFFERS_FIX, warning};
 use std::collections::BTreeSet;
 use std::fs::Metadata;
-
-/// Parts of the names of files that say who may log in. No run tests those, because a rehearsal has no account.
-const ACCESS_LISTS: [&str; 5] = ["hba.conf", ".acl", "passwd", "userlist", "authorized_keys"];
 
 impl Spare<'_> {
     /// Compares all paths. `has_other_version` is true if one of the service's packages has another version here.
@@ -28,9 +26,6 @@ impl Spare<'_> {
                 continue;
             }
             let lasting = self.result.lasting.clone();
-            if !has_other_version && !has_other_release {
-                self.compare_size(used);
-            }
             // Another version of a program may use other libraries and paths.
             let may_be_unused =
                 (used.is_seen || used.kind == Kind::Library) && (has_other_version || has_other_release);
@@ -39,13 +34,36 @@ impl Spare<'_> {
             }
             // The service has done without it if it has run here.
             if used.is_seen {
-                self.result.lasting = lasting;
+                self.result.lasting.retain(|id| lasting.contains(id) || id.starts_with("file-differs"));
             }
-            self.check_writable(used);
+            if used.is_writable {
+                self.check_writable(&used.path);
+            }
             if !has_other_release {
                 self.compare_site(used);
             }
         }
+    }
+
+    /// Compares the contents of the further files that both nodes have, such as modules and binary lists.
+    pub(super) fn compare_inputs(&mut self) {
+        for (path, input) in self.usage.inputs.iter().flatten().filter(|(_, input)| !input.digests.is_empty())
+        {
+            if inputs::digests(self.host, path).is_some_and(|ours| !masks::agree(&ours, &input.digests)) {
+                self.warn_of_contents(path, FILE_DIFFERS_FIX);
+            }
+        }
+    }
+
+    /// A run shows that the service starts, but not that it works alike. A packaged file differs only with its package.
+    fn warn_of_contents(&mut self, path: &str, fix: &str) {
+        let (id, here, active_node) = (format!("file-differs@{path}"), self.here, self.active_node);
+        self.result.warnings.push(warning(
+            &id,
+            format!("{path} differs between {active_node} and {here}"),
+            fix,
+        ));
+        self.result.lasting.extend((!is_packaged(path)).then_some(id));
     }
 
     /// Whether the path shows that this node has another release of the service, outside any package.
@@ -79,27 +97,12 @@ impl Spare<'_> {
         self.warn_with_copy("path-missing", used, text);
     }
 
-    /// Warns of a program or library that has another size here, and so may be damaged.
-    fn compare_size(&mut self, used: &PathUse) {
-        let Spare { here, active_node, .. } = *self;
-        let path = &used.path;
-        let is_binary = matches!(used.kind, Kind::Program | Kind::Library) && used.digests.is_empty();
-        if is_binary
-            && let Some(metadata) = self.host.reader.metadata(path)
-            && metadata.len() != used.bytes
-        {
-            let text =
-                format!("{path} has {} bytes on {here}, but {} on {active_node}", metadata.len(), used.bytes);
-            self.warn("program-differs", path, text);
-        }
-    }
-
-    fn check_writable(&mut self, used: &PathUse) {
-        let Spare { id, here, active_node, .. } = *self;
-        let path = &used.path;
-        if used.is_writable
-            && let Some(state) = self.host.reader.unwritable(path)
-        {
+    /// A directory that does not exist yet would be created on the file system of its parent.
+    pub(super) fn check_writable(&mut self, path: &str) {
+        let Spare { host, id, here, active_node, .. } = *self;
+        let mut ancestors = std::path::Path::new(path).ancestors().filter_map(|it| it.to_str());
+        let existing = ancestors.find(|it| host.reader.entry(it).err() != Some(Miss::Absent));
+        if let Some(state) = existing.and_then(|it| host.reader.unwritable(it)) {
             let text =
                 format!("The file system of {path} is {state} on {here}, and {id} uses it on {active_node}");
             self.warn("path-unwritable", path, text);
@@ -184,22 +187,13 @@ impl Spare<'_> {
 
     /// Returns whether the file has the same settings here, and warns if not.
     fn compare_contents(&mut self, used: &PathUse) -> bool {
-        let Spare { here, active_node, .. } = *self;
-        let path = &used.path;
-        self.result.compared_files.insert(path.clone());
+        self.result.compared_files.insert(used.path.clone());
         let is_same = self.has_same_settings(used);
         if !is_same {
-            let text = format!("{path} differs between {active_node} and {here}");
-            let fix =
-                self.copy_fix(used).map(|fix| format!("if the version of {active_node} is right: {fix}"));
-            let difference =
-                warning(format!("file-differs@{path}"), text, fix.as_deref().unwrap_or(FILE_DIFFERS_FIX));
-            let name = path.rsplit('/').next().unwrap_or_default();
-            if ACCESS_LISTS.iter().any(|part| name.contains(part)) {
-                self.result.add_lasting(difference);
-            } else {
-                self.result.warnings.push(difference);
-            }
+            let fix = self
+                .copy_fix(used)
+                .map(|fix| format!("if the version of {} is right: {fix}", self.active_node));
+            self.warn_of_contents(&used.path, fix.as_deref().unwrap_or(FILE_DIFFERS_FIX));
         }
         is_same
     }
@@ -221,17 +215,17 @@ impl Spare<'_> {
     }
 
     fn warn_with_copy(&mut self, code: &str, used: &PathUse, text: String) {
-        let mut warning = super::difference(code, &used.path, self.here, self.active_node, text);
+        self.warn(code, &used.path, text);
         // The access to a directory is no reason to copy all that it holds.
-        let is_worth_it = code != "path-access" || used.kind != Kind::Directory;
-        warning.fix = self.copy_fix(used).filter(|_| is_worth_it).or(warning.fix);
-        self.result.add_lasting(warning);
+        let fix = self.copy_fix(used).filter(|_| code != "path-access" || used.kind != Kind::Directory);
+        if let Some((fix, warning)) = fix.zip(self.result.warnings.last_mut()) {
+            warning.fix = Some(fix);
+        }
     }
 
     fn has_same_settings(&self, used: &PathUse) -> bool {
         let text = self.host.reader.comparable(&used.path);
-        let digests = text.map(|text| self.host.masks.digests(&text)).unwrap_or_default();
-        digests.iter().zip(&used.digests).any(|(ours, theirs)| ours == theirs)
+        text.is_some_and(|text| masks::agree(&self.host.masks.digests(&text), &used.digests))
     }
 
     /// Checks that a symlink resource can create its link. Without `backup_suffix`, the agent replaces no existing
@@ -274,12 +268,8 @@ impl Spare<'_> {
 
     /// Warns of each mount that the service uses, that the cluster does not manage, and that is missing here.
     pub(super) fn check_mounts(&mut self) {
-        let Spare { usage, id, here, active_node, .. } = *self;
-        if usage.mounts.is_empty() {
-            return;
-        }
-        let mounts = files::mounts();
-        for point in usage.mounts.iter().filter(|point| !mounts.contains_key(*point)) {
+        let Spare { host, usage, id, here, active_node, .. } = *self;
+        for point in usage.mounts.iter().filter(|point| !host.mounts.contains_key(*point)) {
             let text = format!("{id} uses the mount {point} on {active_node}, and {here} lacks it");
             self.warn("not-mounted", point, text);
         }

@@ -3,7 +3,7 @@
 use super::super::network;
 use super::super::processes::Processes;
 use super::super::reader::Reader;
-use super::super::usage::{Account, Kind, Port};
+use super::super::usage::{Account, Input, Kind, Port};
 use super::*;
 use rhapsody_scheduler::config::Agent;
 
@@ -24,7 +24,7 @@ fn host(name: &str) -> Host {
 
 /// The usage of a service whose only parameter names `/bin/sh`.
 fn shell_usage(active: &Host) -> Usage {
-    collect::describe_service(active, &service(&[("program", "/bin/sh")]), None, &BTreeMap::new())
+    collect::describe_service(active, &service(&[("program", "/bin/sh")]))
 }
 
 fn compare_on(spare: &Host, usage: &Usage) -> Comparison {
@@ -51,19 +51,6 @@ fn a_spare_with_the_same_files_is_alike() {
 }
 
 #[test]
-fn no_spare_is_alike_if_a_package_query_fails_on_the_active_node() {
-    let is_alike = |owners: Option<BTreeMap<String, String>>| {
-        let mut usage = shell_usage(&host("n1"));
-        usage.paths[0].kind = Kind::Program;
-        collect::record_packages(&mut usage, owners.as_ref(), &Versions::new());
-        compare_on(&host("n2"), &usage).is_alike()
-    };
-    assert!(is_alike(Some(BTreeMap::new())), "the program belongs to no package");
-    assert!(!is_alike(None));
-    assert!(!is_alike(Some([("/bin/sh".to_owned(), "dash".to_owned())].into())));
-}
-
-#[test]
 fn a_missing_file_is_a_loss_unless_the_file_that_names_it_differs() {
     let mut usage = shell_usage(&host("n1"));
     usage.paths[0].path = "/bin/no-such-program".to_owned();
@@ -80,13 +67,6 @@ fn a_file_that_moves_with_the_service_is_not_compared() {
     let mut active = host("n1");
     active.reader = Reader::new(&["/bin".to_owned()]);
     assert!(shell_usage(&active).paths.is_empty());
-}
-
-#[test]
-fn a_program_of_another_size_gets_a_warning() {
-    let mut usage = shell_usage(&host("n1"));
-    usage.paths[0].bytes += 1;
-    assert_eq!(compare_on(&host("n2"), &usage).warnings[0].id, "program-differs@/bin/sh@n2");
 }
 
 #[test]
@@ -126,7 +106,9 @@ fn another_uid_is_a_loss_only_with_shared_storage() {
 #[test]
 fn a_drop_in_that_only_the_spare_has_gets_a_warning() {
     let files = ["/lib/systemd/system/a.service", "/run/a.service.d/b.conf", "/etc/a.service.d/c.conf"];
-    let warnings = extra_drop_ins(&host("n2"), "svc", &Usage::default(), &files.map(str::to_owned));
+    let mut spare = host("n2");
+    spare.units.entry("svc".to_owned()).or_default().files = files.map(str::to_owned).into();
+    let warnings = compare_on(&spare, &Usage::default()).warnings;
     let ids: Vec<&str> = warnings.iter().map(|finding| finding.id.as_str()).collect();
     assert_eq!(ids, ["path-extra@/etc/a.service.d/c.conf@n2"]);
 }
@@ -169,15 +151,19 @@ fn a_missing_part_of_a_site_is_not_outweighed_by_a_run() {
 }
 
 #[test]
-fn a_run_outweighs_a_different_file_unless_that_says_who_may_log_in() {
-    let lasting = |path: &str| {
-        let mut usage = shell_usage(&host("n1"));
-        (usage.paths[0].path, usage.paths[0].digests) = (path.to_owned(), vec!["other".to_owned()]);
-        let comparison = compare_on(&host("n2"), &usage);
-        assert!(comparison.warnings.iter().any(|warning| warning.id.starts_with("file-differs")));
-        comparison.lasting.iter().any(|id| id.starts_with("file-differs"))
-    };
-    assert!(lasting("/etc/passwd") && !lasting("/etc/group"));
+fn no_run_outweighs_a_different_text_or_binary_file() {
+    let mut usage = shell_usage(&host("n1"));
+    (usage.paths[0].path, usage.paths[0].digests) = ("/etc/group".to_owned(), vec!["other".to_owned()]);
+    assert!(compare_on(&host("n2"), &usage).lasting.contains("file-differs@/etc/group"));
+
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let path = file.path().to_str().unwrap();
+    std::fs::write(path, b"\0old").unwrap();
+    let input = Input { digests: runs::inputs::digests(&host("n1"), path).unwrap(), ..Input::default() };
+    let usage = Usage { inputs: Some([(path.to_owned(), input)].into()), ..Usage::default() };
+    assert!(compare_on(&host("n2"), &usage).is_alike());
+    std::fs::write(path, b"\0new").unwrap();
+    assert!(compare_on(&host("n2"), &usage).lasting.contains(&format!("file-differs@{path}")));
 }
 
 #[test]

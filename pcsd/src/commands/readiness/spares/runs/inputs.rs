@@ -1,12 +1,10 @@
 //! The files and accounts that one run of a service has used, each with a stamp that shows a later change.
-//!
-//! This takes more than the comparison of two nodes does. A file too many only ends a proof early.
 
 use crate::auth::accounts;
 use crate::commands::readiness::spares::collect::paths::{is_configuration, is_installed, is_packaged};
 use crate::commands::readiness::spares::files::{self, is_below, parent};
 use crate::commands::readiness::spares::reader::{Entry, Miss, Reader};
-use crate::commands::readiness::spares::usage::{Kind, PathUse, Usage};
+use crate::commands::readiness::spares::usage::{Input, Kind, PathUse, Usage};
 use crate::commands::readiness::spares::{Host, masks};
 use rhapsody_agents_run::local_secrets;
 use rhapsody_readiness::Candidate;
@@ -25,6 +23,8 @@ const VISITS_PER_TREE_MAX: usize = 400;
 const TREES_MAX: usize = 16;
 /// A file up to this size has not changed while its contents and permissions are the same.
 const DIGESTED_BYTES_MAX: u64 = 64 << 10;
+/// Like keys and certificates in PEM, these may differ between nodes.
+const OWN_SUFFIXES: [&str; 8] = [".pub", ".key", ".keytab", ".der", ".jks", ".p12", ".pfx", "/debian.cnf"];
 const USER_PREFIX: &str = "the user ";
 
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -32,6 +32,8 @@ const USER_PREFIX: &str = "the user ";
 pub struct Inputs {
     /// The directories in which a new file is a change too.
     trees: BTreeSet<String>,
+    /// The files in them that the start has written.
+    generated: BTreeSet<String>,
     /// The stamps by path, or by [`USER_PREFIX`] and name.
     stamps: BTreeMap<String, Stamp>,
 }
@@ -43,10 +45,19 @@ struct Stamp {
     value: String,
     /// Only a regular file has it. While it is the same, the contents need not be read again.
     changed_ms: Option<i64>,
+    /// When it got this value, if that is known.
+    since_ms: Option<i64>,
 }
 
 impl Inputs {
-    pub fn collect(host: &Host, candidate: &Candidate, usage: &Usage, previous: Option<&Inputs>) -> Inputs {
+    /// `date` gives the time of a change of an input that `previous` has.
+    pub fn collect(
+        host: &Host,
+        candidate: &Candidate,
+        usage: &Usage,
+        previous: &Inputs,
+        date: impl Fn(&str) -> i64,
+    ) -> Inputs {
         let mut trees: BTreeSet<String> =
             usage.paths.iter().filter_map(|used| tree_of(used, usage)).collect();
         trees.extend(named_after(&host.reader, &names_of(candidate, usage)));
@@ -62,23 +73,35 @@ impl Inputs {
             candidate.parameters.iter().filter(|(_, value)| value == local_secrets::PLACEHOLDER);
         let secret_path = |name| host.secrets.join(&candidate.id).join(name).into_os_string().into_string();
         names.extend(secret_names.filter_map(|(name, _)| secret_path(name).ok()));
+        // What is gone has changed too.
+        names.extend(
+            previous.changes(&host.reader).into_iter().filter(|name| host.reader.entry(name).is_err()),
+        );
+        let (generated, names): (BTreeSet<_>, _) =
+            names.into_iter().partition(|name| host.is_written_by_start(&candidate.id, name));
 
         let stamped = |name: String| {
-            let stamp = stamp(&host.reader, &name, previous.and_then(|inputs| inputs.stamps.get(&name)))?;
-            Some((name, stamp))
+            let old = previous.stamps.get(&name);
+            let new = stamp(&host.reader, &name, old)?;
+            let since_ms = match old {
+                Some(old) if old.value == new.value => old.since_ms.or(old.changed_ms),
+                Some(_) => Some(date(&name)),
+                None => new.changed_ms,
+            };
+            Some((name, Stamp { since_ms, ..new }))
         };
-        Inputs { trees, stamps: names.into_iter().filter_map(stamped).collect() }
+        Inputs { trees, generated, stamps: names.into_iter().filter_map(stamped).collect() }
     }
 
-    /// An input that is different now. One that does not answer is left to [`Reader::take_unanswered`].
-    pub fn first_change(&self, reader: &Reader) -> Option<String> {
+    /// The inputs that are different now. One that does not answer is left to [`Reader::take_unanswered`].
+    pub fn changes(&self, reader: &Reader) -> BTreeSet<String> {
         let differs = |(name, old): &(&String, &Stamp)| {
             stamp(reader, name, Some(old)).is_some_and(|new| new.value != old.value)
         };
-        let changed = self.stamps.iter().find(differs).map(|(name, _)| name.clone());
-        changed.or_else(|| {
-            files_in(reader, &self.trees).into_iter().find(|path| !self.stamps.contains_key(path))
-        })
+        let new = files_in(reader, &self.trees)
+            .into_iter()
+            .filter(|path| !self.stamps.contains_key(path) && !self.generated.contains(path));
+        self.stamps.iter().filter(differs).map(|(name, _)| name.clone()).chain(new).collect()
     }
 
     pub fn covers(&self, path: &str) -> bool {
@@ -86,14 +109,20 @@ impl Inputs {
         self.stamps.contains_key(path) || (is_in_tree && is_configuration(path))
     }
 
-    /// The file that was written last, among those that `previous` does not have in the same state.
-    pub fn newest(&self, previous: Option<&Inputs>) -> Option<(String, i64)> {
-        let is_new = |(name, stamp): &(&String, &Stamp)| {
-            previous.and_then(|inputs| inputs.stamps.get(*name)).is_none_or(|old| old.value != stamp.value)
+    /// When each input last changed, as far as that is known.
+    pub fn times(&self) -> impl Iterator<Item = (&String, i64)> {
+        self.stamps.iter().filter_map(|(name, stamp)| Some((name, stamp.since_ms?)))
+    }
+
+    /// Describes the inputs for the other nodes.
+    pub fn describe(&self, host: &Host, usage: &Usage) -> BTreeMap<String, Input> {
+        let describe = |(name, stamp): (&String, &Stamp)| {
+            let is_compared = usage.paths.iter().any(|used| used.path == *name && !used.digests.is_empty());
+            let digests = if is_compared { None } else { digests(host, name) }.unwrap_or_default();
+            let age_ms = stamp.since_ms.map(|at_ms| host.now_ms - at_ms);
+            (name.clone(), Input { state: state(&host.reader, name).unwrap_or_default(), age_ms, digests })
         };
-        let times =
-            self.stamps.iter().filter(is_new).filter_map(|(name, stamp)| Some((name, stamp.changed_ms?)));
-        times.max_by_key(|(_, at_ms)| *at_ms).map(|(name, at_ms)| (name.clone(), at_ms))
+        self.stamps.iter().map(describe).collect()
     }
 
     /// Forgets the directories and devices that have gone with the stop of the service.
@@ -103,6 +132,31 @@ impl Inputs {
             !is_transient || reader.entry(name).err() != Some(Miss::Absent)
         });
     }
+}
+
+/// See [`Input::state`]. It is `None` for an input that does not exist.
+pub fn state(reader: &Reader, name: &str) -> Option<String> {
+    let stamp = stamp(reader, name, None).filter(|stamp| !stamp.value.is_empty())?;
+    // Each node has its own change time, but a package gives the same modification time to all.
+    Some(masks::digest(&match stamp.changed_ms.and_then(|ms| stamp.value.strip_suffix(&format!(" {ms}"))) {
+        Some(rest) => format!("{rest} {}", reader.metadata(name)?.mtime()),
+        None => stamp.value,
+    }))
+}
+
+/// The digests of a file that should be alike on all nodes. It is if one of them agrees.
+pub fn digests(host: &Host, path: &str) -> Option<Vec<String>> {
+    let Entry { target, metadata, .. } = host.reader.entry(path).ok()?;
+    let is_own = OWN_SUFFIXES.iter().any(|end| path.ends_with(end)) || host.masks.names_a_node(path);
+    if is_own || is_packaged(&target) || is_below(path, &["/var/lib/pacemaker", "/etc/ssl", "/etc/pki"]) {
+        return None;
+    }
+    if let Some(text) = host.reader.comparable(path) {
+        return Some(host.masks.digests(&text));
+    }
+    let bytes = host.reader.head(path, files::COMPARED_BYTES_MAX)?;
+    let is_pem = str::from_utf8(&bytes).is_ok_and(|text| text.contains("-----BEGIN"));
+    (!is_pem).then(|| vec![format!("{} {}", metadata.len(), masks::digest_bytes(&bytes))])
 }
 
 /// When a path was last written, or its directory if it is gone.
@@ -169,7 +223,7 @@ fn named_after(reader: &Reader, stems: &BTreeSet<String>) -> Vec<String> {
 fn stamp(reader: &Reader, name: &str, old: Option<&Stamp>) -> Option<Stamp> {
     if let Some(user) = name.strip_prefix(USER_PREFIX) {
         let value = format!("{:?} {:?}", accounts::user_ids(user), accounts::groups_of(user));
-        return Some(Stamp { value, changed_ms: None });
+        return Some(Stamp { value, ..Stamp::default() });
     }
     let Entry { target, metadata, changed_ms, access } = match reader.entry(name) {
         Ok(entry) => entry,
@@ -184,7 +238,7 @@ fn stamp(reader: &Reader, name: &str, old: Option<&Stamp>) -> Option<Stamp> {
             true => place,
             false => "device".to_owned(),
         };
-        return Some(Stamp { value, changed_ms: None });
+        return Some(Stamp { value, ..Stamp::default() });
     }
     let value = if metadata.len() > DIGESTED_BYTES_MAX || is_packaged(&target) {
         format!("{place} {} {changed_ms}", metadata.len())
@@ -199,7 +253,7 @@ fn stamp(reader: &Reader, name: &str, old: Option<&Stamp>) -> Option<Stamp> {
         let access = (metadata.mode(), metadata.uid(), metadata.gid(), capabilities);
         format!("{place} {} {}", masks::digest_bytes(&bytes?), masks::digest(&format!("{access:?}")))
     };
-    Some(Stamp { value, changed_ms: Some(changed_ms) })
+    Some(Stamp { value, changed_ms: Some(changed_ms), since_ms: None })
 }
 
 fn capabilities(path: &Path) -> Vec<u8> {

@@ -1,28 +1,32 @@
 //! This node's record of the last run of each service, which is what `cluster check` takes as a proof.
-//!
-//! It is a file of this node. A node attribute would change the epoch, or at least cause a transition.
 
-mod inputs;
+pub mod inputs;
 pub mod recorder;
 #[cfg(test)]
 mod tests;
 
-use super::collect::{parameters_digest, settling_command};
-use super::usage::{LastChange, Usage};
+use super::collect::paths::is_packaged;
+use super::collect::{describe_service, parameters_digest, settling_command};
+use super::usage::Usage;
 use super::{Host, packages};
+use crate::commands::readiness::store::Stored;
 use inputs::Inputs;
-use rhapsody_host::{Paths, files};
+use rhapsody_host::Paths;
 use rhapsody_readiness::Candidate;
+use rhapsody_readiness::tested::LastRun;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, PoisonError};
 
 /// A service may write its configuration as the first step of its start.
-const START_MS: i64 = 2000;
+pub const START_MS: i64 = 2000;
 
 /// The records by the id of their primitive.
 pub type Records = BTreeMap<String, Record>;
+
+impl Stored for Records {
+    const PATH: fn(&Paths) -> PathBuf = Paths::service_runs;
+}
 
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
@@ -41,20 +45,15 @@ pub struct Run {
     boot: String,
     /// A digest of the agent and the parameters.
     definition: String,
-    packages: String,
     /// When the service started, in milliseconds since 1970.
     began_ms: i64,
-    inputs: Inputs,
-    /// The input that has changed last, and when.
-    changed: Option<(String, i64)>,
-    /// The first start after that change, if an earlier run is known.
-    first_used_ms: Option<i64>,
+    pub inputs: Inputs,
+    /// When it was stopped in order, in milliseconds since 1970.
+    stopped_ms: Option<i64>,
     /// When the service was seen to have outlived its watch, in milliseconds since 1970.
     proved_ms: Option<i64>,
     /// True if the agent's validation failed here before this run.
     refutes_validation: bool,
-    /// True for a replica that has not been promoted here with these inputs, and so has served no client.
-    is_only_replica: bool,
     /// The [mark](recorder::mark) of the start, until the service has been seen stopped.
     mark: Option<String>,
 }
@@ -69,8 +68,8 @@ pub enum Proof {
     Holds {
         at: i64,
         refutes_validation: bool,
-        /// The reason, if this run does not outweigh a difference between the nodes.
-        weakness: Option<String>,
+        /// True if its files have changed since. The run then outweighs no difference between the nodes.
+        is_dated: bool,
     },
     /// The service has run here, but that no longer counts for this reason.
     Ended(String),
@@ -78,7 +77,7 @@ pub enum Proof {
 }
 
 impl Record {
-    /// Whether a change of the path ends the proof of the last run.
+    /// Whether the last run has used the path.
     pub fn has_input(&self, path: &str) -> bool {
         self.run.as_ref().is_some_and(|run| run.inputs.covers(path))
     }
@@ -90,48 +89,35 @@ impl Run {
         let previous = host.records.get(&candidate.id).and_then(|record| record.run.as_ref());
         let of_process = host.services.get(&candidate.id).and_then(|service| service.began_ms);
         let began_ms = of_process.or(since_s.map(|seconds| seconds * 1000)).unwrap_or(host.now_ms);
-        let inputs = Inputs::collect(host, candidate, usage, previous.map(|run| &run.inputs));
-
-        let replaced = previous.and_then(|run| {
-            let name = run.inputs.first_change(&host.reader)?;
-            let is_same_run = (run.began_ms - began_ms).abs() < START_MS && run.boot == host.boot;
-            let written_ms =
-                inputs::written_ms(&host.reader, &name).map_or(began_ms, |at_ms| at_ms.min(began_ms));
-            Some((name, if is_same_run { host.now_ms } else { written_ms }))
-        });
-        let first_used_ms =
-            if replaced.is_some() { Some(began_ms) } else { previous.and_then(|run| run.first_used_ms) };
-        let is_only_replica = replaced.is_some() || previous.is_none_or(|run| run.is_only_replica);
-        let deleted = usage.deleted.clone().map(|path| (path, host.now_ms));
-        let changes = [
-            previous.and_then(|run| run.changed.clone()),
-            inputs.newest(previous.map(|run| &run.inputs)),
-            replaced,
-            deleted,
-        ];
-        Run {
-            boot: host.boot.clone(),
-            definition: definition(candidate),
-            packages: packages::database_stamp(),
-            began_ms,
-            inputs,
-            is_only_replica,
-            first_used_ms,
-            changed: changes.into_iter().flatten().max_by_key(|(_, at_ms)| *at_ms),
-            ..Run::default()
-        }
+        let is_same_run =
+            previous.is_some_and(|run| (run.began_ms - began_ms).abs() < START_MS && run.boot == host.boot);
+        // A file keeps its old time if a directory on its way is changed.
+        let date = |name: &str| match inputs::written_ms(&host.reader, name) {
+            Some(at_ms) if is_same_run && at_ms > began_ms + START_MS => at_ms,
+            _ if is_same_run => host.now_ms,
+            Some(at_ms) if host.reader.metadata(name).is_some_and(|it| it.is_file()) => at_ms,
+            at_ms => at_ms.unwrap_or(began_ms).min(began_ms),
+        };
+        let inputs = Inputs::collect(
+            host,
+            candidate,
+            usage,
+            previous.map_or(&Inputs::default(), |run| &run.inputs),
+            date,
+        );
+        Run { boot: host.boot.clone(), definition: definition(candidate), began_ms, inputs, ..Run::default() }
     }
 
-    /// An input that has changed since the service started.
-    pub fn stale_input(&self) -> Option<&str> {
-        let (name, at_ms) = self.changed.as_ref()?;
-        (*at_ms > self.began_ms + START_MS).then_some(name.as_str())
-    }
-
-    /// The last change as an age, which other nodes can use whatever their clocks say.
-    pub fn last_change(&self, now_ms: i64) -> Option<LastChange> {
-        let used_for_ms = self.first_used_ms.map(|at_ms| now_ms - at_ms);
-        self.changed.clone().map(|(name, at_ms)| LastChange { name, age_ms: now_ms - at_ms, used_for_ms })
+    /// An input that has changed since the service started or reloaded. No reload tries the unit or its environment.
+    pub fn untried_input(&self, host: &Host, id: &str, usage: &Usage) -> Option<String> {
+        let unit = host.units.get(id);
+        let reloaded_ms =
+            host.services.get(id).and_then(|it| it.reloaded_ms).or(unit.and_then(|it| it.loaded_ms));
+        let needs_start =
+            |name| unit.is_some_and(|unit| unit.files.contains(name) || unit.environment.contains(name));
+        let mut changed = self.inputs.times().filter(|(_, at_ms)| *at_ms > self.began_ms + START_MS);
+        let untried = changed.find(|(name, at_ms)| Some(*at_ms) > reloaded_ms || needs_start(*name));
+        untried.map(|(name, _)| name).or(usage.deleted.as_ref()).cloned()
     }
 }
 
@@ -141,94 +127,57 @@ fn definition(candidate: &Candidate) -> String {
     format!("{}:{provider}:{} {}", agent.class, agent.name, parameters_digest(candidate))
 }
 
-/// Judges this node's record of a service. `usage` describes the service on its active node.
-pub fn proof(host: &Host, candidate: &Candidate, usage: &Usage) -> Proof {
-    let Some(record) = host.records.get(&candidate.id) else { return Proof::Never };
-    if let Some((_, description)) = &record.failed_start {
-        return Proof::Failed(description.clone());
-    }
-    let Some(run) = &record.run else { return Proof::Never };
-    let ended = |what: &str| Proof::Ended(format!("{what} since it ran there"));
-    let is_running = run.mark.is_some() && host.layout.runs_on(&candidate.id, &host.name);
-    let Some(proved_ms) = run.proved_ms else {
-        return Proof::Ended("it did not stay up in its last run there".to_owned());
+/// Judges this node's record of a service, and dates its last good run. `usage` describes it on its active node.
+pub fn proof(host: &Host, candidate: &Candidate, usage: &Usage) -> (Proof, Option<LastRun>) {
+    let (id, here) = (&candidate.id, &host.name);
+    let (run, proved_ms) = match host.records.get(id) {
+        Some(Record { failed_start: Some((_, text)), .. }) => return (Proof::Failed(text.clone()), None),
+        Some(Record { run: Some(run @ Run { proved_ms: Some(ms), .. }), .. }) => (run, *ms),
+        Some(Record { run: Some(_), .. }) => {
+            return (Proof::Ended("it did not stay up in its last run there".to_owned()), None);
+        }
+        _ => return (Proof::Never, None),
     };
-    if run.boot != host.boot {
-        return ended("the node has rebooted");
-    }
-    if run.definition != definition(candidate) {
-        return ended("its parameters have changed");
-    }
-    if let Some(name) = run.inputs.first_change(&host.reader).as_deref().or(run.stale_input()) {
-        let (here, advice) = (&host.name, settling_command(candidate, &host.name));
-        return if is_running {
-            Proof::Ended(format!("{name} has changed on {here} since it started there; {advice}"))
-        } else {
-            ended(&format!("{name} has changed on {here}"))
-        };
-    }
-    let mut weakness = run.is_only_replica.then(|| "it has not been promoted there".to_owned());
-    if !is_running && run.packages != packages::database_stamp() {
-        return ended(&format!("packages have changed on {}", host.name));
-    }
-    if let Some(change) = usage.last_change.as_ref().filter(|_| !is_running) {
-        let proved_age_ms = host.now_ms - proved_ms;
-        if change.age_ms < proved_age_ms {
-            return ended(&format!("{} has changed on {}", change.name, usage.node));
-        }
-        // A new version may have converted the shared data at its first start.
-        if change.used_for_ms.is_some_and(|age_ms| age_ms < proved_age_ms) {
-            weakness = Some(format!("{} has used a new {} since it ran there", usage.node, change.name));
-        }
-    }
-    Proof::Holds { at: proved_ms / 1000, refutes_validation: run.refutes_validation, weakness }
+    let mut last = LastRun::default();
+    let reason = if host.layout.runs_on(id, here) {
+        last.at = host.now_ms / 1000;
+        let (own, advice) = (describe_service(host, candidate), settling_command(candidate, here));
+        let untried = Run::observe(host, candidate, &own, None).untried_input(host, id, &own);
+        untried.map(|name| format!("{name} has changed on {here} since it started there; {advice}"))
+    } else {
+        let changes = run.inputs.changes(&host.reader);
+        last.at = run.stopped_ms.unwrap_or(0).max(proved_ms) / 1000;
+        last.rebooted_since = run.boot != host.boot;
+        last.files_since = changes.len();
+        last.packages_since = host
+            .install_times
+            .get_or_init(packages::install_times)
+            .iter()
+            .filter(|ms| **ms > proved_ms)
+            .count();
+        one_sided_change(host, usage, &changes, host.now_ms - proved_ms)
+    };
+    let redefined = (run.definition != definition(candidate))
+        .then(|| "its parameters have changed since it ran there".to_owned());
+    let holds = Proof::Holds {
+        at: proved_ms / 1000,
+        refutes_validation: run.refutes_validation && last.files_since == 0,
+        is_dated: last.files_since > 0,
+    };
+    (redefined.or(reason).map_or(holds, Proof::Ended), Some(last))
 }
 
-/// The records in memory. They are read at their first use.
-#[derive(Default)]
-pub struct Store(Mutex<Option<Arc<Records>>>);
-
-impl Store {
-    fn path(paths: &Paths) -> PathBuf {
-        paths.pcsd("service-runs.json")
-    }
-
-    /// It may read the file, so call it on a blocking thread.
-    pub fn get(&self, paths: &Paths) -> Arc<Records> {
-        self.update(paths, |_| false)
-    }
-
-    pub fn erase(&self, paths: &Paths) -> std::io::Result<()> {
-        let mut guard = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        *guard = None;
-        files::remove(&Store::path(paths)).map(drop)
-    }
-
-    /// Edits the records, and stores them if `edit` returns true.
-    fn update(&self, paths: &Paths, edit: impl FnOnce(&mut Arc<Records>) -> bool) -> Arc<Records> {
-        let mut guard = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let records = guard.get_or_insert_with(|| Arc::new(load(paths)));
-        if edit(records) {
-            let path = Store::path(paths);
-            let bytes = serde_json::to_vec(&**records).unwrap_or_default();
-            if let Err(error) = files::write_whole(&path, &bytes, 0o600) {
-                // The earlier file may have a proof that has just ended.
-                let _ = files::remove(&path);
-                tracing::warn!(
-                    "cannot write {}, so proofs last only until pcsd restarts: {error}",
-                    path.display()
-                );
-            }
-        }
-        records.clone()
-    }
-}
-
-fn load(paths: &Paths) -> Records {
-    let path = Store::path(paths);
-    let loaded = rhapsody_host::state::StateFile::read_json(&path, u32::MAX).into_result();
-    loaded.map(Option::unwrap_or_default).unwrap_or_else(|damage| {
-        tracing::warn!("{damage}; no service is proven on this node");
-        Records::new()
-    })
+/// Describes an input that only one of the two nodes has changed since the run, unless that has made them alike.
+fn one_sided_change(host: &Host, usage: &Usage, ours: &BTreeSet<String>, run_age_ms: i64) -> Option<String> {
+    let active = usage.inputs.as_ref()?;
+    let theirs = active.iter().filter(|(_, input)| input.age_ms.is_some_and(|age_ms| age_ms < run_age_ms));
+    let theirs: BTreeSet<String> = theirs.map(|(name, _)| name.clone()).collect();
+    let differs = |name: &&String| match (active.get(*name), inputs::state(&host.reader, name)) {
+        (Some(input), state) => input.state != state.unwrap_or_default(),
+        // The service no longer uses a file of a package, or one that is gone on both nodes.
+        (None, state) => state.map_or(host.masks.names_a_node(name), |_| !is_packaged(name)),
+    };
+    let name = ours.symmetric_difference(&theirs).find(differs)?;
+    let node = if ours.contains(name) { &host.name } else { &usage.node };
+    Some(format!("{name} has changed on {node} alone since it ran there"))
 }

@@ -4,15 +4,16 @@ use super::{Record, Records, Run};
 use crate::app::App;
 use crate::cluster_files;
 use crate::commands::readiness::cache::SMALL_CIB_BYTES;
+use crate::commands::readiness::fencings::{self, Tracker};
 use crate::commands::readiness::spares::reader::Reader;
 use crate::commands::readiness::spares::usage::Port;
-use crate::commands::readiness::spares::{Host, collect, files, on_host};
+use crate::commands::readiness::spares::{Host, collect, on_host};
 use crate::commands::rolling::background_ctx;
 use crate::commands::{Ctx, Done};
 use rhapsody_api::core::CRASHED;
 use rhapsody_procedures::runner::Cluster as _;
 use rhapsody_procedures::{Instance, View, default_watch_s};
-use rhapsody_readiness::{Candidate, Layout, checks};
+use rhapsody_readiness::{Layout, checks};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -31,17 +32,20 @@ pub(super) struct Pending {
     /// When it started by the CIB, in seconds since 1970.
     pub since_s: i64,
     pub watch_s: i64,
-    pub is_replica: bool,
 }
 
 pub async fn run(app: Arc<App>) {
     let (mut version, mut quiet_ticks) = (None, 0);
     // When to look again although the CIB is unchanged, in seconds since 1970.
     let mut due: Option<i64> = None;
-    let mut is_large = false;
+    let (mut is_large, mut tracker, mut answered) = (false, Tracker::default(), Instant::now());
     loop {
         tokio::time::sleep(TICK).await;
         let Ok(current) = app.engine().version().await else { continue };
+        // The services may have moved while the cluster was stopped here.
+        if std::mem::replace(&mut answered, Instant::now()).elapsed() > 2 * REST_MAX {
+            tracker = Tracker::default();
+        }
         quiet_ticks += 1;
         if current.is_none() || current != version {
             (quiet_ticks, due) = (if current.is_none() { QUIET_TICKS } else { 0 }, Some(0));
@@ -55,7 +59,7 @@ pub async fn run(app: Arc<App>) {
         let Ok(view) = ctx.view().await else { continue };
         is_large = view.size() > SMALL_CIB_BYTES;
         let rest = (began.elapsed() * REST_FACTOR).min(REST_MAX);
-        due = look(&ctx, view).await.unwrap_or(Some(now_s() + REST_MAX.as_secs() as i64));
+        due = look(&ctx, view, &mut tracker).await.unwrap_or(Some(now_s() + REST_MAX.as_secs() as i64));
         if is_large {
             tokio::time::sleep(rest).await;
         }
@@ -66,27 +70,25 @@ fn now_s() -> i64 {
     rhapsody_host::unix_seconds() as i64
 }
 
-/// Brings the records up to date. Returns when the next run outlives its watch.
-async fn look(ctx: &Ctx, view: Arc<View>) -> Done<Option<i64>> {
+/// Brings the records up to date. Returns when to look again.
+async fn look(ctx: &Ctx, view: Arc<View>, tracker: &mut Tracker) -> Done<Option<i64>> {
     let here = cluster_files::own_name(&ctx.app);
     // Until it has joined, this node may have an old status.
     if !view.is_online(&here) {
         return Ok(None);
     }
     ctx.app.readiness.end_refuted_proofs(&view);
+    fencings::follow(ctx, tracker, view.clone(), now_s()).await;
+    let soon = tracker.is_busy().then(|| now_s() + 2);
     let app = ctx.app.clone();
     let follow = move || {
-        let records = app.readiness.runs.update(&app.paths, |records| {
-            let before = records.clone();
-            follow(Arc::make_mut(records), &view, &here);
-            *records != before
-        });
+        let records = app.readiness.runs.update(&app.paths, |records| follow(records, &view, &here));
         pending(&records, &view, &here)
     };
     let Ok(pending) = tokio::task::spawn_blocking(follow).await else { return Ok(None) };
     let due = |run: &Pending| run.since_s + run.watch_s;
     let (ripe, young): (Vec<_>, Vec<_>) = pending.into_iter().partition(|run| due(run) < now_s());
-    let mut next = young.iter().map(|run| due(run) + 1).min();
+    let mut next = young.iter().map(|run| due(run) + 1).chain(soon).min();
     if !ripe.is_empty() {
         let app = ctx.app.clone();
         let restarted = on_host(ctx, move |host| record_runs(&app, host, &ripe, true)).await?;
@@ -141,6 +143,7 @@ pub(super) fn follow(records: &mut Records, view: &View, here: &str) {
             && !view.is_active_on(id, here)
             && run.mark.take().is_some()
         {
+            run.stopped_ms = view.stopped_at(id, here).map(|seconds| seconds * 1000);
             let new_reader = || Reader::new(&Layout::new(&view.cib, now_s()).moving_paths);
             run.inputs.forget_transient(reader.get_or_insert_with(new_reader));
         }
@@ -192,7 +195,6 @@ impl Pending {
             id: instance.id.to_owned(),
             mark: mark(view, instance),
             since_s: view.running_since(instance),
-            is_replica: !instance.promoted && view.cluster.config.is_promotable(instance.primitive),
             watch_s: default_watch_s(view.monitor_interval_ms(instance.primitive)) as i64,
         }
     }
@@ -201,19 +203,12 @@ impl Pending {
 /// Stores what these runs use, and with `is_proof` that they have outlived their watch. Returns when to look again at
 /// a service whose process is younger than the CIB says.
 fn record_runs(app: &App, host: &Host, runs: &[Pending], is_proof: bool) -> Option<i64> {
-    let candidates: Vec<&Candidate> = host
-        .candidates
-        .iter()
-        .filter(|candidate| host.layout.runs_on(&candidate.id, &host.name))
-        .filter(|candidate| runs.iter().any(|run| run.id == candidate.id))
-        .collect();
-    let (units, mounts) = (collect::units(&candidates), files::mounts());
     let (mut observed, mut next) = (Vec::new(), Vec::new());
-    for pending in runs {
-        let Some(candidate) = candidates.iter().find(|candidate| candidate.id == pending.id) else {
+    for pending in runs.iter().filter(|run| host.layout.runs_on(&run.id, &host.name)) {
+        let Some(candidate) = host.candidates.iter().find(|it| it.id == pending.id) else {
             continue;
         };
-        let usage = collect::describe_service(host, candidate, units.get(&candidate.id), &mounts);
+        let usage = collect::describe_service(host, candidate);
         let mut run = Run::observe(host, candidate, &usage, Some(pending.since_s));
         let due_s = run.began_ms / 1000 + pending.watch_s;
         let is_complete = host.reader.take_unanswered().is_empty();
@@ -226,18 +221,15 @@ fn record_runs(app: &App, host: &Host, runs: &[Pending], is_proof: bool) -> Opti
         run.proved_ms =
             if is_proof { Some(host.now_ms) } else { earlier.and_then(|earlier| earlier.proved_ms) };
         run.refutes_validation = app.readiness.has_failed_validation(&candidate.id);
-        run.is_only_replica &= pending.is_replica;
         run.mark = Some(pending.mark.clone());
         observed.push((&candidate.id, run));
     }
     app.readiness.runs.update(&app.paths, |records| {
-        let has_changes = !observed.is_empty();
         for (id, run) in observed {
-            let record = Arc::make_mut(records).entry(id.clone()).or_default();
+            let record = records.entry(id.clone()).or_default();
             record.failed_start.take_if(|_| is_proof);
             record.run = Some(run);
         }
-        has_changes
     });
     next.into_iter().min()
 }
@@ -264,25 +256,12 @@ pub async fn record_now(
 /// Records that a rehearsal of these services has failed on this node.
 pub async fn record_failure(ctx: &Ctx, ids: BTreeSet<String>, reason: String) {
     let app = ctx.app.clone();
-    let edit = move |records: &mut Arc<Records>| {
+    let edit = move |records: &mut Records| {
         for id in ids {
-            let record = Arc::make_mut(records).entry(id).or_default();
+            let record = records.entry(id).or_default();
             record.end_proof();
             record.failed_start = Some((now_s(), reason.clone()));
         }
-        true
     };
     let _ = tokio::task::spawn_blocking(move || app.readiness.runs.update(&app.paths, edit)).await;
-}
-
-/// Answers a pcsd of 0.3.0, which keeps a proof as long as this value stays the same.
-pub async fn fingerprints(ctx: &Ctx, _: rhapsody_rest::Nothing) -> Done<BTreeMap<String, String>> {
-    on_host(ctx, |host| {
-        let fingerprint = |candidate: &Candidate| match super::proof(host, candidate, &Default::default()) {
-            super::Proof::Holds { at, .. } => Some((candidate.id.clone(), at.to_string())),
-            _ => None,
-        };
-        host.candidates.iter().filter_map(fingerprint).collect()
-    })
-    .await
 }

@@ -4,8 +4,10 @@ use super::super::processes::ServiceProcesses;
 use super::super::reader::Reader;
 use super::super::{certificates, collect};
 use super::*;
+use crate::commands::readiness::store::Store;
 use crate::commands::test_clusters::{WEB, cluster, edited, set_transient};
 use rhapsody_scheduler::config::Agent;
+use std::sync::Arc;
 
 const HOUR_MS: i64 = 3_600_000;
 
@@ -66,7 +68,7 @@ impl Node {
 
     fn usage_on(&self, host: &Host) -> Usage {
         let service = self.service();
-        let mut usage = collect::describe_service(host, &service, None, &BTreeMap::new());
+        let mut usage = collect::describe_service(host, &service);
         collect::add_state_of_inputs(host, &service, &mut usage);
         usage
     }
@@ -80,74 +82,93 @@ impl Node {
     }
 
     fn proof(&self, active: &Usage) -> Proof {
-        proof(&self.host(0), &self.service(), active)
+        proof(&self.host(0), &self.service(), active).0
     }
 
-    /// Both nodes are examined at the same instant, so that a slow machine does not change the order of events.
-    fn proof_beside(&self, active: &Node) -> Proof {
-        let host = self.host(0);
-        proof(&host, &self.service(), &active.usage_on(&active.host_at(host.now_ms, 0)))
+    /// This node as the active one, on which nothing has changed for a long time.
+    fn unchanged(&self) -> Usage {
+        let mut usage = self.usage(0);
+        usage.inputs.iter_mut().flatten().for_each(|(_, input)| input.age_ms = Some(HOUR_MS));
+        usage
     }
 
-    fn holds(&self) -> bool {
-        matches!(self.proof(&Usage::default()), Proof::Holds { .. })
+    /// The same with a file that has just got other contents.
+    fn with_changed(&self, name: &str) -> Usage {
+        let mut usage = self.unchanged();
+        let input = usage.inputs.as_mut().unwrap().get_mut(&self.path(name)).unwrap();
+        (input.age_ms, input.state) = (Some(-1), "other".to_owned());
+        usage
+    }
+
+    fn holds(&self, active: &Usage) -> bool {
+        matches!(self.proof(active), Proof::Holds { .. })
     }
 }
 
 #[test]
 fn a_proof_ends_when_a_module_changes_appears_or_goes_but_not_with_logs_or_a_rewrite() {
     type Change = fn(&Node);
-    let changes: [(Change, bool); 6] = [
+    let changes: [(Change, bool); 7] = [
         (|node| node.write("pricing.py", "RATE=20"), false),
         (|node| node.write("json.py", ""), false),
         (|node| std::fs::remove_file(node.path("pricing.py")).unwrap(), false),
         (|node| node.write("pricing.py", "RATE=19"), true),
         (|node| node.write("access.log.1", ""), true),
+        (|node| node.write("state.yaml", ""), true),
         (|node| node.write("serve.py.bak", ""), true),
     ];
     for (number, (change, holds)) in changes.into_iter().enumerate() {
         let mut spare = Node::new();
         assert_eq!(spare.proof(&Usage::default()), Proof::Never);
         spare.prove();
-        assert!(spare.holds());
+        let active = spare.unchanged();
+        assert!(spare.holds(&active));
         change(&spare);
-        assert_eq!(spare.holds(), holds, "change {number}");
+        assert_eq!(spare.holds(&active), holds, "change {number}");
+        assert!(spare.holds(&spare.unchanged()), "change {number} on both nodes");
     }
 }
 
 #[test]
-fn a_proof_ends_with_a_reboot() {
+fn a_reboot_and_packages_are_facts_that_end_no_proof() {
     let mut spare = Node::new();
     spare.prove();
-    let rebooted = Host { boot: "another".to_owned(), ..spare.host(0) };
-    assert!(matches!(proof(&rebooted, &spare.service(), &Usage::default()), Proof::Ended(_)));
+    let host = Host { boot: "another".to_owned(), install_times: vec![0, i64::MAX].into(), ..spare.host(0) };
+    let (proof, last) = proof(&host, &spare.service(), &spare.unchanged());
+    assert!(matches!(proof, Proof::Holds { is_dated: false, .. }));
+    assert!(last.is_some_and(|run| run.rebooted_since && run.packages_since == 1));
 }
 
 #[test]
-fn a_later_change_on_the_active_node_ends_the_proof_even_after_a_restart_there() {
-    let (mut active, mut spare) = (Node::new(), Node::new());
-    active.prove();
-    spare.write("pricing.py", "RATE=19");
+fn a_change_on_the_active_node_ends_the_proof_until_the_spare_has_one_too() {
+    let mut spare = Node::new();
     spare.prove();
-    assert!(matches!(spare.proof_beside(&active), Proof::Holds { .. }));
-    active.write("pricing.py", "RATE=20");
-    active.prove();
-    assert!(matches!(spare.proof_beside(&active), Proof::Ended(reason) if reason.contains("pricing.py")));
+    let active = spare.with_changed("pricing.py");
+    assert!(matches!(spare.proof(&active), Proof::Ended(reason) if reason.contains("pricing.py")));
+    spare.write("pricing.py", "RATE=20");
+    assert!(matches!(spare.proof(&active), Proof::Holds { is_dated: true, .. }));
 }
 
 #[test]
-fn a_run_before_the_first_start_with_a_change_outweighs_no_difference() {
-    let (mut active, mut spare) = (Node::new(), Node::new());
-    active.prove();
-    active.records.get_mut("web").unwrap().run.as_mut().unwrap().began_ms -= HOUR_MS;
-    // The active node is upgraded while the service runs on the other one.
-    active.write("pricing.py", "RATE=20");
-    spare.write("pricing.py", "RATE=19");
-    spare.prove();
-    active.write("access.log", "");
-    assert!(
-        matches!(spare.proof_beside(&active), Proof::Holds { weakness: Some(why), .. } if why.contains("pricing.py"))
-    );
+fn a_reload_settles_the_changes_before_it_except_those_of_the_environment() {
+    let active = Node::new();
+    let is_settled = |after_ms: i64, environment: Vec<String>| {
+        let mut host = active.host(HOUR_MS);
+        let unit = host.units.entry("web".to_owned()).or_default();
+        (unit.loaded_ms, unit.environment) = (Some(host.now_ms + after_ms), environment);
+        active.usage_on(&host).doubts.is_empty()
+    };
+    assert!(is_settled(1, Vec::new()) && !is_settled(-HOUR_MS / 2, Vec::new()));
+    assert!(!is_settled(1, vec![active.path("pricing.py")]));
+}
+
+#[test]
+fn a_spare_need_not_have_what_the_unit_writes_at_its_start() {
+    let active = Node::new();
+    let mut host = active.host(0);
+    assert!(!active.usage_on(&host).paths.is_empty());
+    host.units.entry("web".to_owned()).or_default().starting_ms = host.now_ms - HOUR_MS..host.now_ms + 1;
+    assert!(active.usage_on(&host).paths.is_empty());
 }
 
 #[test]
@@ -155,8 +176,9 @@ fn a_proof_ends_when_a_directory_on_the_way_is_closed() {
     use std::os::unix::fs::PermissionsExt;
     let mut spare = Node::new();
     spare.prove();
+    let active = spare.unchanged();
     std::fs::set_permissions(spare.directory.path(), PermissionsExt::from_mode(0o701)).unwrap();
-    assert!(!spare.holds());
+    assert!(!spare.holds(&active));
 }
 
 #[test]
@@ -166,11 +188,13 @@ fn a_file_that_is_newer_than_the_process_or_gone_is_a_doubt() {
     assert_eq!(active.usage(HOUR_MS).doubts[0].id, "changed-since-start@web");
 
     active.prove();
-    let run = active.records.get_mut("web").unwrap().run.as_mut().unwrap();
-    (run.began_ms, run.changed) = (run.began_ms - HOUR_MS, None);
-    assert!(active.usage(HOUR_MS).doubts.is_empty());
+    let later = |node: &Node| {
+        let began_ms = node.records["web"].run.as_ref().unwrap().began_ms;
+        node.usage_on(&node.host_at(began_ms + HOUR_MS, HOUR_MS)).doubts
+    };
+    assert!(later(&active).is_empty());
     std::fs::remove_file(active.path("pricing.py")).unwrap();
-    assert!(active.usage(HOUR_MS).doubts[0].text.contains("pricing.py"));
+    assert!(later(&active)[0].text.contains("pricing.py"));
 }
 
 #[test]
@@ -217,15 +241,13 @@ fn a_damaged_record_proves_nothing() {
     let (mut node, temp) = (Node::new(), tempfile::tempdir().unwrap());
     node.prove();
     let paths = Paths::below(temp.path());
-    std::fs::create_dir_all(Store::path(&paths).parent().unwrap()).unwrap();
-    Store::default().update(&paths, |records| {
-        *records = Arc::new(node.records.clone());
-        true
-    });
-    assert!(load(&paths) == node.records);
-    let bytes = std::fs::read(Store::path(&paths)).unwrap();
+    std::fs::create_dir_all(paths.service_runs().parent().unwrap()).unwrap();
+    Store::<Records>::default().update(&paths, |records| records.clone_from(&node.records));
+    let load = |paths| Store::<Records>::default().get(paths);
+    assert!(*load(&paths) == node.records);
+    let bytes = std::fs::read(paths.service_runs()).unwrap();
     for length in 0..bytes.len() {
-        std::fs::write(Store::path(&paths), &bytes[..length]).unwrap();
+        std::fs::write(paths.service_runs(), &bytes[..length]).unwrap();
         assert!(load(&paths).is_empty());
     }
 }

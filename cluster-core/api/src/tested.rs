@@ -1,0 +1,162 @@
+//! The dated facts of `cluster check`: what has really happened, as opposed to what is predicted. All times are in
+//! seconds since 1970.
+
+use crate::readiness::Readiness;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// The predictions with the facts.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Checked {
+    #[serde(flatten)]
+    pub readiness: Readiness,
+    /// A pcsd of 0.4.0 sends none.
+    pub tested: Option<Tested>,
+}
+
+impl From<Readiness> for Checked {
+    fn from(readiness: Readiness) -> Checked {
+        Checked { readiness, tested: None }
+    }
+}
+
+impl std::ops::Deref for Checked {
+    type Target = Readiness;
+
+    fn deref(&self) -> &Readiness {
+        &self.readiness
+    }
+}
+
+/// What has really been tested, and when.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Tested {
+    pub services: BTreeMap<String, ServiceFacts>,
+    pub nodes: BTreeMap<String, NodeFacts>,
+    /// What the verdict does not cover, such as `a takeover after a crash`.
+    pub not_tested: Vec<String>,
+    /// The node whose fencing is advised as the next test.
+    pub next_node: Option<String>,
+    /// The risks and the command of that test, or the reason why none is advised.
+    pub advice: Vec<String>,
+}
+
+/// The facts about one service.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct ServiceFacts {
+    /// Its primitives, with its addresses and checks.
+    pub resources: Vec<String>,
+    /// The last good run on each node that would take it over; null if there is none.
+    pub spares: BTreeMap<String, Option<LastRun>>,
+    /// False for a clone whose instances are all equal.
+    pub needs_takeover: bool,
+    pub takeover: Option<Takeover>,
+}
+
+/// The last run of a service on a spare.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct LastRun {
+    /// In seconds since 1970.
+    pub at: i64,
+    /// How many of the service's files have changed on the spare since.
+    pub files_since: usize,
+    /// How many packages have been installed or updated there since.
+    pub packages_since: usize,
+    pub rebooted_since: bool,
+}
+
+/// The recovery of a service from a fenced node.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Takeover {
+    /// The time of the fencing, in seconds since 1970.
+    pub at: i64,
+    /// The fenced node.
+    pub from: String,
+    /// Null if the service came back, and its checks passed.
+    pub failure: Option<String>,
+}
+
+impl Takeover {
+    pub fn new(at: i64, from: &str, failure: Option<String>) -> Takeover {
+        Takeover { at, from: from.to_owned(), failure }
+    }
+}
+
+/// The facts about one node.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct NodeFacts {
+    /// When a fence device last switched the running node, in seconds since 1970.
+    pub fenced_at: Option<i64>,
+    pub devices_changed_since: bool,
+    /// When a later attempt to fence it has failed.
+    pub failed_at: Option<i64>,
+}
+
+/// A fencing that has switched a running node.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Switching {
+    pub at: i64,
+    /// A digest of the node's fence devices at that time.
+    pub devices: String,
+}
+
+impl Switching {
+    pub fn new(at: i64, devices: String) -> Switching {
+        Switching { at, devices }
+    }
+}
+
+/// What the nodes store and exchange of past fencings.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct FencingRecord {
+    /// The last one of each node.
+    pub switchings: BTreeMap<String, Switching>,
+    /// When a requested fencing of each node last failed.
+    pub failures: BTreeMap<String, i64>,
+    /// The last one of each service.
+    pub takeovers: BTreeMap<String, Takeover>,
+}
+
+impl FencingRecord {
+    /// When the last requested fencing of the node has failed, if it has.
+    pub fn failed_at(&self, node: &str) -> Option<i64> {
+        self.failures
+            .get(node)
+            .copied()
+            .filter(|at| self.switchings.get(node).is_none_or(|last| last.at < *at))
+    }
+
+    /// Keeps the later of two entries. Of two reports of one takeover, it keeps a failure.
+    pub fn merge(&mut self, other: FencingRecord) {
+        for (node, new) in other.switchings {
+            if self.switchings.get(&node).is_none_or(|old| old.at < new.at) {
+                self.switchings.insert(node, new);
+            }
+        }
+        for (node, at) in other.failures {
+            self.failures.entry(node).and_modify(|old| *old = at.max(*old)).or_insert(at);
+        }
+        for (service, new) in other.takeovers {
+            if self.takeovers.get(&service).is_none_or(|old| (old.at, &old.failure) < (new.at, &new.failure))
+            {
+                self.takeovers.insert(service, new);
+            }
+        }
+    }
+}

@@ -1,0 +1,145 @@
+//! Collects the dated facts about each service and node, and finds what has not been tested.
+
+mod advice;
+
+use crate::baseline::Baseline;
+use crate::fencing::Devices;
+use crate::findings::warning;
+use crate::text::{date, list_with_and};
+use crate::{definitions, wholes};
+use rhapsody_api::readiness::{FailureKind, Finding, Readiness};
+use rhapsody_cib::Cib;
+use rhapsody_cib::digest::md5_hex;
+use rhapsody_scheduler::Cluster;
+use std::collections::BTreeMap;
+
+pub use crate::wholes::{is_taken_over, service_names};
+pub use rhapsody_api::tested::*;
+
+/// The last good run of each primitive, by node and id.
+pub type LastRuns = BTreeMap<String, BTreeMap<String, LastRun>>;
+
+/// A digest of the devices and levels that fence the node. A test of other devices says nothing about these.
+pub fn devices_digest(cib: &Cib, cluster: &Cluster, node: &str) -> String {
+    digest_of(&Devices::new(cib, cluster).levels(cib, node), &definitions(cib))
+}
+
+fn digest_of(levels: &[Vec<String>], definitions: &BTreeMap<String, String>) -> String {
+    let level =
+        |ids: &Vec<String>| ids.iter().filter_map(|id| definitions.get(id).cloned()).collect::<String>();
+    md5_hex(levels.iter().map(level).collect::<Vec<_>>().join(" ").as_bytes())
+}
+
+/// Adds the facts to a result. Only the prediction of all single failures is enough for advice.
+pub(crate) fn add(base: &Baseline, readiness: Readiness, with_advice: bool) -> Checked {
+    let mut checked = Checked::from(readiness);
+    // Without probes, as for a file, a missing record does not mean that nothing was tested.
+    if base.site.evidence.is_some() {
+        let mut tested = Tested::default();
+        tested.services = services(base, &checked);
+        tested.nodes = nodes(base);
+        tested.not_tested = not_tested(&tested);
+        if with_advice {
+            (tested.next_node, tested.advice) = advice::next_test(base, &checked, &tested);
+        }
+        checked.tested = Some(tested);
+    }
+    checked
+}
+
+fn services(base: &Baseline, readiness: &Readiness) -> BTreeMap<String, ServiceFacts> {
+    let config = &base.state.cluster.config;
+    let mut names = wholes::service_names(&base.cib, config);
+    names.retain(|id, _| base.services.contains_key(id));
+    let mut services: BTreeMap<String, ServiceFacts> = BTreeMap::new();
+    for (id, name) in &names {
+        let facts = services.entry(name.clone()).or_default();
+        facts.resources.push(id.clone());
+        facts.needs_takeover |= config.resource_or_instance(id).is_some_and(|it| is_taken_over(config, it));
+        facts.takeover = base.site.fencings.takeovers.get(name).cloned();
+    }
+    let of_nodes = readiness.failures.iter().filter(|failure| failure.kind == FailureKind::Node);
+    for recovery in of_nodes.flat_map(|failure| &failure.recoveries).filter(|it| it.action != "restart") {
+        if let Some(facts) = names.get(&recovery.resource).and_then(|name| services.get_mut(name)) {
+            facts.spares.insert(recovery.node.clone(), last_run(base, &facts.resources, &recovery.node));
+        }
+    }
+    services
+}
+
+/// The run of a service is as old as that of its oldest process. Its addresses count only if it has no process.
+fn last_run(base: &Baseline, resources: &[String], node: &str) -> Option<LastRun> {
+    let config = &base.state.cluster.config;
+    let has_process = |id: &String| {
+        config.resource_or_instance(id).and_then(|it| config[it].agent()).is_none_or(crate::has_process)
+    };
+    let (runs, has_any) = (base.site.runs.get(node)?, resources.iter().any(has_process));
+    let counted = resources.iter().filter(|id| has_process(id) || !has_any);
+    let runs: Vec<&LastRun> = counted.map(|id| runs.get(id)).collect::<Option<_>>()?;
+    let mut oldest = (*runs.iter().min_by_key(|run| run.at)?).clone();
+    oldest.files_since = runs.iter().map(|run| run.files_since).sum();
+    Some(oldest)
+}
+
+fn nodes(base: &Baseline) -> BTreeMap<String, NodeFacts> {
+    let switchings = &base.site.fencings.switchings;
+    let definitions = if switchings.is_empty() { BTreeMap::new() } else { definitions(&base.cib) };
+    let facts_of = |node: &str| {
+        let mut facts = NodeFacts::default();
+        facts.failed_at = base.site.fencings.failed_at(node);
+        if let Some(last) = switchings.get(node) {
+            facts.fenced_at = Some(last.at);
+            facts.devices_changed_since =
+                last.devices != digest_of(&base.devices.levels(&base.cib, node), &definitions);
+        }
+        facts
+    };
+    base.votes.corosync().nodes.iter().map(|peer| (peer.name.clone(), facts_of(&peer.name))).collect()
+}
+
+fn lacks_takeover(service: &ServiceFacts) -> bool {
+    service.needs_takeover && service.takeover.as_ref().is_none_or(|last| last.failure.is_some())
+}
+
+fn lacks_fencing(node: &NodeFacts) -> bool {
+    node.fenced_at.is_none() || node.failed_at.is_some() || node.devices_changed_since
+}
+
+fn not_tested(tested: &Tested) -> Vec<String> {
+    let services: Vec<_> =
+        tested.services.iter().filter(|(_, it)| lacks_takeover(it)).map(|(name, _)| name).collect();
+    let nodes: Vec<_> =
+        tested.nodes.iter().filter(|(_, it)| lacks_fencing(it)).map(|(name, _)| name).collect();
+    let takeover = match services.len() {
+        0 => None,
+        count if count == tested.services.values().filter(|it| it.needs_takeover).count() => {
+            Some("a takeover after a crash".to_owned())
+        }
+        _ => Some(format!("a takeover of {} after a crash", list_with_and(services))),
+    };
+    let fencing = (!nodes.is_empty()).then(|| format!("the fencing of {}", list_with_and(nodes)));
+    takeover.into_iter().chain(fencing).collect()
+}
+
+/// A finding for each service whose last takeover has failed, and for each node whose last requested fencing has.
+pub(crate) fn findings(base: &Baseline) -> Vec<Finding> {
+    let finding = |(name, takeover): (&String, &Takeover)| {
+        base.state.cluster.config.resource_or_instance(name)?;
+        let (from, day, failure) = (&takeover.from, date(takeover.at), takeover.failure.as_ref()?);
+        Some(warning(
+            format!("takeover-failed@{name}"),
+            format!("The takeover of {name} from the fenced {from} failed on {day}: {failure}"),
+            "find the cause with 'rhapsody log', and repair it; only a later takeover settles this",
+        ))
+    };
+    let record = &base.site.fencings;
+    let of_node = |node: &String| {
+        let day = date(base.state.cluster.config.node(node).and(record.failed_at(node))?);
+        Some(warning(
+            format!("fencing-failed@{node}"),
+            format!("The fencing of {node} failed on {day}"),
+            "find the cause with 'rhapsody stonith history', and repair it; only a later test settles this",
+        ))
+    };
+    record.takeovers.iter().filter_map(finding).chain(record.failures.keys().filter_map(of_node)).collect()
+}

@@ -1,0 +1,87 @@
+//! Records the fencings that have switched a running node, and whether the services of a fenced node came back.
+//!
+//! Each surviving pcsd records what it sees, and the probes merge the records.
+
+mod switching;
+#[cfg(test)]
+mod tests;
+mod tracker;
+
+pub use switching::fence_and_record;
+pub use tracker::Tracker;
+
+use super::blocking;
+use super::store::Stored;
+use crate::app::App;
+use crate::commands::fence_test::probe::boot_id;
+use crate::commands::{Ctx, Done};
+use crate::peers;
+use rhapsody_host::Paths;
+use rhapsody_procedures::View;
+use rhapsody_procedures::runner::Cluster as _;
+use rhapsody_readiness::tested::FencingRecord;
+use rhapsody_rest::readiness::NodeFencings;
+use rhapsody_rest::{CLUSTER_CHECK_FENCINGS, Nothing};
+use std::path::PathBuf;
+use std::sync::Arc;
+
+impl Stored for FencingRecord {
+    const PATH: fn(&Paths) -> PathBuf = Paths::takeovers;
+}
+
+/// Handles a peer's request for this node's record.
+pub async fn own_record(ctx: &Ctx, _: Nothing) -> Done<NodeFencings> {
+    let mut own = NodeFencings::default();
+    (own.record, own.boot) = (update(&ctx.app, |_| {}).await, boot_id());
+    Ok(own)
+}
+
+/// Merges the records of the nodes that answer into this node's, and returns the result.
+pub async fn collect(ctx: &Ctx, nodes: &[String]) -> FencingRecord {
+    let responses = peers::call_all(
+        &ctx.app,
+        nodes,
+        CLUSTER_CHECK_FENCINGS,
+        &Nothing {},
+        &ctx.user,
+        super::probes::SHARE_TIMEOUT,
+    )
+    .await;
+    merge(&ctx.app, responses.into_iter().filter_map(|(_, response)| Some(response.ok()?.record)).collect())
+        .await
+}
+
+pub async fn merge(app: &Arc<App>, others: Vec<FencingRecord>) -> FencingRecord {
+    update(app, |record| others.into_iter().for_each(|other| record.merge(other))).await
+}
+
+async fn update(app: &Arc<App>, edit: impl FnOnce(&mut FencingRecord) + Send + 'static) -> FencingRecord {
+    let app = app.clone();
+    let store = move || {
+        app.readiness.fencings.update(&app.paths, |record| {
+            edit(record);
+            app.readiness.set_fencings(record);
+        })
+    };
+    Arc::unwrap_or_clone(blocking(store).await.unwrap_or_default())
+}
+
+/// Records what this view shows of takeovers.
+pub async fn follow(ctx: &Ctx, tracker: &mut Tracker, view: Arc<View>, now: i64) {
+    // It is read after the view, so it has every fencing whose consequences the view shows.
+    let Some(history) = ctx.fence_history().await else { return };
+    let takeovers = tracker.step(&view, &history, now);
+    update(&ctx.app, move |record| {
+        for (service, mut takeover) in takeovers {
+            // What has just happened must win each merge, also after a step of the clock.
+            if let Some(old) = record.takeovers.get(&service).filter(|old| old.at > takeover.at) {
+                takeover.at = old.at.saturating_add(1);
+            }
+            record.takeovers.insert(service, takeover);
+        }
+        record.failures.retain(|node, _| view.node(node).is_some());
+        record.switchings.retain(|node, _| view.node(node).is_some());
+        record.takeovers.retain(|name, _| view.cluster.config.resource_or_instance(name).is_some());
+    })
+    .await;
+}

@@ -1,0 +1,96 @@
+//! Tests of the tracker, on simulated clusters.
+
+use super::Tracker;
+use crate::commands::test_clusters::*;
+use rhapsody_api::core::{FenceEvent, FenceState};
+use rhapsody_procedures::View;
+use rhapsody_readiness::tested::{FencingRecord, Takeover};
+use std::collections::BTreeMap;
+
+fn fencing() -> FenceEvent {
+    FenceEvent {
+        target: "n1".to_owned(),
+        action: "reboot".to_owned(),
+        state: FenceState::Success,
+        completed: Some(NOW),
+        ..FenceEvent::default()
+    }
+}
+
+fn tracking(view: &View) -> Tracker {
+    let mut tracker = Tracker::default();
+    tracker.step(view, &[], NOW);
+    tracker
+}
+
+fn without_n1(view: &View) -> View {
+    offline(&with_attribute(view, "n1", "standby", "on"), "n1")
+}
+
+fn after_fencing(tracker: &mut Tracker, view: &View, seconds: i64) -> BTreeMap<String, Takeover> {
+    tracker.step(view, &[fencing()], NOW + seconds)
+}
+
+#[test]
+fn a_node_keeps_its_services_on_record_while_its_fencing_is_pending() {
+    let view = cluster(WEB, "");
+    let (mut tracker, gone) = (tracking(&view), without_n1(&view));
+    for _ in 0..2 {
+        tracker.step(&gone, &[FenceEvent { state: FenceState::Pending, ..fencing() }], NOW);
+    }
+    let seen = after_fencing(&mut tracker, &gone, 9);
+    assert_eq!(seen.len(), 1);
+}
+
+#[test]
+fn a_start_or_a_promotion_elsewhere_is_a_takeover_unless_it_preceded_the_fencing() {
+    for (resources, name) in [(WEB, "web"), (DB, "db")] {
+        let view = cluster(resources, "");
+        let moved = without_n1(&view);
+        assert_eq!(after_fencing(&mut tracking(&view), &moved, 1)[name], Takeover::new(NOW, "n1", None));
+        let mut tracker = tracking(&view);
+        tracker.step(&moved, &[], NOW);
+        assert!(after_fencing(&mut tracker, &moved, 1).is_empty());
+        assert!(after_fencing(&mut Tracker::default(), &moved, 1).is_empty(), "it is history");
+    }
+}
+
+#[test]
+fn a_failure_within_the_watch_fails_the_takeover_and_a_repair_does_not_undo_that() {
+    let view = cluster(WEB, "");
+    let moved = without_n1(&view);
+    let failed = edited(&moved, |cib| set_transient(cib, "n2", "fail-count-web#monitor_0", "1"));
+    for (seconds, is_failure) in [(20, true), (40, false)] {
+        let mut tracker = tracking(&view);
+        after_fencing(&mut tracker, &moved, 1);
+        after_fencing(&mut tracker, &moved, seconds);
+        let takeovers = after_fencing(&mut tracker, &failed, seconds);
+        assert_eq!(takeovers.get("web").is_some_and(|it| it.failure.is_some()), is_failure);
+        assert!(after_fencing(&mut tracker, &moved, 50).is_empty() && !tracker.is_busy());
+    }
+}
+
+#[test]
+fn a_service_that_stays_down_has_failed_its_takeover() {
+    let view = cluster(WEB, &(location("web", "n2", "-INFINITY") + &location("web", "n3", "-INFINITY")));
+    let (mut tracker, down) = (tracking(&view), without_n1(&view));
+    assert!(after_fencing(&mut tracker, &down, 1).is_empty());
+    assert!(after_fencing(&mut tracker, &down, 200)["web"].failure.is_some());
+}
+
+#[test]
+fn a_merge_keeps_the_later_takeover_and_else_the_failure() {
+    let record = |at, failure: Option<&str>| {
+        let mut record = FencingRecord::default();
+        record.takeovers.insert("web".to_owned(), Takeover::new(at, "n1", failure.map(str::to_owned)));
+        record
+    };
+    for (loser, winner) in
+        [(record(1, Some("down")), record(2, None)), (record(1, None), record(1, Some("down")))]
+    {
+        for (mut first, second) in [(loser.clone(), winner.clone()), (winner.clone(), loser)] {
+            first.merge(second);
+            assert_eq!(first, winner);
+        }
+    }
+}
