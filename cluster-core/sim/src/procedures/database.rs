@@ -12,7 +12,7 @@ use rhapsody_protocol::Request;
 use std::collections::BTreeSet;
 
 const WRITE_INTERVAL_MS: u64 = 200;
-/// A promotion that follows a comparison within this time belongs to its switchover.
+/// If a primary takes its last write within this time after a comparison, the writes in between are those of a switchover.
 const SWITCHOVER_MS: u64 = 3000;
 const CATCH_UP_MAX_MS: u64 = 2500;
 /// As with real agents, no replica outbids a running primary.
@@ -180,7 +180,9 @@ impl Database {
 
     fn promote(&mut self, site: &mut Site, m: usize) {
         let (now, instance) = (site.world.now, &self.instances[m]);
-        let switchover = instance.compared_at.filter(|at| now <= at + SWITCHOVER_MS).unwrap_or(u64::MAX);
+        let last_write = self.acknowledged.last().copied().unwrap_or(now);
+        let is_of_switchover = |at: &u64| *at >= self.promoted_at && last_write <= at + SWITCHOVER_MS;
+        let switchover = instance.compared_at.filter(is_of_switchover).unwrap_or(u64::MAX);
         let lost = self.acknowledged.difference(&instance.writes).filter(|at| **at < switchover).count();
         let is_warned =
             site.reports.iter().any(|report| !report.is_error() && report.message.code == "REPLICA_BEHIND");

@@ -111,6 +111,12 @@ fn a_crash_that_is_found_late_leaves_a_known_gap() {
     }
 }
 
+/// The only replica loses its power just after the comparison, and is promoted when it has booted.
+#[test]
+fn a_replica_that_dies_in_a_switchover_lacks_no_earlier_write() {
+    assert_eq!(run_with_database(9_800_311, None, false).0.violations, [""; 0]);
+}
+
 #[cfg(debug_assertions)]
 #[test]
 fn an_undo_after_a_promotion_is_noticed() {

@@ -156,8 +156,13 @@ fn a_check_costs_one_restart_and_one_move(engine: &str) {
         pause(100);
     });
     row("the backend fails during a drain", &|| {
-        backend_away();
-        c.refused("n1", "rhapsody node drain n2 --watch=0", &["checked-check fails on"]);
+        // The old node loses it only once the drain has begun. A check that is down before that does not count.
+        c.ok("n1", "rm /srv/database");
+        std::thread::scope(|scope| {
+            scope.spawn(|| c.refused("n1", "rhapsody node drain n2 --watch=0", &["checked-check fails on"]));
+            c.see("n1", "the drain", 120, |v| v.running("checked-unit") == ["n1"]);
+            c.ok("n2", "rm /srv/database");
+        });
         pause(50);
     });
     row("a switchover of the database", &|| {
