@@ -139,6 +139,20 @@ fn a_restart_that_the_cluster_has_lost_is_ordered_again() {
 }
 
 #[test]
+fn a_late_restart_that_the_cluster_has_lost_needs_no_new_pause() {
+    let node = Node::new("ServiceCheck", SCHEDULER);
+    node.start_passing();
+    assert!(!node.succeeds("monitor", "20000"));
+    let stored = std::fs::read_to_string(node.directory.path().join("budget")).unwrap();
+    let mut budget: serde_json::Value = serde_json::from_str(&stored).unwrap();
+    (budget["restarted"], budget["tried"]) = (true.into(), ["n2", "n3"].into());
+    budget["ordered"]["remedy"] = "late_restart".into();
+    node.write("budget", &budget.to_string());
+    node.stop("1");
+    assert!(node.succeeds("start", "2000") && !node.succeeds("monitor", "20000"));
+}
+
+#[test]
 fn a_spent_budget_only_reports() {
     let node = Node::new("ServiceCheck", SCHEDULER);
     node.write("budget", r#"{"restarted":true,"tried":["n2","n3"]}"#);

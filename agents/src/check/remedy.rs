@@ -79,6 +79,10 @@ impl<'a> Situation<'a> {
             record.follows_remedy = true;
             let passed_at_ms = record.results.started_at_ms;
             record.results = Results { passed_at_ms, starting_until_ms: 0, ..record.results };
+        } else if self.is_ordered(&Remedy::LateRestart) && !record.results.has_passed() {
+            // The same, and the pause before that restart is over.
+            record.follows_remedy = true;
+            record.results = Results::default();
         }
     }
 

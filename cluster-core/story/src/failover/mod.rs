@@ -58,6 +58,11 @@ pub struct Failover {
     pub promoted: BTreeSet<String>,
     /// The resources whose last start failed, or that failed within five seconds of it.
     pub not_recovered: BTreeSet<String>,
+    /// When each resource first failed or stopped, if that is known, and when it was last recovered.
+    #[serde(skip)]
+    down_ms: BTreeMap<String, u64>,
+    #[serde(skip)]
+    back_ms: BTreeMap<String, u64>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
@@ -96,6 +101,8 @@ impl Failover {
             recovered: BTreeMap::new(),
             promoted: BTreeSet::new(),
             not_recovered: BTreeSet::new(),
+            down_ms: BTreeMap::new(),
+            back_ms: BTreeMap::new(),
         }
     }
 
@@ -119,11 +126,24 @@ impl Failover {
         self.first_failed_check_ms.map_or(self.started_ms, |ms| ms.min(self.started_ms))
     }
 
-    /// For how long the recovered resources were down; `None` while it is in progress, or if there are none.
+    /// For how long the recovered resources were down; `None` while it is in progress, or if one is still down.
     #[doc(hidden)]
     pub fn outage_ms(&self) -> Option<u64> {
-        let ended_ms = self.ended_ms().filter(|_| !self.recovered.is_empty())?;
+        let ended_ms =
+            self.ended_ms().filter(|_| !self.recovered.is_empty() && self.not_recovered.is_empty())?;
         Some(ended_ms.saturating_sub(self.outage_began_ms()))
+    }
+
+    /// For how long a service of these recovered resources was down. One failover can cover several services.
+    #[doc(hidden)]
+    pub fn outage_of(&self, resources: &[&String]) -> Option<u64> {
+        let is_first = self.resource.as_ref().is_none_or(|first| resources.contains(&first));
+        let down_ms = |id: &&String| {
+            self.down_ms.get(*id).copied().filter(|_| !is_first).unwrap_or(self.outage_began_ms())
+        };
+        let back_ms =
+            resources.iter().filter_map(|id| self.back_ms.get(*id).copied()).max().or(self.ended_ms())?;
+        Some(back_ms.saturating_sub(resources.iter().map(down_ms).min()?))
     }
 
     /// Where the resources run now, such as "vip on n2, db promoted on n3".

@@ -53,13 +53,14 @@ struct OperationResult {
 }
 
 impl OpenFailover {
-    pub fn new(failover: Failover) -> OpenFailover {
+    /// The recovery may have to wait for the `operations` that are in flight.
+    pub fn new(failover: Failover, operations: &BTreeSet<(String, String)>) -> OpenFailover {
         OpenFailover {
             last_event_ms: failover.started_ms,
             failover,
             has_transition: false,
             in_transition: false,
-            operations: BTreeSet::new(),
+            operations: operations.clone(),
             unclean: BTreeSet::new(),
             affected: Some(BTreeSet::new()),
             recovered_ms: None,
@@ -77,6 +78,7 @@ impl OpenFailover {
             self.unclean.insert(cause.node);
         } else if let Some(resource) = &cause.resource {
             self.mark_affected(resource);
+            self.failover.down_ms.entry(resource.clone()).or_insert(cause.outage_began_ms());
             self.failover.withdraw(resource, &cause.node);
         }
     }
@@ -212,6 +214,10 @@ impl OpenFailover {
         if brings_up(&result.operation) {
             self.record_activation(result, now_ms);
         } else if result.operation == "stop" {
+            // What was lost with a node has been down since the beginning, even if it is stopped once more.
+            if !self.failover.back_ms.contains_key(&result.resource) && self.affected.is_some() {
+                self.failover.down_ms.entry(result.resource.clone()).or_insert(now_ms);
+            }
             self.record_stop(result);
         }
     }
@@ -233,6 +239,7 @@ impl OpenFailover {
         if operation == "promote" {
             failover.promoted.insert(resource.clone());
         }
+        failover.back_ms.insert(resource.clone(), now_ms);
         failover.recovered.insert(resource, node);
         self.recovered_ms = Some(now_ms);
     }

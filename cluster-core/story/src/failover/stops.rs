@@ -15,7 +15,7 @@ pub(super) struct Stops {
     /// The resources whose last start has failed.
     failed: BTreeSet<String>,
     /// The node and resource of each start or stop in flight.
-    operations: BTreeSet<(String, String)>,
+    pub operations: BTreeSet<(String, String)>,
     last_event_ms: u64,
 }
 
@@ -28,10 +28,13 @@ impl Stops {
         }
         let is_start_or_stop = |operation: &str| matches!(operation, "start" | "stop");
         match data {
-            EventData::TransitionEnded { .. } => self.stopped_ms.clear(),
-            EventData::ViewInstalled { members, .. } => {
-                self.operations.retain(|(node, _)| members.contains(node))
+            EventData::TransitionEnded { .. } => {
+                self.stopped_ms.clear();
+                self.operations.clear();
             }
+            EventData::ViewInstalled { members, anew, .. } => self
+                .operations
+                .retain(|(node, _)| members.contains(node) && !anew.iter().flatten().any(|new| new == node)),
             EventData::OperationStarted { node, resource, operation, .. } if is_start_or_stop(operation) => {
                 self.operations.insert((node.clone(), resource.clone()));
             }

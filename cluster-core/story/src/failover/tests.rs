@@ -344,3 +344,35 @@ fn a_moved_resource_that_fails_at_once_is_down_from_its_stop_until_its_start() {
         assert_eq!(ended[0].outage_ms(), Some(outage_ms));
     }
 }
+
+#[test]
+fn a_change_does_not_end_a_failover_that_waits_for_an_earlier_start() {
+    let (node, resource, operation) = ("n1".into(), "check".into(), "start".into());
+    let (_, ended) = track([
+        (0, EventData::OperationStarted { node, resource, operation, interval_ms: None, view: None }),
+        (1000, failed("web", "monitor", "n1")),
+        (3000, CONFIG_CHANGE),
+        (3100, failed("check", "start", "n1")),
+        (3200, TRANSITION_START),
+        (3300, succeeded("web", "stop", "n1")),
+        (4000, succeeded("web", "start", "n2")),
+        (4100, TRANSITION_END),
+    ]);
+    assert_eq!(recovered(&ended[0]), ["web n2"]);
+}
+
+#[test]
+fn a_check_that_starts_without_passing_is_not_recovered_and_lengthens_no_other_outage() {
+    let (node, name, value) =
+        ("n1".into(), "#check-failing-check".into(), Some("3/3 HTTP status 503".into()));
+    let (_, ended) = track([
+        (1000, view(&["n1", "n2"], &["n1"])),
+        (1100, TRANSITION_START),
+        (4000, succeeded("other", "start", "n1")),
+        (25_000, EventData::Attribute { node, name, value, threshold: None }),
+        (30_000, succeeded("check", "start", "n1")),
+        (30_100, TRANSITION_END),
+    ]);
+    assert!(ended[0].not_recovered.contains("check") && ended[0].outage_ms().is_none());
+    assert_eq!(ended[0].outage_of(&[&"other".to_owned()]), Some(3000));
+}

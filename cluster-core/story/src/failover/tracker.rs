@@ -66,7 +66,9 @@ impl Tracker {
     /// Begins the failover `cause` and returns it. If one is in progress, merges `cause` into that and returns `None`.
     fn begin_or_merge(&mut self, cause: Failover, now_ms: u64) -> Option<Failover> {
         let begun = self.open.is_none().then(|| cause.clone());
-        self.open.get_or_insert_with(|| OpenFailover::new(cause.clone())).add_cause(cause, now_ms);
+        self.open
+            .get_or_insert_with(|| OpenFailover::new(cause.clone(), &self.stops.operations))
+            .add_cause(cause, now_ms);
         begun
     }
 
@@ -97,7 +99,10 @@ impl Tracker {
     fn end(&mut self) -> Option<Failover> {
         let open = self.open.take()?;
         self.stops.clear();
-        Some(open.end())
+        let mut failover = open.end();
+        // A check that fails open starts although it does not pass.
+        self.failing_checks.down().for_each(|(node, check)| _ = failover.withdraw(check, node));
+        Some(failover)
     }
 
     /// Returns the failover that a failed start begins, if it leaves a resource down that was being moved or restarted.

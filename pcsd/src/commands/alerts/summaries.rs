@@ -6,12 +6,14 @@ use super::services::Services;
 use crate::commands::fence_loops::Notice;
 use rhapsody_story::failover::{Failover, STAY_UP_MS};
 use serde_json::{Value, json};
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// A failover that takes this long may be stuck, for example at fencing, and is reported before its end.
 const OVERDUE_MS: u64 = 60_000;
 /// A change of readiness must last this long.
 const STEADY_MS: u64 = 15_000;
+/// Services whose outages differ by no more than this share one time in a message.
+const SAME_OUTAGE_MS: u64 = 3_000;
 /// The most messages within [`BURST_WINDOW_MS`], so that a service that keeps failing does not flood a channel.
 const BURST_MAX: usize = 10;
 const BURST_WINDOW_MS: u64 = 600_000;
@@ -106,8 +108,9 @@ impl Summaries {
             Some(_) => self.since_ms = failover.started_ms + 1,
             None => self.overdue_id = Some(failover.id.clone()),
         }
+        let mut concerned = failover.resource.iter().chain(failover.recovered.keys());
         if self.lacks_only_its_end(failover)
-            || failover.resource.as_ref().is_some_and(|resource| self.outages.is_known_down(resource))
+            || (failover.resource.is_some() && concerned.all(|resource| self.outages.is_known_down(resource)))
         {
             return;
         }
@@ -123,7 +126,7 @@ impl Summaries {
             sentences[0].insert_str(0, "Failover: ");
         }
         match failover.ended_ms() {
-            Some(ended_ms) => sentences.extend(self.describe_outcome(failover, began_ms, ended_ms, &news)),
+            Some(_) => sentences.extend(self.describe_outcome(failover, began_ms, &news)),
             None => sentences
                 .push("The failover is not complete after a minute; see 'rhapsody status'".to_owned()),
         }
@@ -133,13 +136,7 @@ impl Summaries {
     }
 
     /// The sentences about those resources of a finished failover of which `news` says nothing.
-    fn describe_outcome(
-        &mut self,
-        failover: &Failover,
-        began_ms: u64,
-        ended_ms: u64,
-        news: &News,
-    ) -> Vec<String> {
+    fn describe_outcome(&mut self, failover: &Failover, began_ms: u64, news: &News) -> Vec<String> {
         let mut rest = failover.clone();
         rest.recovered.retain(|resource, _| !self.outages.is_covered(resource, news));
         rest.not_recovered
@@ -152,15 +149,36 @@ impl Summaries {
             sentences
                 .push(format!("Not recovered: {}", Vec::from_iter(rest.not_recovered.clone()).join(", ")));
         }
-        if !rest.recovered.is_empty() {
-            sentences.push(format!(
-                "Running again after {:.1} s: {}",
-                ended_ms.saturating_sub(began_ms) as f64 / 1000.0,
-                rest.places()
-            ));
-        }
+        sentences.extend(self.describe_returns(&rest));
         if failover.recovered.is_empty() && failover.not_recovered.is_empty() {
             sentences.push("No resource was started".to_owned());
+        }
+        sentences
+    }
+
+    /// The sentences about the recovered services, the slowest first.
+    fn describe_returns(&self, failover: &Failover) -> Vec<String> {
+        let mut services: BTreeMap<&String, Vec<&String>> = BTreeMap::new();
+        for resource in failover.recovered.keys() {
+            services
+                .entry(self.outages.services().owners.get(resource).unwrap_or(resource))
+                .or_default()
+                .push(resource);
+        }
+        let mut outages: Vec<_> =
+            services.into_values().map(|ids| (failover.outage_of(&ids).unwrap_or(0), ids)).collect();
+        outages.sort();
+        let mut sentences = Vec::new();
+        while let Some(&(longest_ms, _)) = outages.last() {
+            let alike =
+                outages.split_off(outages.partition_point(|(ms, _)| ms + SAME_OUTAGE_MS < longest_ms));
+            let mut part = failover.clone();
+            part.recovered.retain(|id, _| alike.iter().any(|(_, ids)| ids.contains(&id)));
+            sentences.push(format!(
+                "Running again after {:.1} s: {}",
+                longest_ms as f64 / 1000.0,
+                part.places()
+            ));
         }
         sentences
     }
@@ -222,6 +240,10 @@ impl Summaries {
             Some(handled) => !handled.contains(&notice.key),
             None => !notice.is_ban(),
         };
+        // No later message would repeat a ban, so the rate limit makes room for it.
+        if self.sent_ms.len() >= BURST_MAX && notices.iter().any(|notice| notice.is_ban() && is_new(notice)) {
+            self.sent_ms.pop_front();
+        }
         let texts: Vec<String> =
             notices.into_iter().filter(is_new).map(|notice| notice.warning.text).collect();
         let has_news = !texts.is_empty();
@@ -317,6 +339,19 @@ mod tests {
     }
 
     #[test]
+    fn a_known_outage_does_not_hide_that_of_another_service() {
+        let mut summaries = Summaries::new("web".to_owned(), 0);
+        summaries.observe(shop(down("broken")), 0);
+        let mut failover = lost_node(1000);
+        (failover.resource, failover.duration_ms) = (Some("unit".to_owned()), Some(2000));
+        for (resource, is_sent) in [("unit", false), ("proxy", true)] {
+            failover.recovered.insert(resource.to_owned(), "n1".to_owned());
+            summaries.handle_failover(&failover, None, 9000);
+            assert_eq!(summaries.next_message(9000).is_some(), is_sent);
+        }
+    }
+
+    #[test]
     fn an_overdue_maintenance_is_sent_once() {
         let mut summaries = Summaries::new("web".to_owned(), 0);
         let mut sends = |overdue: &[&str]| {
@@ -330,8 +365,9 @@ mod tests {
     }
 
     #[test]
-    fn a_ban_is_sent_once() {
+    fn a_ban_is_sent_once_in_spite_of_the_rate_limit() {
         let mut summaries = Summaries::new("web".to_owned(), 0);
+        summaries.sent_ms.extend([0; BURST_MAX]);
         let mut sends = |keys: &[&str]| {
             let notice = |key: &&str| Notice {
                 key: key.to_string(),

@@ -1,8 +1,9 @@
 //! Decides whether a fencing loop is ended by a ban, and words the loops and the bans.
 
-use super::record::{BOOT_MS, FailedStop, quote};
+use super::record::{BOOT_MS, FailedStop, LATE_S, quote};
 use rhapsody_api::core::{FenceEvent, FenceState};
 use rhapsody_cib::{Cib, constraints, ids, secrets};
+use rhapsody_engine::node_state;
 use rhapsody_ops::plan::FENCING_BAN_PREFIX;
 use rhapsody_ops::resource::tree;
 use rhapsody_procedures::View;
@@ -14,11 +15,24 @@ const FENCINGS_MAX: u32 = 2;
 const CORE: &str = "rhapsody-core";
 /// A loop is not reported for this long after a fencing, because its ban may be about to come.
 const BAN_MS: u64 = 3000;
+/// A node that has been a member for this long without the failure has not booted into it.
+const PROBED_MS: u64 = 20_000;
 const BAN_CODE: &str = "FENCING_BAN";
 
 impl FailedStop {
     fn is_loop(&self) -> bool {
         self.fencings >= FENCINGS_MAX && !self.has_recovered
+    }
+
+    /// Whether the node has stayed without the failure. The journal does not show that for a resource that was banned.
+    fn is_over(&self, cib: &Cib, now_ms: u64) -> bool {
+        let failure = format!("{}_last_failure_0", self.resource);
+        let is_sound = |state| {
+            node_state::is_online(cib, state)
+                && cib.descendants(state).all(|op| cib.attr(op, "id") != Some(&failure))
+        };
+        self.returned_ms.is_some_and(|ms| ms + PROBED_MS < now_ms)
+            && cib.node_state(&self.node).is_some_and(is_sound)
     }
 
     /// Whether the journal shows a loop in which the resource has not run on the node.
@@ -34,8 +48,11 @@ pub fn target(stop: &FailedStop, view: &View, history: &[FenceEvent]) -> Option<
         .find(|event| event.target == stop.node && event.action != "on" && event.state != FenceState::Failed);
     let runs_elsewhere =
         view.instances().any(|instance| instance.id == stop.resource && instance.node != stop.node);
+    let confirms = |event: &FenceEvent| {
+        event.completed.is_some_and(|at| at.unsigned_abs().abs_diff(stop.fenced_ms / 1000) <= LATE_S)
+    };
     if !stop.may_be_banned()
-        || last.is_none_or(|event| event.client != CORE)
+        || last.is_none_or(|event| event.client != CORE || (stop.is_unconfirmed && !confirms(event)))
         || !(stop.between.started_elsewhere || runs_elsewhere)
     {
         return None;
@@ -138,6 +155,7 @@ pub fn notices(cib: &Cib, stops: &[FailedStop], now_ms: u64) -> Vec<Notice> {
             && (age_ms >= BAN_MS || stop.fencings > FENCINGS_MAX)
             && tree::find(cib, &stop.resource).is_some()
             && !is_banned(cib, stop)
+            && !stop.is_over(cib, now_ms)
     });
     bans(cib).map(of_ban).chain(loops.map(of_loop)).collect()
 }

@@ -124,7 +124,13 @@ pub fn warnings(app: &App, cib: &Cib) -> Vec<Warning> {
 pub fn add_reasons(app: &App, history: &mut [FenceEvent], secrets: &BTreeSet<String>) {
     app.v1.events.read_fencings(|journal| {
         for event in history.iter_mut().filter(|event| event.reason.is_none()) {
-            let is_requested = event.client.starts_with("stonith_admin") && event.state != FenceState::Failed;
+            let is_test = app
+                .readiness
+                .switched_at(&event.target)
+                .zip(event.completed)
+                .is_some_and(|(at, end)| at.abs_diff(end) <= record::SKEW_S);
+            let is_requested =
+                (is_test || event.client.starts_with("stonith_admin")) && event.state != FenceState::Failed;
             let cause = if is_requested { Some("it was asked for") } else { journal.cause(event) };
             event.reason = cause.map(|cause| record::quote(cause, secrets));
         }

@@ -2,13 +2,15 @@
 //!
 //! Fencing erases a node's status, but every member's journal keeps its operations.
 
-use rhapsody_api::core::{Event, EventData, FenceEvent, FenceState};
+use rhapsody_api::core::{Detection, Event, EventData, FenceEvent, FenceState};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// A node that has stayed for this long after its return has not booted into the failure.
 pub const BOOT_MS: u64 = 3_600_000;
 /// The journal's time of a fencing differs from the history's by no more than this.
-const SKEW_S: u64 = 5;
+pub const SKEW_S: u64 = 5;
+/// A DC cannot record its own fencing. Its successor does, at most this much later.
+pub const LATE_S: u64 = 30;
 /// As many as the fencing history has.
 const CAUSES_MAX: usize = 100;
 const REASON_CHARS_MAX: usize = 200;
@@ -51,6 +53,10 @@ pub struct FailedStop {
     pub fencings: u32,
     /// The time of the last of those.
     pub fenced_ms: u64,
+    /// The journal shows only a new boot at that time, as for a DC that was back before it was missed.
+    pub is_unconfirmed: bool,
+    /// When the node joined after that.
+    pub returned_ms: Option<u64>,
     /// What happened between the last two of those.
     pub between: Interval,
     /// The resources that a probe had found running on the node before the last of those.
@@ -85,10 +91,19 @@ impl Record {
     pub fn observe(&mut self, event: &Event) {
         match event.data() {
             data @ EventData::OperationDone { .. } => self.on_result(data, event.wall_ms),
-            EventData::Fenced { node } => self.on_fenced(node, event.wall_ms),
+            EventData::Fenced { node } => self.on_fenced(node, event.wall_ms, false),
+            EventData::PeerSuspected { node, ended_by: Some(Detection::NewBoot), .. }
+                if self.failed_stops.iter().any(|stop| stop.node == node && stop.is_open) =>
+            {
+                self.on_fenced(node, event.wall_ms, true)
+            }
             EventData::ViewInstalled { members, before, .. } => {
                 self.absent.extend(before.unwrap_or_default());
                 self.absent.retain(|node| !members.contains(node));
+                for stop in &mut self.failed_stops {
+                    stop.returned_ms =
+                        members.contains(&stop.node).then(|| stop.returned_ms.unwrap_or(event.wall_ms));
+                }
             }
             EventData::Started { .. } => {
                 for stop in &mut self.failed_stops {
@@ -160,7 +175,7 @@ impl Record {
         &mut self.failed_stops[index]
     }
 
-    fn on_fenced(&mut self, node: String, now_ms: u64) {
+    fn on_fenced(&mut self, node: String, now_ms: u64, is_unconfirmed: bool) {
         let stay = self.stays.remove(&node);
         let was_long = stay.as_ref().is_some_and(|stay| now_ms.saturating_sub(stay.began_ms) > BOOT_MS);
         let found = stay.map(|stay| stay.found).unwrap_or_default();
@@ -172,6 +187,7 @@ impl Record {
             if std::mem::take(&mut stop.is_open) {
                 stop.fencings = stop.fencings.saturating_add(1);
                 (stop.fenced_ms, stop.between) = (now_ms, std::mem::take(&mut stop.since));
+                (stop.is_unconfirmed, stop.returned_ms) = (is_unconfirmed, None);
                 stop.found.clone_from(&found);
                 cause = Some(format!("the stop of {} has failed there ({})", stop.resource, stop.reason));
             }
@@ -186,8 +202,10 @@ impl Record {
     pub fn cause(&self, fencing: &FenceEvent) -> Option<&str> {
         let completed = fencing.completed.filter(|_| fencing.state == FenceState::Success)?.unsigned_abs();
         let distance = |cause: &&Cause| cause.time_s.abs_diff(completed);
-        let nearest = self.causes.iter().filter(|cause| cause.node == fencing.target).min_by_key(distance);
-        nearest.filter(|cause| distance(cause) <= SKEW_S).map(|cause| cause.text.as_str())
+        let span = completed.saturating_sub(SKEW_S)..=completed.saturating_add(LATE_S);
+        let near =
+            self.causes.iter().filter(|cause| cause.node == fencing.target && span.contains(&cause.time_s));
+        near.min_by_key(distance).map(|cause| cause.text.as_str())
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::commands::test_clusters::{DB, WEB, cluster, edited, location, settled};
-use rhapsody_api::core::{Event, EventData};
+use rhapsody_api::core::{Detection, Event, EventData};
 use rhapsody_procedures::View;
 
 const GROUP: &str = "<group id='g'><primitive id='link' class='ocf' provider='heartbeat' type='Dummy'/>\
@@ -22,6 +22,22 @@ fn journal(text: &str) -> Record {
             }
             ["started"] => EventData::Started { incarnation: None, epoch: None },
             [node, "fenced"] => EventData::Fenced { node: node.into() },
+            [node, "rebooted"] => EventData::PeerSuspected {
+                node: node.into(),
+                silent_ms: 0,
+                ended_by: Some(Detection::NewBoot),
+            },
+            [node, "joined"] => {
+                let members = vec![node.into()];
+                EventData::ViewInstalled {
+                    view: None,
+                    members,
+                    before: None,
+                    anew: None,
+                    dc: None,
+                    version: None,
+                }
+            }
             [node, resource, operation, rc] => EventData::OperationDone {
                 node: node.into(),
                 resource: resource.into(),
@@ -149,4 +165,20 @@ fn the_journal_explains_a_fencing() {
     let record = journal(BOOT);
     let cause = |completed| record.cause(&FenceEvent { completed: Some(completed), ..fencing("") });
     assert_eq!((cause(31), cause(90)), (Some("the stop of web has failed there (it has crashed)"), None));
+}
+
+#[test]
+fn the_fencing_of_a_dc_counts_if_the_history_confirms_it() {
+    let record = journal(&format!("{BOOT}, n3 web monitor 1, n3 web stop 1, n3 rebooted"));
+    let ended_at = |completed| FenceEvent { completed: Some(completed), ..fencing("rhapsody-core") };
+    let banned =
+        |completed| ban::target(&record.failed_stops()[0], &running(WEB, "web"), &[ended_at(completed)]);
+    assert_eq!((banned(52).as_deref(), banned(20)), (Some("web"), None));
+    assert!(record.cause(&ended_at(52)).is_some());
+}
+
+#[test]
+fn a_lifted_ban_is_no_loop() {
+    let (record, view) = (journal(&format!("{BOOT}, {BOOT}, n3 joined")), running(WEB, "web"));
+    assert_eq!([75_000, 200_000].map(|ms| ban::notices(&view.cib, record.failed_stops(), ms).len()), [1, 0]);
 }

@@ -98,6 +98,11 @@ impl Cache {
         cached.generation += 1;
     }
 
+    /// When a requested fencing last switched the node, in seconds since 1970.
+    pub fn switched_at(&self, node: &str) -> Option<i64> {
+        self.cached().fencings.switchings.get(node).map(|last| last.at)
+    }
+
     pub(super) fn set_fencings(&self, record: &FencingRecord) {
         let mut cached = self.cached();
         if cached.fencings != *record {

@@ -90,24 +90,23 @@ fn a_fault_on_all_nodes_bans_none() {
     let Some(c) = site("loop-site", "embedded") else { return };
     c.ok("n1", "rhapsody resource create store ocf:site:store op monitor interval=10s clone --wait=60");
     cycle_power_of_site(&c);
-    let fencings = || {
-        c.nodes()
-            .iter()
-            .map(|node| {
-                c.on(node, "grep -c '\"code\":\"fenced\"' /var/log/rhapsody/journal.jsonl")
-                    .stdout
-                    .trim()
-                    .parse()
-                    .unwrap_or(0)
-            })
-            .sum::<u32>()
+    // A node that has to fence itself dies before its agent can switch it on again.
+    let on_each_node = |what: &str, command: &str| {
+        let mut left = c.nodes().to_vec();
+        until(what, Duration::from_secs(400), || {
+            c.nodes().iter().for_each(|node| drop(c.lab(&["boot", node])));
+            left.retain(|node| c.on(node, command).code != 0);
+            std::thread::sleep(Duration::from_secs(1));
+            if left.is_empty() { Ok(()) } else { Err(left.join(" ")) }
+        });
     };
-    until("five fencings", Duration::from_secs(400), || {
-        if fencings() >= 5 { Ok(()) } else { Err(String::new()) }
-    });
-    for node in c.nodes() {
-        c.shows(node, "rm -f /srv/open && sync && echo repaired", &["repaired"]);
-    }
+    // The first two starts follow the set-up and the power failure.
+    on_each_node(
+        "three fencings",
+        r#"[ $(grep -c '"code":"started"' /var/log/rhapsody/journal.jsonl) -ge 5 ]"#,
+    );
+    on_each_node("the repair", "rm -f /srv/open");
+    on_each_node("the start", "test -e /run/store");
     c.see("n1", "the clone runs on both nodes", 300, |v| v.running("store").len() == 2);
 }
 
@@ -117,7 +116,13 @@ fn pacemaker_gets_a_warning() {
     let Some(c) = site("loop", "pacemaker") else { return };
     c.ok("n1", "rhapsody resource create store ocf:site:store op monitor interval=10s clone --wait=60");
     c.must(&["crash", "n2"]);
-    await_warning(&c, "n1", "times in a row, because the stop of store fails there (it has crashed)");
+    until("the warning", Duration::from_secs(300), || {
+        // Pacemaker stops on a node that has booted before it hears of its own fencing.
+        c.on("n2", "sleep 2; systemctl start pacemaker");
+        let status = c.on("n1", "rhapsody status").all();
+        let words = "times in a row, because the stop of store fails there (it has crashed)";
+        if status.contains(words) { Ok(()) } else { Err(status) }
+    });
     c.shows(
         "n1",
         "rhapsody stonith history",
