@@ -51,13 +51,21 @@ unsafe fn close_all_except(mut keep_open: [RawFd; 3]) {
     if gaps.into_iter().all(|(first, last)| unsafe { close_between(first, last) }.is_ok()) {
         return;
     }
-    // `close_range` needs Linux 5.9.
-    for entry in std::fs::read_dir("/proc/self/fd").into_iter().flatten().flatten() {
-        let Ok(fd) = entry.file_name().to_string_lossy().parse::<RawFd>() else { continue };
-        if fd >= FIRST_ORDINARY_FD && !keep_open.contains(&fd) {
-            // SAFETY: by the contract of this function.
-            unsafe { libc::close(fd) };
-        }
+    // SAFETY: by the contract of this function.
+    unsafe { close_listed_except(keep_open) }
+}
+
+/// Replaces `close_range`, which needs Linux 5.9.
+///
+/// # Safety
+/// As for [`close_all_except`].
+unsafe fn close_listed_except(keep_open: [RawFd; 3]) {
+    // The listing has its own descriptor, so it must be over before the first one is closed.
+    let entries = std::fs::read_dir("/proc/self/fd").into_iter().flatten().flatten();
+    let listed: Vec<RawFd> = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect();
+    for fd in listed.into_iter().filter(|fd| *fd >= FIRST_ORDINARY_FD && !keep_open.contains(fd)) {
+        // SAFETY: by the contract of this function.
+        unsafe { libc::close(fd) };
     }
 }
 
@@ -131,5 +139,28 @@ pub fn set_highest_ordinary_priority() {
     // SAFETY: a plain system call on this thread with a valid parameter.
     if unsafe { libc::sched_setscheduler(0, libc::SCHED_OTHER | libc::SCHED_RESET_ON_FORK, &param) } == 0 {
         let _ = rustix::process::setpriority_process(None, NICE_MIN);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::os::fd::IntoRawFd;
+
+    /// It runs in a process of its own, because it would close the descriptors of other tests.
+    #[test]
+    fn descriptors_are_closed_without_close_range() {
+        const IS_ALONE: &str = "RHAPSODY_TEST_IS_ALONE";
+        if std::env::var_os(IS_ALONE).is_none() {
+            let mut alone = std::process::Command::new(std::env::current_exe().unwrap());
+            let output =
+                alone.arg("descriptors_are_closed_without_close_range").env(IS_ALONE, "1").output().unwrap();
+            return assert!(String::from_utf8_lossy(&output.stdout).contains(" 1 passed"), "{output:?}");
+        }
+        let [kept, other] = [(); 2].map(|()| std::fs::File::open("/dev/null").unwrap().into_raw_fd());
+        // SAFETY: this process uses only its standard descriptors from here on.
+        unsafe { close_listed_except([kept; 3]) };
+        let is_open = |fd| std::fs::read_link(format!("/proc/self/fd/{fd}")).is_ok();
+        assert!(is_open(kept) && !is_open(other));
     }
 }
