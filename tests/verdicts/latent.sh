@@ -3,10 +3,11 @@
 # Each sets `named` to what the check must print. `at_boot` restores what a fencing takes from a node of the lab.
 
 latent_local_database() {
-  application 'import sqlite3; db = sqlite3.connect("/var/lib/shop/shop.db"); db.execute("create table if not exists orders (id)")' \
+  application 'import sqlite3; index = open("/var/lib/shop/index", "w")
+db = sqlite3.connect("/var/lib/shop/shop.db"); db.execute("create table if not exists orders (id)")' \
     pass StateDirectory=shop
   start shop
-  named='shop.db on the disk of n1'
+  named='index, /var/lib/shop/shop.db on the disk of n1'
 }
 
 # The marker is on shared storage, and only an orderly stop removes it.

@@ -57,6 +57,8 @@ pub struct ServiceFacts {
     /// False for a clone whose instances are all equal.
     pub needs_takeover: bool,
     pub takeover: Option<Takeover>,
+    /// Whether that has succeeded, and none has failed from the node on which the service runs now.
+    pub is_takeover_tested: bool,
 }
 
 /// The last run of a service on a spare.
@@ -84,11 +86,23 @@ pub struct Takeover {
     pub from: String,
     /// Null if the service came back, and its checks passed.
     pub failure: Option<String>,
+    /// Another node from which a takeover has failed, and has not been repeated.
+    pub failed_from: Option<String>,
 }
 
 impl Takeover {
     pub fn new(at: i64, from: &str, failure: Option<String>) -> Takeover {
-        Takeover { at, from: from.to_owned(), failure }
+        Takeover { at, from: from.to_owned(), failure, failed_from: None }
+    }
+
+    /// Takes the place of `old`. A success in one direction says nothing about a failure in another.
+    pub fn replacing(self, old: &Takeover) -> Takeover {
+        let failed_from = old.failure.as_ref().map(|_| &old.from).filter(|from| **from != self.from);
+        let failed_from =
+            failed_from.or(old.failed_from.as_ref()).filter(|from| **from != self.from).cloned();
+        // What has just happened must win each merge, also after a step of the clock.
+        let at = if old.at > self.at { old.at.saturating_add(1) } else { self.at };
+        Takeover { at, failed_from, ..self }
     }
 }
 
@@ -153,8 +167,9 @@ impl FencingRecord {
             self.failures.entry(node).and_modify(|old| *old = at.max(*old)).or_insert(at);
         }
         for (service, new) in other.takeovers {
-            if self.takeovers.get(&service).is_none_or(|old| (old.at, &old.failure) < (new.at, &new.failure))
-            {
+            if self.takeovers.get(&service).is_none_or(|old| {
+                (old.at, &old.failure, &old.failed_from) < (new.at, &new.failure, &new.failed_from)
+            }) {
                 self.takeovers.insert(service, new);
             }
         }

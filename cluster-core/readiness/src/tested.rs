@@ -64,6 +64,21 @@ fn services(base: &Baseline, readiness: &Readiness) -> BTreeMap<String, ServiceF
             facts.spares.insert(recovery.node.clone(), last_run(base, &facts.resources, &recovery.node));
         }
     }
+    for facts in services.values_mut() {
+        let serves_on = |node: &String| {
+            let mut parts = facts.resources.iter().filter_map(|id| base.services.get(id));
+            parts.any(|it| it.promoted.contains(node) || it.nodes.iter().eq([node]))
+        };
+        let is_good =
+            |last: &Takeover| last.failure.is_none() && !last.failed_from.as_ref().is_some_and(serves_on);
+        facts.is_takeover_tested = facts.takeover.as_ref().is_some_and(is_good);
+        // Its runs stay facts while no node would take it over, as in maintenance.
+        if facts.spares.is_empty() {
+            let runs =
+                base.site.runs.keys().map(|node| (node.clone(), last_run(base, &facts.resources, node)));
+            facts.spares = runs.filter(|(_, run)| run.is_some()).collect();
+        }
+    }
     services
 }
 
@@ -98,7 +113,7 @@ fn nodes(base: &Baseline) -> BTreeMap<String, NodeFacts> {
 }
 
 fn lacks_takeover(service: &ServiceFacts) -> bool {
-    service.needs_takeover && service.takeover.as_ref().is_none_or(|last| last.failure.is_some())
+    service.needs_takeover && !service.is_takeover_tested
 }
 
 fn lacks_fencing(node: &NodeFacts) -> bool {

@@ -28,7 +28,8 @@ pub fn main_causes(failure: &PredictedFailure) -> String {
 }
 
 /// Joins names with commas, and shortens a long list to "a, b, c and 4 more".
-pub(crate) fn list<T: ToString>(names: impl IntoIterator<Item = T>) -> String {
+#[doc(hidden)]
+pub fn list<T: ToString>(names: impl IntoIterator<Item = T>) -> String {
     let names: Vec<String> = names.into_iter().map(|name| name.to_string()).collect();
     match names.len().checked_sub(NAMED_MAX) {
         // "and 1 more" would be no shorter than the name.
@@ -259,7 +260,7 @@ pub fn report_with_facts(checked: &Checked, is_full: bool) -> Vec<String> {
     lines
 }
 
-/// Joins the recoveries of the parts of one service on one node.
+/// Joins the losses of the parts of one service, and their recoveries on one node.
 #[doc(hidden)]
 pub fn by_service(failure: &PredictedFailure, tested: Option<&Tested>) -> PredictedFailure {
     let names = claims::ServiceNames::new(tested);
@@ -277,7 +278,15 @@ pub fn by_service(failure: &PredictedFailure, tested: Option<&Tested>) -> Predic
             None => joined.push((service, recovery.clone())),
         }
     }
-    PredictedFailure { recoveries: joined.into_iter().map(|(_, whole)| whole).collect(), ..failure.clone() }
+    // A cause or an acknowledgement of one part needs that part's name.
+    let is_whole =
+        failure.acknowledged.is_empty() && failure.causes.iter().all(|cause| cause.resource.is_none());
+    let lost = if is_whole { names.join(&unacknowledged(failure)) } else { failure.lost.clone() };
+    PredictedFailure {
+        lost,
+        recoveries: joined.into_iter().map(|(_, whole)| whole).collect(),
+        ..failure.clone()
+    }
 }
 
 /// The causes that a report has printed, each with its node and fix, so that it prints each only once.
@@ -355,6 +364,10 @@ pub fn verdict(readiness: &Readiness) -> String {
 
 /// One sentence about the failures that lose a service, if there are any.
 pub fn summary(readiness: &Readiness) -> Option<String> {
+    summary_by_service(readiness, None)
+}
+
+fn summary_by_service(readiness: &Readiness, tested: Option<&Tested>) -> Option<String> {
     let mut fatal = fatal(readiness);
     let first = fatal.next()?;
     let more = match fatal.count() {
@@ -362,7 +375,8 @@ pub fn summary(readiness: &Readiness) -> Option<String> {
         1 => "; 1 more failure loses a service".to_owned(),
         count => format!("; {count} more failures lose a service"),
     };
-    Some(format!("{}, {}{more}", first.title, stay_down(&unacknowledged(first))))
+    let lost = claims::ServiceNames::new(tested).join(&unacknowledged(first));
+    Some(format!("{}, {}{more}", first.title, stay_down(&Vec::from_iter(&lost))))
 }
 
 /// One sentence for each failure that loses services in `after` which it does not lose in `before`.

@@ -179,7 +179,7 @@ impl<'a> Target<'a> {
         };
         sentences.push(format!("{opening}, run '{command}' on another node at a quiet time."));
         sentences.push(format!(
-            "That resets {node}{effect}. Start the cluster there unless it starts at boot, and check again."
+            "That resets {node}{effect}. Unless the cluster starts at boot, start it there from a second shell. Then check again."
         ));
         sentences
     }

@@ -1,6 +1,6 @@
 //! Words what the check claims: the dated facts, the doubts, and the verdict with its reach.
 
-use super::{date, list, list_with_and, summary};
+use super::{date, list, list_with_and, summary_by_service};
 use crate::findings::code;
 use crate::marks::SEE_WARNING;
 use crate::tested::{LastRun, NodeFacts, ServiceFacts, Tested};
@@ -21,6 +21,15 @@ impl<'a> ServiceNames<'a> {
                 .flat_map(|(name, it)| it.resources.iter().map(|id| (id.as_str(), name.as_str())))
                 .collect(),
         )
+    }
+
+    /// Replaces several parts of one service by its name.
+    pub fn join(&self, ids: &[&'a String]) -> Vec<String> {
+        let mut joined: BTreeMap<&str, &str> = BTreeMap::new();
+        for id in ids {
+            joined.entry(self.of(id)).and_modify(|name| *name = self.of(id)).or_insert(id);
+        }
+        joined.into_values().map(str::to_owned).collect()
     }
 
     pub fn of(&self, id: &'a str) -> &'a str {
@@ -52,7 +61,9 @@ fn of_service(service: &ServiceFacts) -> String {
         Some(last) if last.failure.is_some() => format!("the takeover on {} failed", date(last.at)),
         Some(last) => format!("took over from the fenced {} on {}", last.from, date(last.at)),
     };
-    runs.chain([takeover]).collect::<Vec<_>>().join("; ")
+    let earlier = service.takeover.iter().filter_map(|last| last.failed_from.as_ref());
+    let earlier = earlier.map(|from| format!("the last takeover from {from} failed"));
+    runs.chain([takeover]).chain(earlier).collect::<Vec<_>>().join("; ")
 }
 
 fn changes_since(run: &LastRun) -> String {
@@ -77,13 +88,23 @@ fn of_node(node: &NodeFacts) -> String {
 pub fn doubts(readiness: &Readiness, tested: Option<&Tested>) -> Vec<String> {
     let names = ServiceNames::new(tested);
     let mut services: BTreeMap<(&str, &str), BTreeSet<&str>> = BTreeMap::new();
+    let mut reasons: BTreeMap<(&str, &str), &str> = BTreeMap::new();
     let mut sentences = Vec::new();
     for assumption in assumptions(readiness) {
         match verdict::parse_assumption(assumption) {
             Some((.., reason)) if reason.starts_with(SEE_WARNING) => {}
-            Some((id, node, reason)) => _ = services.entry((node, reason)).or_default().insert(names.of(id)),
+            Some((id, node, reason)) => {
+                // One reason is enough for a service, and any other says more than that one.
+                let chosen = reasons.entry((names.of(id), node)).or_insert(reason);
+                if *chosen == NOT_RUN {
+                    *chosen = reason;
+                }
+            }
             None => sentences.push(assumption.clone()),
         }
+    }
+    for ((service, node), reason) in reasons {
+        services.entry((node, reason)).or_default().insert(service);
     }
     sentences
         .extend(services.iter().map(|((node, reason), ids)| verdict::assumption(&list(ids), node, reason)));
@@ -112,7 +133,9 @@ pub fn only_not_run(readiness: &Readiness, tested: Option<&Tested>) -> Option<St
 pub fn conclusion(readiness: &Readiness, tested: Option<&Tested>) -> String {
     let mut errors =
         readiness.findings.iter().filter(|finding| finding.error && finding.acknowledged.is_none());
-    if let Some(reason) = summary(readiness).or_else(|| errors.next().map(|finding| finding.text.clone())) {
+    if let Some(reason) =
+        summary_by_service(readiness, tested).or_else(|| errors.next().map(|finding| finding.text.clone()))
+    {
         return format!("Not ready. {reason}.");
     }
     match only_not_run(readiness, tested).or_else(|| doubted(readiness, tested)) {

@@ -144,3 +144,28 @@ fn a_failed_fencing_is_named_until_a_later_one_switches_the_node() {
     has(&failed_at(NOW + 1), &["[fencing-failed@n2]", "Not proven.", "After the repair", "test n2"]);
     has(&failed_at(NOW - 1), &["Ready for an orderly move."]);
 }
+
+#[test]
+fn a_success_in_the_other_direction_leaves_a_failed_takeover_to_be_tested() {
+    let failed = Takeover::new(NOW, "n1", Some("no licence".to_owned()));
+    let back = Takeover::new(NOW + 1, "n2", None).replacing(&failed);
+    assert_eq!(Takeover::new(NOW + 2, "n1", None).replacing(&back).failed_from, None);
+    let report = report(&with_process(), &["n1", "n2", "n3"], |site| {
+        _ = site.fencings.takeovers.insert("svc".to_owned(), back)
+    });
+    has(&report, &["the last takeover from n1 failed", "Not tested: a takeover after a crash.", "test n1"]);
+}
+
+#[test]
+fn a_group_is_lost_or_doubted_once_under_its_own_name() {
+    let mut cluster = with_process();
+    cluster.resources =
+        format!("<group id='g'>{}{}</group>", primitive("first", "nginx", ""), cluster.resources);
+    let doubted = report(&cluster, &[], |site| {
+        site.standings = with_standing(&cluster, Err("it has failed".to_owned())).standings
+    });
+    assert_eq!(doubted.matches("Unknown").count(), 1, "{doubted}");
+    has(&doubted, &["whether g can start on n2: it has failed"]);
+    cluster.constraints = location("ban", "g", "n2", "-INFINITY");
+    has(&report(&cluster, &[], |_| {}), &["Not ready. If n1 fails, g stays down"]);
+}

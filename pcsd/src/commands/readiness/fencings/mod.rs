@@ -72,12 +72,9 @@ pub async fn follow(ctx: &Ctx, tracker: &mut Tracker, view: Arc<View>, now: i64)
     let Some(history) = ctx.fence_history().await else { return };
     let takeovers = tracker.step(&view, &history, now);
     update(&ctx.app, move |record| {
-        for (service, mut takeover) in takeovers {
-            // What has just happened must win each merge, also after a step of the clock.
-            if let Some(old) = record.takeovers.get(&service).filter(|old| old.at > takeover.at) {
-                takeover.at = old.at.saturating_add(1);
-            }
-            record.takeovers.insert(service, takeover);
+        for (service, takeover) in takeovers {
+            let last = record.takeovers.entry(service).or_default();
+            *last = takeover.replacing(last);
         }
         record.failures.retain(|node, _| view.node(node).is_some());
         record.switchings.retain(|node, _| view.node(node).is_some());

@@ -9,7 +9,7 @@ use crate::commands::readiness::spares::processes::{self, ServiceProcesses};
 use crate::commands::readiness::spares::usage::{Account, Kind, Need, PathUse, Port};
 use crate::commands::readiness::spares::{Host, settings};
 use rhapsody_readiness::marks::LOCAL_DATA;
-use rhapsody_readiness::warning;
+use rhapsody_readiness::{text, warning};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
@@ -64,12 +64,11 @@ impl Collector<'_> {
             !host.mount_of(path).is_some_and(may_move)
                 && host.reader.metadata(path).is_some_and(|it| it.is_file())
         };
-        let is_replicated = host.layout.has_primary(id);
-        if let Some(path) = written.filter(|path| !is_replicated && may_be_data(path)).filter(is_local).min()
-        {
+        let data: BTreeSet<String> = written.filter(|path| may_be_data(path)).filter(is_local).collect();
+        if !data.is_empty() && !host.layout.has_primary(id) {
             self.usage.doubts.push(warning(
                 format!("{LOCAL_DATA}@{id}"),
-                format!("{id} writes to {path} on the disk of {here}, and those data stay behind in a failover"),
+                format!("{id} writes to {} on the disk of {here}, and those data stay behind in a failover", text::list(data)),
                 format!("move them to shared storage, or run 'rhapsody cluster check acknowledge {LOCAL_DATA}@{id} REASON'"),
             ));
         }
