@@ -97,25 +97,27 @@ test_start_state() {
 test_rehearsal() {
   cluster 3 3
   services
-  # A run outweighs such a difference.
+  # No run outweighs such a difference.
   shell n2 'echo true >>/usr/lib/ocf/resource.d/test/gated'
   shell n3 'echo true >>/usr/lib/ocf/resource.d/test/gated'
   ok n1 touch $shared/fail-web-start-n3
   ok n1 rhapsody constraint location web prefers n3=1
   expect '^Not proven' n1 rhapsody cluster check
-  expect 'whether .*web.* can start on n3' n1 rhapsody cluster check
+  expect 'web: no good run on n3' n1 rhapsody cluster check
   refused 'use --yes' n1 rhapsody cluster rehearse
   refused 'n1 -> n3 .* FAILED: the start of web failed on n3 \(the licence is missing\)' \
     n1 rhapsody cluster rehearse --yes
   { runs_on web n1 && is_clean n1; } || fail "the placement was not restored"
-  expect 'start of web failed on n3' n3 rhapsody cluster check
+  expect 'web: last ran on n2 on 20' n3 rhapsody cluster check
   refused '"result": "incomplete"' n1 rhapsody cluster rehearse web --yes --output-format json
 
   ok n1 rm $shared/fail-web-start-n3
   ok n1 rhapsody resource cleanup
   ok n2 rhapsody cluster rehearse --yes
   expect 'web.*: last ran on n3 on 20' n1 rhapsody cluster check
-  ! grep -q 'whether .*web.* can start' "$work/out" || fail "web is still unknown"
+  grep -q '^Not proven' "$work/out" || fail "the rehearsal has settled a file that differs"
+  ok n1 rhapsody cluster check acknowledge file-differs 'a test'
+  ok n1 rhapsody cluster check --strict
   ok n3 touch /var/lib/dpkg/info/bash.list
   expect 'last ran on n3 .*1 package since' n1 rhapsody cluster check
   ok n1 rhapsody config export

@@ -38,7 +38,8 @@ check_and_repair() {
   settle "$witness"
   await is_accounted_for
   for node in "${nodes[@]}"; do await on "$node" systemctl is-active rhapsody-pcsd; done
-  ok "$witness" rhapsody cluster start --all --wait=120
+  # A rolling reboot goes on by itself, and may take its node down just now.
+  await on "$witness" rhapsody cluster start --all --wait=120
   "$@"
   await is_clean n1
   settle

@@ -34,8 +34,8 @@ latent_static_arp() {
 }
 
 latent_wrong_gateway() {
-  ok client ip address add 10.88.9.1/32 dev lo
   at_boot="ip route replace default via \$([ \$(hostname) = n1 ] && echo $(client_address) || echo 10.77.0.199)"
+  ok client ip address add 10.88.9.1/32 dev lo
   both "$at_boot"
   nginx
   fetches --interface 10.88.9.1 "http://$address/"

@@ -55,7 +55,7 @@ impl Spare<'_> {
         }
     }
 
-    /// A run shows that the service starts, but not that it works alike. A packaged file differs only with its package.
+    /// A run shows that the service starts, but not that it works alike.
     fn warn_of_contents(&mut self, path: &str, fix: &str) {
         let (id, here, active_node) = (format!("file-differs@{path}"), self.here, self.active_node);
         self.result.warnings.push(warning(
@@ -63,7 +63,7 @@ impl Spare<'_> {
             format!("{path} differs between {active_node} and {here}"),
             fix,
         ));
-        self.result.lasting.extend((!is_packaged(path)).then_some(id));
+        self.result.lasting.insert(id);
     }
 
     /// Whether the path shows that this node has another release of the service, outside any package.
