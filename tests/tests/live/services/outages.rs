@@ -288,7 +288,8 @@ fn a_service_reaches_a_repaired_node(engine: &str) {
     only_bad(second);
     fails_on(second);
     rhapsody(&c, "resource cleanup checked");
-    answers_from(first, 30, "a cleanup");
+    // It refills the budget, so a restart may come before the move, as after a hang.
+    answers_from(first, 60, "a cleanup");
 }
 
 /// A preferred node does not get the service back, and a restart of the whole cluster does not refill the budget.
