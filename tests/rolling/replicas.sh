@@ -223,8 +223,9 @@ test_third_replica() {
   cluster 3 3
   paf
   port=5440
-  ok n1 rhapsody constraint location postgres-clone rule role=Promoted score=50 '#uname eq n2'
+  # In the other order, these would begin a switchover.
   ok n1 rhapsody constraint location postgres-clone rule role=Promoted score=100 '#uname eq n1'
+  ok n1 rhapsody constraint location postgres-clone rule role=Promoted score=50 '#uname eq n2'
   # Neither side may notice that the link is cut.
   set_in_postgres n3 "SET primary_conninfo = 'host=10.77.0.100 port=$port application_name=n3 keepalives=0'"
   await says 'streaming.*keepalives=0' n3 su - postgres -c "psql -p $port -Atc 'SELECT status, conninfo FROM pg_stat_wal_receiver'"
