@@ -133,7 +133,7 @@ async fn serve_until_signal(paths: Paths, settings: Settings) -> anyhow::Result<
     let app = App::new(paths, settings)?;
     let listeners = serve::Listeners::bind(&app)?;
     mirror::start(app.clone(), pcs_files);
-    let _ = rhapsody_host::files::remove(&app.paths.pcsd(tls::NEVER_SERVED));
+    let _ = rhapsody_host::files::remove(&app.paths.certificate_never_served());
     for address in listeners.addresses() {
         tracing::info!("listening on {address}");
     }

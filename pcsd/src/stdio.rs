@@ -53,7 +53,7 @@ fn open_app(paths: Paths) -> anyhow::Result<Arc<App>> {
 /// Returns pcs's known hosts, whose tokens are valid for its pcsd on the other nodes. It uses a copy of the file,
 /// because certificate pins are added to it. Returns `None` if Rhapsody has its own file, or pcs has none.
 fn hosts_of_pcs(paths: &Paths) -> anyhow::Result<Option<KnownHosts>> {
-    let (original, copy) = (paths.at(PCS_DIRECTORY).join("known-hosts"), paths.pcsd("known-hosts.pcs"));
+    let (original, copy) = (paths.at(PCS_DIRECTORY).join("known-hosts"), paths.known_hosts_of_pcs());
     if paths.known_hosts().exists() || !original.exists() {
         return Ok(None);
     }

@@ -12,8 +12,6 @@ use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
 pub const CERTIFICATE_FILE: &str = "pcsd.crt";
 pub const KEY_FILE: &str = "pcsd.key";
-/// The file that marks a generated certificate that no client has seen, as after a command that ran without the daemon.
-pub const NEVER_SERVED: &str = "pcsd.crt.unused";
 
 /// A certificate may come from a machine whose clock is ahead by this much.
 const SKEW_SECONDS: i64 = 300;
@@ -41,12 +39,12 @@ struct Pair {
 impl Tls {
     /// Loads this host's key and certificate, and generates them if neither exists.
     pub fn load(paths: &Paths, host: &str) -> anyhow::Result<Tls> {
-        let (certificate_path, key_path) = (paths.pcsd(CERTIFICATE_FILE), paths.pcsd(KEY_FILE));
+        let (certificate_path, key_path) = (paths.pcsd_certificate(), paths.pcsd_key());
         let Pair { certificate, key } = match (read_nonempty(&key_path)?, read_nonempty(&certificate_path)?) {
             (Some(key), Some(certificate)) => Pair { certificate, key },
             (None, None) => {
                 let pair = generate(host)?;
-                files::write_whole(&paths.pcsd(NEVER_SERVED), b"", 0o600)?;
+                files::write_whole(&paths.certificate_never_served(), b"", 0o600)?;
                 write(paths, &pair.certificate, &pair.key)?;
                 tracing::info!("generated a new key and certificate for {host}");
                 pair
@@ -80,7 +78,7 @@ impl Tls {
         let _writing = self.writing.lock().unwrap_or_else(PoisonError::into_inner);
         let served = self.validate(certificate, key)?;
         write(&self.paths, certificate, key)?;
-        files::remove(&self.paths.pcsd(NEVER_SERVED))?;
+        files::remove(&self.paths.certificate_never_served())?;
         *self.served.write().unwrap_or_else(PoisonError::into_inner) = served;
         Ok(())
     }
@@ -90,7 +88,7 @@ impl Tls {
         let _writing = self.writing.lock().unwrap_or_else(PoisonError::into_inner);
         let (certificate, key) = self.pair()?;
         if certificate.as_bytes() != self.served().certificate {
-            let path = self.paths.pcsd(CERTIFICATE_FILE);
+            let path = self.paths.pcsd_certificate();
             let served = self.validate(certificate.as_bytes(), key.as_bytes());
             let served = served.with_context(|| format!("{} is not applied", path.display()))?;
             *self.served.write().unwrap_or_else(PoisonError::into_inner) = served;
@@ -102,14 +100,14 @@ impl Tls {
     /// Checks the pair on disk, which the next start of pcsd needs.
     pub fn damage(&self) -> Option<Damage> {
         let _writing = self.writing.lock().unwrap_or_else(PoisonError::into_inner);
-        let certificate = match read_pem(&self.paths.pcsd(CERTIFICATE_FILE), false).into_result() {
+        let certificate = match read_pem(&self.paths.pcsd_certificate(), false).into_result() {
             Ok(certificate) => certificate?,
             Err(damage) => return Some(damage),
         };
         let check = |key: &[u8]| {
             server_config(&certificate, key).map_err(|_| "it is not the certificate's key".to_owned())
         };
-        StateFile::read(&self.paths.pcsd(KEY_FILE), check).damage()
+        StateFile::read(&self.paths.pcsd_key(), check).damage()
     }
 
     /// Refuses a pair that would lock out the clients that verify it. The daemon's start skips this check, because pins

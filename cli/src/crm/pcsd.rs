@@ -65,7 +65,7 @@ pub fn introduce(name: &str, addresses: &[String], peer: Option<&str>) -> Result
 }
 
 fn local_certificate() -> Result<CertificateDer<'static>, String> {
-    let path = Paths::from_env().pcsd("pcsd.crt");
+    let path = Paths::from_env().pcsd_certificate();
     CertificateDer::from_pem_file(&path)
         .map_err(|error| format!("cannot read {}: {error}; does rhapsody-pcsd run here?", path.display()))
 }

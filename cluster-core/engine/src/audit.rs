@@ -63,7 +63,7 @@ impl Log {
     fn path(self, paths: &Paths, age: u32) -> PathBuf {
         let mut path = match self {
             Log::Commands => paths.audit_log().into_os_string(),
-            Log::Refusals => paths.log().join("refused.jsonl").into_os_string(),
+            Log::Refusals => paths.refusals_log().into_os_string(),
         };
         if age > 0 {
             path.push(format!(".{age}"));

@@ -37,7 +37,7 @@ impl Engines {
 
     /// Records `engine` as this host's engine.
     pub fn record(&self, engine: EngineKind) -> anyhow::Result<()> {
-        let path = record_path(&self.paths);
+        let path = self.paths.engine_record();
         files::write_whole(&path, format!("{engine}\n").as_bytes(), 0o644)
             .with_context(|| format!("cannot write {}", path.display()))
     }
@@ -98,17 +98,13 @@ fn has_foreign_cluster(paths: &Paths) -> bool {
         && crate::files::names_in(&paths.cib()).is_empty()
 }
 
-fn record_path(paths: &Paths) -> PathBuf {
-    paths.state().join("engine")
-}
-
 fn recorded_engine(paths: &Paths) -> anyhow::Result<Option<EngineKind>> {
     Ok(read_engine_record(paths).into_result()?.flatten())
 }
 
 /// Reads the file that names this node's engine. An empty one names none, because a power cut may leave it.
 pub fn read_engine_record(paths: &Paths) -> StateFile<Option<EngineKind>> {
-    StateFile::read(&record_path(paths), |bytes| match String::from_utf8_lossy(bytes).trim() {
+    StateFile::read(&paths.engine_record(), |bytes| match String::from_utf8_lossy(bytes).trim() {
         "" => Ok(None),
         name => name.parse().map(Some),
     })
@@ -136,7 +132,7 @@ mod tests {
     fn an_unknown_engine_is_refused_by_name() {
         let temp = tempfile::tempdir().unwrap();
         let paths = Paths::below(temp.path());
-        files::write_volatile(&record_path(&paths), b"steam\n", 0o600).unwrap();
+        files::write_volatile(&paths.engine_record(), b"steam\n", 0o600).unwrap();
         assert!(
             Engines::new(&paths).is_err_and(|error| error.to_string().contains("'steam' is not an engine"))
         );

@@ -7,7 +7,6 @@
 use crate::state::StateFile;
 use crate::{Paths, files, format};
 use std::collections::BTreeMap;
-use std::path::PathBuf;
 
 /// The key of the mark that applies to all targets.
 const ALL_TARGETS: &str = "*";
@@ -16,14 +15,10 @@ const ALL_TARGETS: &str = "*";
 #[derive(Debug, Default)]
 pub struct FenceMarks(BTreeMap<String, u64>);
 
-fn path(paths: &Paths) -> PathBuf {
-    paths.pcsd("fence-history.json")
-}
-
 impl FenceMarks {
     /// Reads the marks. A file that is missing, unreadable or damaged has none: at worst, old fencings are shown again.
     pub fn read(paths: &Paths) -> FenceMarks {
-        match StateFile::read_json(&path(paths), format::CURRENT) {
+        match StateFile::read_json(&paths.fence_history_marks(), format::CURRENT) {
             StateFile::Intact(marks) => FenceMarks(marks),
             StateFile::Absent | StateFile::Damaged(_) => FenceMarks::default(),
         }
@@ -37,7 +32,7 @@ impl FenceMarks {
             marks.clear();
         }
         marks.insert(target.unwrap_or(ALL_TARGETS).to_owned(), until_ms);
-        files::write_whole(&path(paths), &serde_json::to_vec_pretty(&marks)?, 0o600)
+        files::write_whole(&paths.fence_history_marks(), &serde_json::to_vec_pretty(&marks)?, 0o600)
     }
 
     /// Whether a fencing of `target` at the time `wall_ms` is hidden.

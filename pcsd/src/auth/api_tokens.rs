@@ -111,7 +111,7 @@ pub struct ApiTokens {
 impl ApiTokens {
     pub fn new(paths: &Paths) -> ApiTokens {
         // The file is part of the cluster's state, so that a node that leaves the cluster loses the tokens.
-        let path = paths.state().join("api-tokens.json");
+        let path = paths.api_tokens();
         ApiTokens {
             path,
             cached: Mutex::default(),

@@ -10,8 +10,6 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use subtle::ConstantTimeEq;
 
-const FILE_NAME: &str = "users.json";
-
 /// One of the parameter sets OWASP recommends; the smaller memory suits a cluster node.
 const MEMORY_KIB: u32 = 9216;
 const PASSES: u32 = 4;
@@ -38,7 +36,7 @@ struct Account {
 }
 
 fn load(paths: &Paths) -> anyhow::Result<Users> {
-    Ok(StateFile::read_json(&paths.pcsd(FILE_NAME), format::CURRENT).into_result()?.unwrap_or_default())
+    Ok(StateFile::read_json(&paths.local_users(), format::CURRENT).into_result()?.unwrap_or_default())
 }
 
 pub fn names(paths: &Paths) -> Vec<String> {
@@ -128,7 +126,7 @@ fn edit_users(paths: &Paths, edit: impl FnOnce(&mut Users) -> anyhow::Result<()>
     let mut users = load(paths)?;
     edit(&mut users)?;
     users.format_version = format::CURRENT;
-    let path = paths.pcsd(FILE_NAME);
+    let path = paths.local_users();
     let bytes = serde_json::to_vec_pretty(&users)?;
     files::write_whole(&path, &bytes, 0o600).with_context(|| format!("cannot write {}", path.display()))
 }
@@ -146,7 +144,7 @@ mod tests {
         assert!(check(&paths, "joe", "secret"));
         assert!(!check(&paths, "joe", "Secret"));
         assert!(!check(&paths, "ann", "secret"));
-        let text = std::fs::read_to_string(paths.pcsd(FILE_NAME)).unwrap();
+        let text = std::fs::read_to_string(paths.local_users()).unwrap();
         assert!(!text.contains("secret"));
         assert!(set_password(&paths, "joe", "").is_err());
     }
@@ -168,7 +166,7 @@ mod tests {
         let temp = tempfile::tempdir().unwrap();
         let paths = Paths::below(temp.path());
         set_password(&paths, "joe", "secret").unwrap();
-        std::fs::write(paths.pcsd(FILE_NAME), "{").unwrap();
+        std::fs::write(paths.local_users(), "{").unwrap();
         assert!(!check(&paths, "joe", "secret"));
         assert!(set_password(&paths, "joe", "new").is_err(), "nothing is overwritten");
     }

@@ -52,7 +52,7 @@ struct Confirmations {
 
 impl Confirmations {
     fn path(app: &App) -> PathBuf {
-        app.paths.state().join("api-token-revocations.json")
+        app.paths.unconfirmed_revocations()
     }
 
     fn load(app: &App) -> StateFile<Confirmations> {

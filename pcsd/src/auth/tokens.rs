@@ -67,7 +67,7 @@ pub struct Tokens {
 impl Tokens {
     /// Loads the tokens. A damaged file is set aside with an error in the log, and hosts have to authenticate again.
     pub fn load(paths: &Paths, lifetimes: settings::Tokens) -> anyhow::Result<Tokens> {
-        let path = paths.pcsd("tokens.json");
+        let path = paths.login_tokens();
         let file::Contents { mut by_hash, is_format_0 } = file::read(&path)?;
         if is_format_0 {
             file::migrate(&mut by_hash, paths, &lifetimes);

@@ -69,8 +69,8 @@ impl Target<'_> {
             }
             Target::PacemakerAuthkey => app.paths.pacemaker_authkey(),
             Target::CorosyncConf => app.paths.corosync_conf(),
-            Target::Settings => app.paths.pcsd("pcs_settings.conf"),
-            Target::DisasterRecovery => app.paths.pcsd("disaster-recovery"),
+            Target::Settings => app.paths.permissions(),
+            Target::DisasterRecovery => app.paths.disaster_recovery(),
             Target::Booth { name, .. } => app.paths.booth().join(name),
         }
     }

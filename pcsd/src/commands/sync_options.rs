@@ -13,7 +13,7 @@ const DISABLE: &str = "sync_thread_disable";
 const ENABLE: &str = "sync_thread_enable";
 /// The options of a request, as pcs names them.
 pub const NAMES: [&str; 4] = [PAUSE, RESUME, DISABLE, ENABLE];
-pub const FILE: &str = "sync-options";
+const FILE: &str = "sync-options";
 
 /// The contents of [`FILE`].
 #[derive(Default, Serialize, Deserialize)]
@@ -25,7 +25,7 @@ struct Stored {
 
 /// Reads the options. A damaged file turns synchronization on, so that a revoked permission does not stay valid.
 fn load(paths: &Paths) -> Stored {
-    match StateFile::read_json(&paths.pcsd(FILE), format::CURRENT) {
+    match StateFile::read_json(&paths.sync_options(), format::CURRENT) {
         StateFile::Intact(stored) => stored,
         _ => Stored::default(),
     }
@@ -55,6 +55,6 @@ pub async fn update(ctx: &Ctx, request: SyncOptions) -> Done {
         }
     }
     let json = serde_json::json!(stored).to_string();
-    files::write_whole(&ctx.app.paths.pcsd(FILE), json.as_bytes(), 0o600)
+    files::write_whole(&ctx.app.paths.sync_options(), json.as_bytes(), 0o600)
         .map_err(|error| ctx.stop(messages::file_distribution_error(FILE, &error.to_string())))
 }

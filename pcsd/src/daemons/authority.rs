@@ -7,7 +7,6 @@ use rcgen::{
     KeyPair, KeyUsagePurpose, PublicKeyData, SignatureAlgorithm,
 };
 use rhapsody_host::{Paths, files};
-use std::path::PathBuf;
 
 const AUTHORITY_NAME: &str = "QNet CA";
 const SERVER_NAME: &str = "Qnetd Server";
@@ -15,10 +14,6 @@ const SERVER_NAME: &str = "Qnetd Server";
 /// Whether [`create`] has completed on this host.
 pub fn exists(paths: &Paths) -> bool {
     paths.witness_ca().exists()
-}
-
-fn key_file(paths: &Paths) -> PathBuf {
-    paths.witness().join("ca.key")
 }
 
 /// The parameters of a certificate whose subject consists only of this common name.
@@ -54,7 +49,7 @@ pub fn create(paths: &Paths) -> Result<()> {
     let server = issue(SERVER_NAME, ExtendedKeyUsagePurpose::ServerAuth, &server_key, &authority_key)?;
     // The last file marks the set as complete.
     for (path, text) in [
-        (key_file(paths), authority_key.serialize_pem()),
+        (paths.witness_ca_key(), authority_key.serialize_pem()),
         (paths.witness_identity(), server.pem() + &server_key.serialize_pem()),
         (paths.witness_ca(), authority_params().self_signed(&authority_key)?.pem()),
     ] {
@@ -69,7 +64,8 @@ pub fn create(paths: &Paths) -> Result<()> {
 pub fn sign(paths: &Paths, request: &[u8], cluster: &str) -> Result<Vec<u8>> {
     nss::check_cluster_name(cluster)?;
     let key = requested_key(request).context("it is not a PKCS#10 request for an RSA, P-256 or P-384 key")?;
-    let pem = std::fs::read_to_string(key_file(paths)).context("cannot read the key of the authority")?;
+    let pem =
+        std::fs::read_to_string(paths.witness_ca_key()).context("cannot read the key of the authority")?;
     let authority_key = KeyPair::from_pem(&pem)?;
     let certificate = issue(cluster, ExtendedKeyUsagePurpose::ClientAuth, &key, &authority_key)?;
     Ok(certificate.der().to_vec())

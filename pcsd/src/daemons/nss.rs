@@ -63,7 +63,7 @@ impl Session<'_> {
 
     /// Runs the script; `input` becomes the file of its option `-c`.
     pub async fn run(&self, arguments: &[&str], input: Option<&[u8]>) -> Result<Output> {
-        let file = self.paths.pcsd("certificate.tmp");
+        let file = self.paths.certificate_scratch();
         let name = file.to_string_lossy();
         let mut arguments = arguments.to_vec();
         if let Some(input) = input {

@@ -5,7 +5,7 @@ use anyhow::{Context, Result, bail, ensure};
 use rhapsody_engine::{programs, systemd, tool};
 use rhapsody_host::{Paths, Process, files};
 use rhapsody_rest::daemons::ServiceAction;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 use tokio::process::Command;
@@ -43,11 +43,6 @@ pub async fn status(verbose: bool, cluster: Option<&str>) -> Result<String> {
     Ok(output.stdout)
 }
 
-/// The file whose existence enables the start at boot.
-fn enabled_flag(paths: &Paths) -> PathBuf {
-    paths.witness().join("enabled")
-}
-
 /// The last process of this boot, which may have crashed. It is `None` after a command has stopped the witness.
 fn last_process(paths: &Paths) -> Option<Process> {
     std::fs::read_to_string(paths.witness_pid()).ok()?.parse().ok()
@@ -57,8 +52,8 @@ fn last_process(paths: &Paths) -> Option<Process> {
 pub async fn control(paths: &Paths, action: ServiceAction) -> Result<()> {
     let _guard = CONTROL_LOCK.lock().await;
     match action {
-        ServiceAction::Enable => files::write_whole(&enabled_flag(paths), b"", 0o600)?,
-        ServiceAction::Disable => drop(files::remove(&enabled_flag(paths))?),
+        ServiceAction::Enable => files::write_whole(&paths.witness_enabled(), b"", 0o600)?,
+        ServiceAction::Disable => drop(files::remove(&paths.witness_enabled())?),
         ServiceAction::Start => start(paths).await?,
         ServiceAction::Stop | ServiceAction::Kill => stop(paths).await?,
     }
@@ -71,7 +66,7 @@ async fn start(paths: &Paths) -> Result<()> {
     if is_running() {
         return Ok(());
     }
-    let log = paths.log().join("core.log");
+    let log = paths.core_log();
     let log_file = files::private_folder(&paths.log())
         .and_then(|()| std::fs::File::options().create(true).append(true).open(&log))
         .with_context(|| format!("cannot write {}", log.display()))?;
@@ -114,7 +109,7 @@ async fn stop(paths: &Paths) -> Result<()> {
 
 /// Starts the witness at boot and after a crash, for as long as there is no systemd unit for it.
 pub async fn supervise(paths: Paths) {
-    let mut is_due_at_boot = enabled_flag(&paths).exists() && !paths.witness_pid().exists();
+    let mut is_due_at_boot = paths.witness_enabled().exists() && !paths.witness_pid().exists();
     while !has_unit(&paths) {
         let guard = CONTROL_LOCK.lock().await;
         let should_run = std::mem::take(&mut is_due_at_boot) || last_process(&paths).is_some();

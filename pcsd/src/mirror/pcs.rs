@@ -10,7 +10,7 @@ use crate::app::App;
 use crate::known_hosts::{self, HostsFile};
 use crate::pcs_defaults::PcsDefaults;
 use crate::permissions;
-use crate::tls::{CERTIFICATE_FILE, KEY_FILE, NEVER_SERVED};
+use crate::tls::{CERTIFICATE_FILE, KEY_FILE};
 use anyhow::{Context, bail};
 use rhapsody_host::known_hosts::DEFAULT_PORT;
 use rhapsody_host::state::{Damage, StateFile};
@@ -21,8 +21,6 @@ use std::path::Path;
 use std::time::{Duration, SystemTime};
 
 pub const DIRECTORY: &str = "/var/lib/pcsd";
-/// The file in our directory that stores the [`Digests`].
-const STATE: &str = "mirror.json";
 /// The suffix of the backup of a file that had changed on both sides.
 const REPLACED: &str = ".replaced";
 /// Deleted files are restored once their directory has been unchanged for this long. A purge of pcs removes the
@@ -99,13 +97,13 @@ impl PcsFiles {
     /// Loads the state. Call this before the first certificate is generated.
     pub fn load(paths: &Paths, port: u16) -> PcsFiles {
         // A missing or damaged state counts as empty. Both sides then count as changed, and the newer one wins.
-        let last_digests = match StateFile::read_json(&paths.pcsd(STATE), u32::MAX) {
+        let last_digests = match StateFile::read_json(&paths.mirror_digests(), u32::MAX) {
             StateFile::Intact(digests) => digests,
             _ => BTreeMap::new(),
         };
         PcsFiles {
             last_digests,
-            had_certificate: paths.pcsd(CERTIFICATE_FILE).exists() && !paths.pcsd(NEVER_SERVED).exists(),
+            had_certificate: paths.pcsd_certificate().exists() && !paths.certificate_never_served().exists(),
             is_foreign: is_foreign(paths, port),
         }
     }
@@ -165,7 +163,7 @@ impl PcsFiles {
             }
         }
         self.last_digests.insert(name.to_owned(), current);
-        let state = our_directory.join(STATE);
+        let state = app.paths.mirror_digests();
         files::write_whole(&state, &serde_json::to_vec(&self.last_digests)?, 0o600)
             .with_context(|| format!("cannot write {}", state.display()))
     }
@@ -393,7 +391,7 @@ mod tests {
             // Generate a certificate, as a command that runs without the daemon does.
             App::new(paths.clone(), Settings::default()).unwrap();
             if !is_first {
-                assert!(files::remove(&paths.pcsd(NEVER_SERVED)).unwrap());
+                assert!(files::remove(&paths.certificate_never_served()).unwrap());
             }
             let (_, app) = start(&paths);
             assert_eq!(app.tls.pair().unwrap().0 == certificate, is_first);

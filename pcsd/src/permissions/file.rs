@@ -11,7 +11,6 @@ use rhapsody_host::{Paths, files};
 use rhapsody_rest::permissions::Entry;
 use rhapsody_text::input::{self, Kind};
 use serde_json::{Value, json};
-use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 /// The `format_version` of `pcs_settings.conf`, as pcs numbers it.
@@ -90,24 +89,15 @@ fn format(records: &Records) -> String {
     format!("{file:#}\n")
 }
 
-fn path(paths: &Paths) -> PathBuf {
-    paths.pcsd(FILE_NAME)
-}
-
-/// A copy of the last list. It tells a lost file from one that never existed, and has the history for a foreign one.
-fn copy_path(paths: &Paths) -> PathBuf {
-    paths.pcsd("pcs_settings.last")
-}
-
 fn last_records(paths: &Paths) -> Records {
-    let copy = std::fs::read(copy_path(paths)).ok().and_then(|bytes| Document::parse(&bytes).ok());
+    let copy = std::fs::read(paths.last_permissions()).ok().and_then(|bytes| Document::parse(&bytes).ok());
     copy.filter(|copy| !copy.is_edited).map(|copy| history::from_file(&copy.file)).unwrap_or_default()
 }
 
 /// The list applies without its copy too, so a failure is ignored.
 fn keep_copy(paths: &Paths, bytes: &[u8]) {
-    if std::fs::read(copy_path(paths)).ok().as_deref() != Some(bytes) {
-        let _ = files::write_whole(&copy_path(paths), bytes, 0o600);
+    if std::fs::read(paths.last_permissions()).ok().as_deref() != Some(bytes) {
+        let _ = files::write_whole(&paths.last_permissions(), bytes, 0o600);
     }
 }
 
@@ -125,13 +115,13 @@ fn default_records() -> Records {
 }
 
 fn load(paths: &Paths) -> Result<Stored, Damage> {
-    let path = path(paths);
+    let path = paths.permissions();
     let check =
         |value| Document::from_json(value).ok_or_else(|| Damage::invalid(&path, "it has no 'permissions'"));
     let Some(Document { file, is_edited, is_foreign }) =
         StateFile::read_json(&path, FORMAT).and_then(check).into_result()?
     else {
-        let records = if copy_path(paths).exists() { Records::new() } else { default_records() };
+        let records = if paths.last_permissions().exists() { Records::new() } else { default_records() };
         return Ok(Stored { records, edited_at: None });
     };
     let records = match is_foreign.then(|| last_records(paths)).filter(history::has_changes) {
@@ -172,7 +162,7 @@ pub fn damage(paths: &Paths) -> Option<Damage> {
 /// Describes a file that applies on this node alone, because it differs from its checksum.
 pub fn edited(paths: &Paths) -> Option<Damage> {
     let reason = "it does not match its checksum, so it applies only on that node";
-    load(paths).ok()?.edited_at.map(|_| Damage::invalid(&path(paths), reason))
+    load(paths).ok()?.edited_at.map(|_| Damage::invalid(&paths.permissions(), reason))
 }
 
 pub fn list(paths: &Paths) -> anyhow::Result<List> {
@@ -184,7 +174,7 @@ pub fn offer(paths: &Paths) -> anyhow::Result<Records> {
     let _changing = lock();
     let records = load_unless_damaged(paths)?.intact_records();
     // An older release or another program may have written the file.
-    if !records.is_empty() && path(paths).exists() {
+    if !records.is_empty() && paths.permissions().exists() {
         keep_copy(paths, format(&records).as_bytes());
     }
     Ok(records)
@@ -256,15 +246,15 @@ pub fn change(
 /// Takes a file without a merge, as from a backup or from the cluster that this host joins.
 pub fn overwrite(paths: &Paths, bytes: &[u8]) -> anyhow::Result<()> {
     let _changing = lock();
-    files::write_whole(&path(paths), bytes, 0o644)
-        .with_context(|| format!("cannot write {}", path(paths).display()))?;
+    files::write_whole(&paths.permissions(), bytes, 0o644)
+        .with_context(|| format!("cannot write {}", paths.permissions().display()))?;
     keep_copy(paths, bytes);
     Ok(())
 }
 
 /// Lets the default apply once the file is removed.
 pub fn forget(paths: &Paths) {
-    let _ = files::remove(&copy_path(paths));
+    let _ = files::remove(&paths.last_permissions());
 }
 
 fn store(paths: &Paths, records: &Records) -> anyhow::Result<()> {
@@ -277,16 +267,16 @@ fn store(paths: &Paths, records: &Records) -> anyhow::Result<()> {
 fn write_file(paths: &Paths, bytes: &[u8]) -> anyhow::Result<()> {
     let is_only_copy = !load(paths).is_ok_and(|old| old.edited_at.is_none());
     let (path, write) =
-        (path(paths), if is_only_copy { state::replace_keeping_old } else { files::write_whole });
+        (paths.permissions(), if is_only_copy { state::replace_keeping_old } else { files::write_whole });
     write(&path, bytes, 0o644).with_context(|| format!("cannot write {}", path.display()))
 }
 
 /// Returns the file to send to another node. If there is none yet, it has the default list.
 pub fn text(paths: &Paths) -> anyhow::Result<String> {
     let Stored { records, edited_at } = load(paths)?;
-    anyhow::ensure!(!records.is_empty(), "{} is missing", path(paths).display());
+    anyhow::ensure!(!records.is_empty(), "{} is missing", paths.permissions().display());
     // An edited file keeps its wrong checksum, so that no other node adopts it.
-    Ok(if edited_at.is_some() { std::fs::read_to_string(path(paths))? } else { format(&records) })
+    Ok(if edited_at.is_some() { std::fs::read_to_string(paths.permissions())? } else { format(&records) })
 }
 
 #[cfg(test)]
@@ -318,7 +308,7 @@ mod tests {
         let (_temp, paths) = host();
         let default = offer(&paths).unwrap();
         for damaged in ["", "{", "[]"] {
-            files::write_whole(&path(&paths), damaged.as_bytes(), 0o644).unwrap();
+            files::write_whole(&paths.permissions(), damaged.as_bytes(), 0o644).unwrap();
             assert!(text(&paths).is_err() && list(&paths).is_err() && offer(&paths).unwrap().is_empty());
             assert!(merge(&paths, &default).unwrap());
             assert_eq!(offer(&paths).unwrap(), default);
@@ -344,14 +334,14 @@ mod tests {
         let (_temp, paths) = host();
         change(&paths, None, |entries| *entries = vec![entry("user", "joe", &["write"])]).unwrap();
         let of_others = offer(&paths).unwrap();
-        std::fs::remove_file(path(&paths)).unwrap();
+        std::fs::remove_file(paths.permissions()).unwrap();
         assert!(list(&paths).unwrap().permissions.is_empty() && offer(&paths).unwrap().is_empty());
         assert!(merge(&paths, &of_others).unwrap());
 
         let ann = [entry("user", "ann", &["read"])];
         let foreign = json!({"data_version": 1, "permissions": {"local_cluster": ann}}).to_string();
         assert!(compare(Some(&foreign), &of_others).theirs.is_empty(), "it is older, on another node");
-        std::fs::write(path(&paths), foreign).unwrap();
+        std::fs::write(paths.permissions(), foreign).unwrap();
         merge(&paths, &of_others).unwrap();
         assert_eq!(list(&paths).unwrap().permissions, ann);
     }
@@ -373,15 +363,18 @@ mod tests {
         let of_others = records(4, &[entry("user", "joe", &["read"])]);
         merge(&paths, &of_others).unwrap();
         let edited_text = text(&paths).unwrap().replace("joe", "ann");
-        std::fs::write(path(&paths), &edited_text).unwrap();
+        std::fs::write(paths.permissions(), &edited_text).unwrap();
         assert!(!merge(&paths, &of_others).unwrap() && edited(&paths).is_some());
         assert_eq!(list(&paths).unwrap().permissions[0].name, "ann");
         assert!(
             offer(&paths).unwrap().is_empty() && compare(Some(&edited_text), &of_others).theirs.is_empty()
         );
         // This is also how pcs and a node of 0.3.0 change the file.
-        std::fs::write(path(&paths), edited_text.replace("\"data_version\": 4", "\"data_version\": 5"))
-            .unwrap();
+        std::fs::write(
+            paths.permissions(),
+            edited_text.replace("\"data_version\": 4", "\"data_version\": 5"),
+        )
+        .unwrap();
         assert_eq!(offer(&paths).unwrap(), records(5, &[entry("user", "ann", &["read"])]));
     }
 }

@@ -99,7 +99,7 @@ pub fn check_value(value: &str) -> Result<()> {
 
 impl Store {
     pub fn new(paths: &Paths) -> Store {
-        Store { directory: paths.local_secrets(), index: paths.state().join("secrets.json") }
+        Store { directory: paths.local_secrets(), index: paths.secrets_index() }
     }
 
     fn files(&self, name: &SecretName) -> Result<SecretFiles> {

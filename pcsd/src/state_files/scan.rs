@@ -152,7 +152,7 @@ fn json_files(app: &App) -> impl Iterator<Item = PathBuf> {
     // The core rebuilds that cache, which is large.
     let cache = paths.descriptions();
     let listed = [paths.state(), paths.pcsd(""), paths.cib()].into_iter().flat_map(in_directory);
-    let others = [Target::DisasterRecovery.path(app), paths.pcsd(crate::commands::sync_options::FILE)];
+    let others = [Target::DisasterRecovery.path(app), paths.sync_options()];
     listed.filter(move |path| *path != cache).chain(others)
 }
 

@@ -130,7 +130,7 @@ fn create_directories(paths: &Paths) -> anyhow::Result<PathBuf> {
     let run = paths.run();
     // This directory is not private, because other users must reach pcsd's socket in it.
     fs::create_dir_all(&run).with_context(|| format!("cannot make {}", run.display()))?;
-    let directory = run.join("executor");
+    let directory = paths.executor();
     files::private_folder(&directory).with_context(|| format!("cannot make {}", directory.display()))?;
     let _ = files::private_folder(&paths.log());
     Ok(directory)
@@ -177,7 +177,7 @@ impl Executor {
             log::info(format!("adopted {}{state}", operation.description.label));
             self.operations.insert(operation.description.id, operation);
         }
-        let node = fs::read_to_string(self.options.paths.run().join("node.pid"))
+        let node = fs::read_to_string(self.options.paths.node_pid())
             .ok()
             .and_then(|text| text.parse::<Process>().ok());
         if let Some(process) = node

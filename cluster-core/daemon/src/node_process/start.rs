@@ -245,7 +245,7 @@ fn create_directories(paths: &Paths) -> anyhow::Result<()> {
 }
 
 fn write_pid_file(paths: &Paths) -> anyhow::Result<()> {
-    let path = paths.run().join("node.pid");
+    let path = paths.node_pid();
     let text = format!("{}\n", Process::current());
     // On a full /run the old file can still be overwritten in place. Failing here would get the node fenced.
     files::write_volatile(&path, text.as_bytes(), 0o600)

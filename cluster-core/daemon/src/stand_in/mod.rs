@@ -53,7 +53,7 @@ pub struct Settings {
 
 /// The socket is in a directory that only the core's user can enter.
 fn socket_path(paths: &Paths) -> PathBuf {
-    paths.run().join("stand-in/socket")
+    paths.stand_in_socket()
 }
 
 /// Runs the stand-in. Its stdin is a connection to the detaching node process.

@@ -15,7 +15,6 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{BufRead, BufReader};
-use std::path::PathBuf;
 
 /// The action of a fencing whose journal event names none.
 const DEFAULT_ACTION: &str = "reboot";
@@ -27,10 +26,6 @@ pub type History = BTreeMap<u64, FenceEvent>;
 struct OnDisk {
     format_version: u32,
     events: History,
-}
-
-fn path(paths: &Paths) -> PathBuf {
-    paths.cib().join("fence-history.json")
 }
 
 /// The imported history; imports it first if the stored configuration is still of format 0.
@@ -62,7 +57,7 @@ pub fn clean(paths: &Paths, target: Option<&str>) {
 /// Reads the imported history. Fails only for a newer format: an unreadable history is no reason to keep a node
 /// from starting.
 pub fn read(paths: &Paths) -> anyhow::Result<Option<History>> {
-    let path = path(paths);
+    let path = paths.imported_fencings();
     let Ok(Some(bytes)) = files::read_optional(&path) else { return Ok(None) };
     format::check_json(&bytes, format::CURRENT).with_context(|| format!("cannot use {}", path.display()))?;
     Ok(serde_json::from_slice::<OnDisk>(&bytes).ok().map(|file| file.events))
@@ -70,7 +65,7 @@ pub fn read(paths: &Paths) -> anyhow::Result<Option<History>> {
 
 fn write(paths: &Paths, events: History) {
     let bytes = serde_json::to_vec(&OnDisk { format_version: format::CURRENT, events });
-    let path = path(paths);
+    let path = paths.imported_fencings();
     if let Err(error) = bytes.map_err(Into::into).and_then(|bytes| files::write_whole(&path, &bytes, 0o600)) {
         log::warning(format!("cannot write {}: {error}", path.display()));
     }

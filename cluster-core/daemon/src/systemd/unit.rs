@@ -175,7 +175,7 @@ fn mark_if_ended(unit: &str, outcome: &Outcome) {
 }
 
 fn end_marker(unit: &str) -> PathBuf {
-    Paths::from_env().run().join("ended").join(unit)
+    Paths::from_env().ended_units().join(unit)
 }
 
 #[cfg(test)]

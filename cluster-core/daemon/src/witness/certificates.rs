@@ -36,7 +36,7 @@ pub fn prepare(paths: &Paths) -> Result<()> {
 fn export(paths: &Paths) -> Result<()> {
     let database = paths.qdevice_nssdb();
     let ca = output_of("certutil", &["-L", "-d", &database.to_string_lossy(), "-n", CA_NICKNAME, "-a"])?;
-    let scratch = paths.run().join("witness-export");
+    let scratch = paths.witness_export();
     files::private_folder(&scratch)?;
     let identity = read_identity(&database, &scratch);
     // The directory has the private key, so it is removed after a failure too.

@@ -64,7 +64,7 @@ fn serve(paths: Paths, addresses: &[SocketAddr]) -> Result<()> {
     let listener =
         TcpListener::bind(addresses).with_context(|| format!("cannot listen on {}", addresses[0]))?;
     listener.set_nonblocking(true)?;
-    let directory = paths.witness().join("clusters");
+    let directory = paths.witness_clusters();
     let server = SharedServer(Arc::new(Mutex::new(Server::new(mono_ms(), storage::load(&directory)?))));
     let waker = Waker::new()?;
     let writer = start_writer(directory, &server, waker.clone())?;

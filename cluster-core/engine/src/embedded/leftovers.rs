@@ -14,7 +14,7 @@ const HISTORY_PREFIX: &str = "history/";
 
 /// The directory in which the core persists state, such as tickets, for its next start.
 pub fn executor_directory(paths: &Paths) -> PathBuf {
-    paths.run().join("executor")
+    paths.executor()
 }
 
 /// Determines whether the core has left resources running. There are leftovers only if the core is not running, and the

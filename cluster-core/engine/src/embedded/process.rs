@@ -26,7 +26,7 @@ impl CoreProcess {
     }
 
     pub fn node_pid(&self) -> Option<u32> {
-        live_pid(&self.paths.run().join("node.pid"))
+        live_pid(&self.paths.node_pid())
     }
 
     pub fn is_running(&self) -> bool {

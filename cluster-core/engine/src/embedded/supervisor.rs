@@ -159,7 +159,7 @@ impl Supervisor {
 
     /// The file that receives the core's stdout and stderr.
     pub fn log_path(&self) -> PathBuf {
-        self.paths.log().join("core.log")
+        self.paths.core_log()
     }
 
     fn open_log(&self) -> anyhow::Result<File> {
@@ -216,7 +216,7 @@ impl Supervisor {
     }
 
     fn target_state_path(&self) -> PathBuf {
-        self.paths.run().join("core.wanted")
+        self.paths.core_target_state()
     }
 }
 

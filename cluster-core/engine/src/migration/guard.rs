@@ -8,7 +8,6 @@ use rhapsody_api::{Message, messages};
 use rhapsody_cib::{Cib, patch};
 use rhapsody_host::{Paths, files};
 use std::io;
-use std::path::PathBuf;
 use std::time::Duration;
 
 /// The changes that are refused on this node during an engine switch.
@@ -23,18 +22,14 @@ pub enum Guard {
     All,
 }
 
-fn path(paths: &Paths) -> PathBuf {
-    paths.run().join("engine-switch-guard")
-}
-
 impl Guard {
     /// Reads this node's guard. A file that has unknown content or cannot be read counts as the strictest one. The file
     /// is missing whenever no switch runs.
     pub fn load(paths: &Paths) -> Guard {
-        match std::fs::read(path(paths)).as_deref() {
+        match std::fs::read(paths.switch_guard()).as_deref() {
             Ok(b"maintenance") => Guard::Maintenance,
             Ok(_) => Guard::All,
-            Err(_) if path(paths).exists() => Guard::All,
+            Err(_) if paths.switch_guard().exists() => Guard::All,
             Err(_) => Guard::Off,
         }
     }
@@ -42,15 +37,15 @@ impl Guard {
     /// Makes this the node's guard. The file is in the runtime directory, so a reboot removes it.
     pub fn store(self, paths: &Paths) -> io::Result<()> {
         match self {
-            Guard::Off => files::remove(&path(paths)).map(drop),
-            Guard::Maintenance => files::write_volatile(&path(paths), b"maintenance", 0o644),
-            Guard::All => files::write_volatile(&path(paths), b"all", 0o644),
+            Guard::Off => files::remove(&paths.switch_guard()).map(drop),
+            Guard::Maintenance => files::write_volatile(&paths.switch_guard(), b"maintenance", 0o644),
+            Guard::All => files::write_volatile(&paths.switch_guard(), b"all", 0o644),
         }
     }
 
     /// The time since the guard was last stored.
     pub fn age(paths: &Paths) -> Option<Duration> {
-        path(paths).metadata().ok()?.modified().ok()?.elapsed().ok()
+        paths.switch_guard().metadata().ok()?.modified().ok()?.elapsed().ok()
     }
 
     /// Checks a change of the configuration. Entering maintenance mode is always allowed, because the switch needs it.
@@ -154,7 +149,7 @@ mod tests {
         let temp = tempfile::tempdir().unwrap();
         let paths = Paths::below(temp.path());
         // Even root cannot read a directory as a file.
-        std::fs::create_dir_all(path(&paths)).unwrap();
+        std::fs::create_dir_all(paths.switch_guard()).unwrap();
         assert_eq!(Guard::load(&paths), Guard::All);
     }
 }

@@ -15,11 +15,7 @@ const STATE_FILE: &str = "index.json";
 
 /// Only root may enter it, whoever could read the files that it keeps.
 pub fn directory(paths: &Paths) -> PathBuf {
-    paths.state().join("copies")
-}
-
-fn notes_path(paths: &Paths) -> PathBuf {
-    paths.state().join("copies.json")
+    paths.copies()
 }
 
 fn write(path: &Path, bytes: &[u8]) -> Result<(), String> {
@@ -28,7 +24,7 @@ fn write(path: &Path, bytes: &[u8]) -> Result<(), String> {
 }
 
 pub fn load_notes(paths: &Paths) -> Notes {
-    StateFile::read_json(&notes_path(paths), u32::MAX).into_result().ok().flatten().unwrap_or_default()
+    StateFile::read_json(&paths.copy_notes(), u32::MAX).into_result().ok().flatten().unwrap_or_default()
 }
 
 /// Stores the newer notes. Returns all that this node has then, and whether they have changed.
@@ -38,7 +34,7 @@ pub fn offer_notes(paths: &Paths, offered: &Notes) -> Result<(Notes, bool), Stri
     let mut notes = load_notes(paths);
     let has_changed = notes.merge(offered);
     if has_changed {
-        write(&notes_path(paths), json!(notes).to_string().as_bytes())?;
+        write(&paths.copy_notes(), json!(notes).to_string().as_bytes())?;
     }
     Ok((notes, has_changed))
 }

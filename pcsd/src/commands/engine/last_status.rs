@@ -32,7 +32,7 @@ pub struct LastStatus {
 
 /// The file in which the status is saved, because the command may be killed after the engine has stopped.
 pub fn path(paths: &Paths) -> PathBuf {
-    paths.run().join("engine-switch-status.json")
+    paths.switch_last_status()
 }
 
 /// Stops the engine if it runs, and returns its last attributes and tickets. While it stops, they are collected from

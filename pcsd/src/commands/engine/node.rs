@@ -128,7 +128,10 @@ fn digest(xml: &str) -> String {
 /// Erases an engine's files, but keeps a copy of its last configuration.
 fn erase(app: &App, engine: EngineKind) -> anyhow::Result<()> {
     if let Ok(Some(xml)) = app.engines.get(engine).stored_cib() {
-        let path = app.paths.state().join(format!("engine-switch-replaced-{engine}.xml"));
+        let path = match engine {
+            EngineKind::Embedded => app.paths.replaced_embedded_cib(),
+            EngineKind::Pacemaker => app.paths.replaced_pacemaker_cib(),
+        };
         rhapsody_host::files::write_whole(&path, xml.as_bytes(), 0o600)
             .with_context(|| format!("cannot write {}", path.display()))?;
     }

@@ -7,7 +7,7 @@ use rhapsody_engine::migration::guard::Guard;
 use rhapsody_host::{Paths, files};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 
 /// The steps of a switch. Each can be repeated after an interruption.
@@ -103,36 +103,23 @@ impl State {
     }
 }
 
-fn path(paths: &Paths) -> PathBuf {
-    paths.state().join("engine-switch.json")
-}
-
-/// A file in the run directory, which a boot removes. It is written when a switch begins.
-fn boot_marker(paths: &Paths) -> PathBuf {
-    paths.run().join("engine-switch")
-}
-
 /// Whether this machine has booted since the cluster's state was saved.
 pub fn has_rebooted(paths: &Paths) -> bool {
-    !boot_marker(paths).exists()
+    !paths.switch_boot_marker().exists()
 }
 
 /// The time since this switch began, unless the machine has booted since.
 pub fn age(paths: &Paths) -> Option<Duration> {
-    boot_marker(paths).metadata().ok()?.modified().ok()?.elapsed().ok()
-}
-
-fn finished_path(paths: &Paths) -> PathBuf {
-    paths.state().join("engine-switch-finished.json")
+    paths.switch_boot_marker().metadata().ok()?.modified().ok()?.elapsed().ok()
 }
 
 /// The switch that is in progress on this node.
 pub fn load(paths: &Paths) -> anyhow::Result<Option<State>> {
-    read(&path(paths))
+    read(&paths.switch_state())
 }
 
 pub fn finished(paths: &Paths) -> anyhow::Result<Finished> {
-    read(&finished_path(paths)).map(Option::unwrap_or_default)
+    read(&paths.switch_finished()).map(Option::unwrap_or_default)
 }
 
 /// Reads a JSON file, if it exists.
@@ -142,7 +129,7 @@ pub fn read<T: serde::de::DeserializeOwned>(path: &Path) -> anyhow::Result<Optio
 
 /// Records the end of the switch, and removes its guard and its state.
 pub fn finish(paths: &Paths, finished: &Finished) -> anyhow::Result<()> {
-    let path = finished_path(paths);
+    let path = paths.switch_finished();
     files::write_whole(&path, &serde_json::to_vec(finished)?, 0o600)
         .with_context(|| format!("cannot write {}", path.display()))?;
     Guard::Off.store(paths)?;
@@ -154,11 +141,11 @@ pub fn store(paths: &Paths, state: Option<&State>) -> anyhow::Result<()> {
     if state.is_some_and(|state| state.step == Step::Freeze) {
         // A switch begins, so discard the status that an earlier one has saved.
         files::remove(&super::last_status::path(paths))?;
-        let marker = boot_marker(paths);
+        let marker = paths.switch_boot_marker();
         files::write_volatile(&marker, b"", 0o600)
             .with_context(|| format!("cannot write {}", marker.display()))?;
     }
-    let path = path(paths);
+    let path = paths.switch_state();
     let stored = match state {
         Some(state) => files::write_whole(&path, &serde_json::to_vec(state)?, 0o600),
         None => files::remove(&path).map(drop),

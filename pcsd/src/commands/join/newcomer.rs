@@ -19,9 +19,6 @@ const TIMEOUT: Duration = Duration::from_secs(30 * 60);
 const HOW_TO_REPEAT: &str =
     "run 'rhapsody cluster destroy --yes' here, and then 'rhapsody cluster join' with the same token";
 
-/// This file exists while the host waits for the member, and so stays behind if pcsd ends meanwhile.
-const UNFINISHED: &str = "join-unfinished";
-
 /// A second join could be erased by the end of the first.
 static JOINING: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
 
@@ -31,7 +28,7 @@ pub fn is_joining() -> bool {
 
 /// Warns once of a join whose pcsd has ended. The members may not list this host, so a start alone may leave it by itself.
 pub fn warn_of_interruption(ctx: &Ctx) {
-    if !is_joining() && std::fs::remove_file(ctx.app.paths.pcsd(UNFINISHED)).is_ok() {
+    if !is_joining() && std::fs::remove_file(ctx.app.paths.join_unfinished()).is_ok() {
         ctx.warning(messages::join_failed(format!(
             "the join of this host was interrupted; unless 'rhapsody status' on a member shows it as online after this \
              start, {HOW_TO_REPEAT}"
@@ -74,7 +71,7 @@ pub async fn run(ctx: &Ctx, request: JoinCluster) -> Done {
 
     let issued = host.token.clone();
     // It only serves a warning, so a failure to write it does not stop the join.
-    let unfinished = ctx.app.paths.pcsd(UNFINISHED);
+    let unfinished = ctx.app.paths.join_unfinished();
     let _ = files::write_whole(&unfinished, b"", 0o600);
     let response = apply(&token, &Application { token: text, host, links }).await;
     let _ = files::remove(&unfinished);

@@ -4,7 +4,6 @@ use rhapsody_host::state::StateFile;
 use rhapsody_host::{Paths, files, unix_seconds};
 use rhapsody_rest::cluster::NewNode;
 use serde::{Deserialize, Serialize};
-use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
 
 /// What the administrator has allowed the holder of a token.
@@ -27,18 +26,13 @@ struct File {
     tokens: Vec<Grant>,
 }
 
-/// `cluster destroy` removes it with the rest of this directory.
-fn path(paths: &Paths) -> PathBuf {
-    paths.state().join("join-tokens.json")
-}
-
 pub fn hash(token: &str) -> String {
     rhapsody_tls::fingerprint(token.as_bytes())
 }
 
 /// The tokens that have not expired.
 pub fn load(paths: &Paths) -> Result<Vec<Grant>, String> {
-    let file = StateFile::<File>::read_json(&path(paths), u32::MAX).into_result();
+    let file = StateFile::<File>::read_json(&paths.join_tokens(), u32::MAX).into_result();
     let file = file.map_err(|damage| format!("{damage}; remove that file, which revokes the join tokens"))?;
     Ok(file
         .unwrap_or_default()
@@ -60,7 +54,7 @@ pub fn edit<T>(paths: &Paths, change: impl FnOnce(&mut Vec<Grant>) -> T) -> Resu
     let _editing = EDITING.lock().unwrap_or_else(PoisonError::into_inner);
     let mut tokens = load(paths)?;
     let result = change(&mut tokens);
-    let (path, text) = (path(paths), serde_json::json!(File { tokens }).to_string());
+    let (path, text) = (paths.join_tokens(), serde_json::json!(File { tokens }).to_string());
     files::write_whole(&path, text.as_bytes(), 0o600)
         .map_err(|error| format!("cannot write {}: {error}", path.display()))?;
     Ok(result)

@@ -19,8 +19,6 @@ use std::time::Duration;
 /// Without quorum a rollback is retried for ten minutes.
 const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 const TRIES: u32 = 300;
-/// The directory among pcsd's files that has one file for each pending rollback.
-const DIRECTORY: &str = "owed";
 
 /// The pending rollback of one change. If it is dropped, the rollback runs in the background.
 #[must_use]
@@ -79,7 +77,7 @@ impl UndoEntry {
     /// Records the rollback. Call this before the change.
     fn record(ctx: &Ctx, rollback: Step) -> UndoEntry {
         static NEXT_NUMBER: AtomicU64 = AtomicU64::new(0);
-        let directory = ctx.app.paths.pcsd(DIRECTORY);
+        let directory = ctx.app.paths.undo_log();
         let number = NEXT_NUMBER.fetch_add(1, Ordering::Relaxed);
         let path = directory.join(format!("{}-{}-{number}.json", unix_seconds(), std::process::id()));
         let text = serde_json::to_vec(&rollback).unwrap_or_default();
@@ -141,7 +139,7 @@ async fn retry_rollback(app: Arc<App>, path: PathBuf, rollback: Step) {
 /// Completes the rollbacks that an earlier pcsd left, in the background. A file that cannot be read or parsed is
 /// removed without a rollback.
 pub fn recover(app: &Arc<App>) {
-    let entries = std::fs::read_dir(app.paths.pcsd(DIRECTORY)).into_iter().flatten().flatten();
+    let entries = std::fs::read_dir(app.paths.undo_log()).into_iter().flatten().flatten();
     for path in entries.map(|entry| entry.path()) {
         if let Some(rollback) = read_rollback(&path) {
             tokio::spawn(retry_rollback(app.clone(), path, rollback));

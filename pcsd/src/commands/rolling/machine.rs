@@ -13,9 +13,6 @@ use std::time::Duration;
 /// The timeout for a node's response to whether it can reboot.
 const NODE_TIMEOUT: Duration = Duration::from_secs(20);
 const PCSD_UNIT: &str = "rhapsody-pcsd.service";
-/// While this file exists, pcsd starts the cluster at the next boot. The CIB cannot hold that request, since it is
-/// unavailable until then. The file contains the id of the boot in which it was written.
-const START_FILE: &str = "start-after-reboot";
 
 /// Returns the reason, if this machine could not reboot and come back.
 fn obstacle(app: &App) -> Option<String> {
@@ -52,7 +49,7 @@ pub async fn reboot(app: &App, current_boot: &str) -> Result<(), String> {
     if let Some(reason) = obstacle(app) {
         return Err(reason);
     }
-    let path = app.paths.pcsd(START_FILE);
+    let path = app.paths.start_after_reboot();
     files::write_whole(&path, current_boot.as_bytes(), 0o600)
         .map_err(|error| format!("cannot write {}: {error}", path.display()))?;
     tracing::info!("rebooting this node for the rolling reboot");
@@ -61,12 +58,12 @@ pub async fn reboot(app: &App, current_boot: &str) -> Result<(), String> {
 
 /// Removes the request to start the cluster at the next boot.
 pub fn clear_start_request(app: &App) {
-    let _ = files::remove(&app.paths.pcsd(START_FILE));
+    let _ = files::remove(&app.paths.start_after_reboot());
 }
 
 /// Starts the cluster once after a rolling reboot, even if it is not enabled at boot.
 pub async fn start_after_reboot(app: &App) {
-    let Ok(previous_boot) = std::fs::read_to_string(app.paths.pcsd(START_FILE)) else { return };
+    let Ok(previous_boot) = std::fs::read_to_string(app.paths.start_after_reboot()) else { return };
     // Only pcsd has restarted, and the reboot is still to come.
     if boot_id() == Some(previous_boot) {
         return;

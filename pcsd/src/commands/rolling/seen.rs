@@ -6,7 +6,7 @@ use rhapsody_procedures::records::restored::Seen;
 use std::path::PathBuf;
 
 pub fn path(paths: &Paths) -> PathBuf {
-    paths.pcsd("planned-work.json")
+    paths.planned_work()
 }
 
 /// A node without the file has seen nothing, as after an upgrade, and trusts every record.

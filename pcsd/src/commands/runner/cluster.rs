@@ -155,7 +155,7 @@ impl Machine for Ctx {
     }
 
     fn lock_rehearsal(&self) -> Option<Lock> {
-        let file = std::fs::File::create(self.app.paths.pcsd("rehearsal.lock")).ok()?;
+        let file = std::fs::File::create(self.app.paths.rehearsal_lock()).ok()?;
         flock(&file, FlockOperation::NonBlockingLockExclusive).ok()?;
         Some(Box::new(file))
     }

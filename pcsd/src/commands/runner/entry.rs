@@ -11,19 +11,13 @@ use rhapsody_rest::CLUSTER_PROCEDURE_PART;
 use rhapsody_rest::readiness::Document;
 use rhapsody_status::Warning;
 use serde_json::json;
-use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// `cluster destroy` removes it with the rest of this directory.
-fn path(paths: &Paths) -> PathBuf {
-    paths.state().join("procedure.json")
-}
-
 pub fn load(paths: &Paths) -> Result<Entry, String> {
-    let entry = StateFile::read_json(&path(paths), u32::MAX).into_result();
+    let entry = StateFile::read_json(&paths.procedure(), u32::MAX).into_result();
     entry.map(Option::unwrap_or_default).map_err(|damage| damage.to_string())
 }
 
@@ -34,7 +28,7 @@ fn offer(paths: &Paths, entry: Entry) -> Result<Entry, String> {
     if let Some(stored) = load(paths).ok().filter(|stored| !entry.replaces(stored)) {
         return Ok(stored);
     }
-    let path = path(paths);
+    let path = paths.procedure();
     // A host that is no node needs no number.
     let written = if entry.record.is_none() && !paths.corosync_conf().exists() {
         files::remove(&path).map(drop)
@@ -99,7 +93,7 @@ mod tests {
             load(&paths).unwrap().serial
         };
         assert_eq!([5, 4, 6].map(offered), [5, 5, 6]);
-        std::fs::write(path(&paths), "").unwrap();
+        std::fs::write(paths.procedure(), "").unwrap();
         assert!(load(&paths).unwrap_err().contains("procedure.json"));
         assert_eq!(offered(2), 2);
     }

@@ -9,9 +9,6 @@ use rhapsody_host::text_file::read_settings;
 use rhapsody_host::{Paths, files};
 use std::fs;
 
-/// This file exists in /run while the node uses the key that corosync.conf names. Release 0.1.0 does not write it.
-const KEY_IS_CONFIGURED: &str = "authkey-is-configured";
-
 /// The identity and the file that the last node process ran with.
 struct LastProcess {
     node_name: String,
@@ -72,7 +69,7 @@ impl Setup {
     /// files as at any start.
     pub fn record_in_force(&self, paths: &Paths) {
         let _ = files::write_volatile(&paths.node_name(), self.name.as_bytes(), 0o644);
-        let marker = paths.run().join(KEY_IS_CONFIGURED);
+        let marker = paths.key_is_configured();
         let _ = if self.has_former_key { fs::remove_file(marker) } else { fs::write(marker, "") };
         if self.networks.is_empty() {
             let _ = files::write_volatile(&paths.corosync_conf_in_force(), self.text.as_bytes(), 0o600);
@@ -118,7 +115,7 @@ impl Setup {
     fn read_key_of_last_process(&mut self, paths: &Paths) -> anyhow::Result<()> {
         let conf = Conf::parse(&self.text)?;
         let configured = authkey::read(paths, &conf);
-        if paths.run().join(KEY_IS_CONFIGURED).exists() {
+        if paths.key_is_configured().exists() {
             self.authkey = configured?;
         } else {
             let configured = configured.ok();

@@ -17,7 +17,7 @@ const LOCAL_UNITS: &str = "/etc/systemd/system";
 
 /// Its time is that of our last reload, because an older systemd notes only that of the boot.
 fn reload_marker() -> PathBuf {
-    Paths::from_env().run().join("units-read")
+    Paths::from_env().units_read()
 }
 
 impl Systemd {

@@ -12,7 +12,6 @@ use std::path::Path;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
-const DIRECTORY: &str = "requests";
 const RETENTION: Duration = Duration::from_secs(24 * 3600);
 const PURGE_INTERVAL: Duration = Duration::from_secs(600);
 /// Beyond this, new keys are refused. Dropping a record early would let its request run again.
@@ -85,7 +84,7 @@ impl Store {
     /// Carries out an order. This blocks.
     pub fn obey(&self, paths: &Paths, order: Order, id: Id, record: Record) -> Response {
         let mut purged_at = lock(&self.files);
-        let directory = paths.pcsd(DIRECTORY);
+        let directory = paths.idempotency_keys();
         if purged_at.is_none_or(|at| at.elapsed() > PURGE_INTERVAL) {
             *purged_at = Some(Instant::now());
             self.purge(&directory);
