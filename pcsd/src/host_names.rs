@@ -1,7 +1,8 @@
 //! The names and addresses by which clients may reach this host, for its certificate.
 
+use rhapsody_host::addresses::LocalAddress;
 use std::collections::BTreeSet;
-use std::net::{IpAddr, Ipv6Addr};
+use std::net::IpAddr;
 
 /// Collects the names and addresses without DNS, which could delay the start.
 pub fn all(host: &str) -> Vec<String> {
@@ -11,34 +12,21 @@ pub fn all(host: &str) -> Vec<String> {
     subjects.into_iter().collect()
 }
 
-/// The addresses of this host's interfaces.
+/// The addresses of this host's interfaces, without IPv6's link-local ones.
+pub fn interfaces() -> Vec<LocalAddress> {
+    let mut all = rhapsody_host::addresses::locals().unwrap_or_default();
+    all.retain(|own| !matches!(own.address, IpAddr::V6(address) if address.is_unicast_link_local()));
+    all.sort_by_key(|own| own.address);
+    all.dedup_by_key(|own| own.address);
+    all
+}
+
 pub fn addresses() -> Vec<IpAddr> {
-    let ipv6 = ipv6_addresses(&read("/proc/net/if_inet6"));
-    ipv4_addresses(&read("/proc/net/fib_trie")).into_iter().chain(ipv6).collect()
+    interfaces().into_iter().map(|own| own.address).collect()
 }
 
 fn read(path: &str) -> String {
     std::fs::read_to_string(path).unwrap_or_default()
-}
-
-/// In `/proc/net/fib_trie`, the line with a local address is followed by a `/32 host LOCAL` route.
-fn ipv4_addresses(fib_trie: &str) -> BTreeSet<IpAddr> {
-    let line_pairs = fib_trie.lines().zip(fib_trie.lines().skip(1));
-    line_pairs
-        .filter(|(_, route)| route.trim() == "/32 host LOCAL")
-        .filter_map(|(leaf, _)| leaf.split_whitespace().last()?.parse().ok())
-        .collect()
-}
-
-/// Each line of `/proc/net/if_inet6` begins with an address as 32 hexadecimal digits. Link-local ones are left out.
-fn ipv6_addresses(if_inet6: &str) -> BTreeSet<IpAddr> {
-    if_inet6
-        .lines()
-        .filter_map(|line| u128::from_str_radix(line.get(..32)?, 16).ok())
-        .map(Ipv6Addr::from_bits)
-        .filter(|address| !address.is_unicast_link_local())
-        .map(IpAddr::V6)
-        .collect()
 }
 
 /// The host's full and short name, its aliases in the hosts file, and its name in the first search domain.
@@ -81,11 +69,11 @@ mod tests {
 
     #[test]
     fn own_addresses_are_found_except_link_local_ones() {
-        let fib_trie = "  |-- 192.0.2.0\n     /24 link UNICAST\n  |-- 192.0.2.7\n     /32 host LOCAL\n";
-        assert_eq!(ipv4_addresses(fib_trie), only("192.0.2.7"));
-        let if_inet6 = "20010db8000000000000000000000007 02 40 00 80 eth0\n\
-                        fe800000000000000000000000000001 02 40 20 80 eth0\n";
-        assert_eq!(ipv6_addresses(if_inet6), only("2001:db8::7"));
+        let own: Vec<String> = addresses().iter().map(IpAddr::to_string).collect();
+        assert!(
+            own.contains(&"127.0.0.1".to_owned()) && !own.iter().any(|text| text.starts_with("fe80:")),
+            "{own:?}"
+        );
     }
 
     #[test]

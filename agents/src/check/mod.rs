@@ -59,8 +59,7 @@ pub fn node_check(action: &str, env: &Env) -> Outcome {
 /// When this process was created. The operation's timeout runs from then, and a busy node takes seconds to load a program.
 fn process_start() -> Instant {
     let age = || {
-        let status = std::fs::read_to_string("/proc/self/stat").ok()?;
-        let ticks: u64 = status.rsplit_once(')')?.1.split_whitespace().nth(19)?.parse().ok()?;
+        let ticks = rhapsody_host::Process::of(std::process::id())?.started;
         let uptime = Duration::try_from(clock_gettime(ClockId::Boottime)).ok()?;
         uptime.checked_sub(Duration::from_millis(ticks.checked_mul(TICK_MS)?))
     };

@@ -15,12 +15,8 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(2);
 
 /// Returns the mount point of the host's cgroup v2 hierarchy.
 fn root() -> Result<PathBuf> {
-    let mounts = fs::read_to_string("/proc/mounts").context("cannot read the mounts")?;
-    let mount_point = mounts.lines().find_map(|line| {
-        let mut fields = line.split(' ');
-        let (_device, path, fs_type) = (fields.next()?, fields.next()?, fields.next()?);
-        (fs_type == "cgroup2").then(|| PathBuf::from(path))
-    });
+    let mut mounts = crate::mounts::table()?.into_iter();
+    let mount_point = mounts.find(|mount| mount.fs_type == "cgroup2").map(|mount| mount.mount_point);
     mount_point.context("nodes with a systemd need control groups of version 2, and none are mounted here")
 }
 

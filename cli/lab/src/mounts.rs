@@ -5,6 +5,8 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use anyhow::{Context, Result};
+use procfs_core::FromRead;
+use procfs_core::process::MountInfos;
 use rustix::mount::{MountFlags, MountPropagationFlags, mount, mount_bind_recursive, mount_change};
 
 use crate::copy;
@@ -49,7 +51,9 @@ pub fn overlay(host_dir: &Path, layer: &Path, at: &Path) -> Result<()> {
 
 /// Lists the mount points of this process.
 pub fn mount_points() -> Result<Vec<PathBuf>> {
-    const MOUNT_POINT_FIELD: usize = 4;
-    let table = fs::read_to_string("/proc/self/mountinfo").context("cannot read the mounts")?;
-    Ok(table.lines().filter_map(|line| line.split(' ').nth(MOUNT_POINT_FIELD)).map(PathBuf::from).collect())
+    Ok(table()?.into_iter().map(|mount| mount.mount_point).collect())
+}
+
+pub(crate) fn table() -> Result<MountInfos> {
+    MountInfos::from_file("/proc/self/mountinfo").context("cannot read the mounts")
 }

@@ -6,6 +6,8 @@
 //!
 //! Nothing here knows a protocol, and nothing is async.
 
+#[doc(hidden)]
+pub mod addresses;
 mod distribution;
 pub mod fence_marks;
 pub mod files;

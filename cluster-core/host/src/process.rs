@@ -1,5 +1,7 @@
 //! Identifies a process by its pid and its start time, in clock ticks since boot. A pid alone may have been reused.
 
+use procfs_core::process::Stat;
+use procfs_core::{FromRead, Uptime};
 use rustix::process::{Pid, PidfdFlags, Signal, kill_process_group, pidfd_open, pidfd_send_signal};
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -9,9 +11,6 @@ use std::time::{Duration, Instant};
 
 /// The unit of the times in /proc, which does not depend on the kernel's own tick rate.
 const TICKS_PER_SECOND: f64 = 100.0;
-// The numbers of two fields of /proc/PID/stat, counted from 1 as in proc(5).
-const STATE_FIELD: usize = 3;
-const START_TIME_FIELD: usize = 22;
 /// The pause between two checks in [`Process::wait_dead`].
 const POLL_INTERVAL: Duration = Duration::from_millis(1);
 
@@ -23,23 +22,8 @@ pub struct Process {
     pub started: u64,
 }
 
-/// The part of /proc/PID/stat that we use.
-struct Stat {
-    process: Process,
-    /// The process has exited, but its parent has not reaped it.
-    is_zombie: bool,
-}
-
-impl Stat {
-    fn read(pid: u32) -> Option<Stat> {
-        let line = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
-        // The state follows the name in parentheses, which may contain anything, also parentheses.
-        let (_, after_name) = line.rsplit_once(')')?;
-        let mut fields = after_name.split_ascii_whitespace();
-        let state = fields.next()?;
-        let started = fields.nth(START_TIME_FIELD - STATE_FIELD - 1)?.parse().ok()?;
-        Some(Stat { process: Process { pid, started }, is_zombie: matches!(state, "Z" | "X") })
-    }
+fn stat(pid: u32) -> Option<Stat> {
+    Stat::from_file(format!("/proc/{pid}/stat")).ok()
 }
 
 impl Process {
@@ -51,14 +35,14 @@ impl Process {
     /// The process that has this pid; `None` if there is none or it is a zombie. A zombie counts as dead even if it is
     /// the init of a PID namespace, because all other processes of that namespace have then exited.
     pub fn of(pid: u32) -> Option<Process> {
-        let Stat { process, is_zombie } = Stat::read(pid)?;
-        (!is_zombie).then_some(process)
+        let stat = stat(pid).filter(|stat| !matches!(stat.state, 'Z' | 'X'))?;
+        Some(Process { pid, started: stat.starttime })
     }
 
     /// A child that has not been reaped, with a descriptor that becomes readable when it exits. It may have exited
     /// already, because its pid is not reused until it is reaped.
     pub fn child(pid: u32) -> Option<(Process, OwnedFd)> {
-        let process = Stat::read(pid)?.process;
+        let process = Process { pid, started: stat(pid)?.starttime };
         Some((process, process.open_pidfd()?))
     }
 
@@ -77,8 +61,7 @@ impl Process {
 
     /// The time since the process started.
     pub fn age(self) -> Option<Duration> {
-        let uptime = std::fs::read_to_string("/proc/uptime").ok()?;
-        let uptime: f64 = uptime.split_ascii_whitespace().next()?.parse().ok()?;
+        let uptime = Uptime::from_file("/proc/uptime").ok()?.uptime;
         let started = self.started as f64 / TICKS_PER_SECOND;
         Duration::try_from_secs_f64((uptime - started).max(0.0)).ok()
     }

@@ -99,12 +99,8 @@ mod tests {
     }
 
     fn locals() -> [LocalAddress; 5] {
-        let local = |address: &str, prefix, secondary| LocalAddress {
-            address: address.parse().unwrap(),
-            prefix,
-            secondary,
-            interface: 1,
-        };
+        let local =
+            |address: &str, prefix, secondary| LocalAddress::new(address.parse().unwrap(), prefix, secondary);
         [
             local("127.0.0.1", 8, false),
             local("10.0.0.100", 24, true),

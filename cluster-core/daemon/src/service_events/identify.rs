@@ -1,6 +1,8 @@
 //! Finds the main processes of a service. It uses only the present state of the machine, so it also finds a service
 //! that another program has started.
 
+use procfs_core::FromRead;
+use procfs_core::process::Stat;
 use rhapsody_host::Process;
 use rustix::fs::{Mode, OFlags, open};
 use std::fs::{self, File};
@@ -17,11 +19,6 @@ const ANCESTORS_MAX: usize = 64;
 const PID_FILE_BYTES_MAX: u64 = 32;
 /// /proc counts the start time of a process in ticks of 10 ms since the boot.
 const MS_PER_TICK: u64 = 10;
-// The numbers of fields in /proc/PID/stat; see proc_pid_stat(5).
-const STAT_STATE: usize = 3;
-const STAT_PARENT: usize = 4;
-const STAT_START_TIME: usize = 22;
-const STAT_EXIT_CODE: usize = 52;
 
 /// The facts about a service that come from the configuration.
 pub struct Service {
@@ -69,21 +66,14 @@ pub struct Candidate {
 impl Candidate {
     /// Reads a process from /proc, even if it is a zombie.
     pub fn read(pid: u32) -> Option<Candidate> {
-        let stat = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
-        let (name, fields) = stat.split_once('(')?.1.rsplit_once(')')?;
-        // The text after the name begins with the state.
-        let field = |number: usize| fields.split_ascii_whitespace().nth(number - STAT_STATE);
-        let process = Process { pid, started: field(STAT_START_TIME)?.parse().ok()? };
-        let status = field(STAT_EXIT_CODE)
-            .filter(|_| field(STAT_STATE) == Some("Z"))
-            .and_then(|status| status.parse().ok());
+        let stat = Stat::from_file(format!("/proc/{pid}/stat")).ok()?;
         Some(Candidate {
-            process,
-            name: name.to_owned(),
-            parent: field(STAT_PARENT)?.parse().ok()?,
+            process: Process { pid, started: stat.starttime },
+            parent: stat.ppid.try_into().ok()?,
             resource: None,
             pid_file: None,
-            status,
+            status: stat.exit_code.filter(|_| stat.state == 'Z'),
+            name: stat.comm,
         })
     }
 

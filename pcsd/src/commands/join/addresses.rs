@@ -3,14 +3,15 @@
 use crate::app::App;
 use crate::known_hosts::Destination;
 use crate::{host_info, host_names};
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
+use procfs_core::FromRead;
+use procfs_core::net::RouteEntries;
+use rhapsody_host::addresses::LocalAddress;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket};
 use std::time::Duration;
 
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
 /// Any port does for a lookup of the route.
 const ROUTE_PORT: u16 = 9;
-/// `IFA_F_TEMPORARY`, `IFA_F_DADFAILED` and `IFA_F_DEPRECATED`.
-const PASSING_FLAGS: u128 = 0x01 | 0x08 | 0x20;
 
 /// An address for other hosts. A name may resolve to loopback on its own host, which is of no use to them.
 pub async fn resolve(address: &str) -> Option<IpAddr> {
@@ -54,36 +55,29 @@ impl Own {
     }
 }
 
-/// A line of `/proc/net/if_inet6` has an address, its interface, prefix, scope and flags. All are hexadecimal.
-fn parse_ipv6(line: &str) -> Option<Own> {
-    let mut fields = line.split_whitespace().map(|field| u128::from_str_radix(field, 16).ok());
-    let (address, prefix, flags) = (Ipv6Addr::from_bits(fields.next()??), fields.nth(1)??, fields.nth(1)??);
-    let own =
-        Own { address: address.into(), prefix: prefix as u32, is_temporary: flags & PASSING_FLAGS != 0 };
-    (!address.is_unicast_link_local()).then_some(own)
-}
-
-/// The network and the prefix of a line of `/proc/net/route`, unless it has a gateway or is a default route.
-fn parse_direct_route(line: &str) -> Option<Own> {
-    let mut fields = line.split_whitespace().skip(1).map(|field| u32::from_str_radix(field, 16).ok());
-    let (network, gateway, mask) = (fields.next()??, fields.next()??, fields.nth(4)??);
-    let own = Own { address: network.to_ne_bytes().into(), prefix: mask.count_ones(), is_temporary: false };
-    (gateway == 0 && mask != 0).then_some(own)
+/// The networks of the IPv4 routes that have no gateway, and are no default route.
+fn direct_networks(routes: RouteEntries) -> Vec<Own> {
+    let direct = routes.0.into_iter().filter(|it| it.gateway.is_unspecified() && !it.mask.is_unspecified());
+    direct
+        .map(|it| Own {
+            address: it.destination.into(),
+            prefix: it.mask.to_bits().count_ones(),
+            is_temporary: false,
+        })
+        .collect()
 }
 
 impl Network {
     pub fn of_host() -> Network {
-        let read = |path| std::fs::read_to_string(path).unwrap_or_default();
-        let routes: Vec<Own> = read("/proc/net/route").lines().filter_map(parse_direct_route).collect();
-        let with_prefix = |address: IpAddr| {
-            let prefix =
+        let routes = RouteEntries::from_file("/proc/net/route").map(direct_networks).unwrap_or_default();
+        let own = |LocalAddress { address, prefix, is_temporary, .. }| {
+            // An IPv4 address may be a /32 with a separate route, or belong to an interface that is down.
+            let routed =
                 routes.iter().filter(|route| route.is_in_network_of(address)).map(|it| it.prefix).max();
-            Own { address, prefix: prefix.unwrap_or(Ipv4Addr::BITS), is_temporary: false }
+            let prefix = if address.is_ipv4() { routed.unwrap_or(Ipv4Addr::BITS) } else { prefix.into() };
+            Own { address, prefix, is_temporary }
         };
-        let mut own: Vec<Own> =
-            host_names::addresses().into_iter().filter(IpAddr::is_ipv4).map(with_prefix).collect();
-        own.extend(read("/proc/net/if_inet6").lines().filter_map(parse_ipv6));
-        Network { own, source_for }
+        Network { own: host_names::interfaces().into_iter().map(own).collect(), source_for }
     }
 
     fn permanent_near(&self, peer: IpAddr) -> Vec<IpAddr> {
@@ -178,14 +172,15 @@ mod tests {
 
     /// A host whose routes all have the source 192.0.2.2, or the temporary 2001:db8::99.
     fn choose(more: &str, links: &str) -> Result<String, String> {
-        let ipv6 = [
-            "20010db8000000000000000000000002 02 40 00 00 eth0",
-            "20010db8000000000000000000000099 02 40 00 01 eth0",
-        ];
+        let ipv6 = [("2001:db8::2", false), ("2001:db8::99", true)].map(|(text, is_temporary)| Own {
+            address: text.parse().unwrap(),
+            prefix: 64,
+            is_temporary,
+        });
         let ipv4 = ["192.0.2.2"].into_iter().chain(more.split_whitespace());
         let ipv4 = ipv4.map(|text| Own { address: text.parse().unwrap(), prefix: 24, is_temporary: false });
         let network = Network {
-            own: ipv6.into_iter().filter_map(parse_ipv6).chain(ipv4).collect(),
+            own: ipv6.into_iter().chain(ipv4).collect(),
             source_for: |peer| if peer.is_ipv4() { "192.0.2.2" } else { "2001:db8::99" }.parse().ok(),
         };
         let links: Vec<IpAddr> = links.split(' ').map(|link| link.parse().unwrap()).collect();
@@ -217,13 +212,14 @@ mod tests {
         let hex = |octets| format!("{:08X}", u32::from_ne_bytes(octets));
         let route = |gateway| {
             format!(
-                "eth0 {} {} 0001 0 0 100 {} 0 0 0",
+                "Iface\neth0 {} {} 0001 0 0 100 {} 0 0 0",
                 hex([192, 0, 2, 0]),
                 hex(gateway),
                 hex([255, 255, 255, 0])
             )
         };
-        assert!(parse_direct_route(&route([0; 4])).unwrap().is_in_network_of([192, 0, 2, 9].into()));
-        assert!(parse_direct_route(&route([10, 0, 0, 1])).is_none());
+        let networks = |text: String| direct_networks(RouteEntries::from_read(text.as_bytes()).unwrap());
+        assert!(networks(route([0; 4]))[0].is_in_network_of([192, 0, 2, 9].into()));
+        assert!(networks(route([10, 0, 0, 1])).is_empty());
     }
 }

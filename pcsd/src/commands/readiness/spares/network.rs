@@ -1,9 +1,12 @@
 //! Sockets, addresses and routes, from `/proc/net`.
 
 use super::files;
-use procfs_core::net::{RouteEntries, RouteEntry, TcpNetEntries, TcpState};
+use procfs_core::net::{
+    InterfaceDeviceStatus, RouteEntries, RouteEntry, TcpNetEntries, TcpState, UnixNetEntries,
+};
 use procfs_core::{ExplicitSystemInfo, FromRead, FromReadSI};
 use std::net::{IpAddr, Ipv6Addr, SocketAddr};
+use std::path::Path;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Protocol {
@@ -62,14 +65,12 @@ pub fn overlap(a: IpAddr, b: IpAddr) -> bool {
 
 /// The inodes of the Unix sockets that are bound to a path.
 pub fn bound_to(path: &str) -> Vec<u64> {
-    let inode_if_bound = |line: &str| -> Option<u64> {
-        let fields: Vec<&str> = line.split_whitespace().collect();
-        let [_, _, _, _, _, _, inode, bound_path, ..] = fields[..] else { return None };
-        // `/var/run` is a link to `/run`.
-        let is_same = bound_path.trim_start_matches("/var") == path.trim_start_matches("/var");
-        if is_same { inode.parse().ok() } else { None }
-    };
-    files::text("/proc/net/unix").lines().filter_map(inode_if_bound).collect()
+    let sockets =
+        UnixNetEntries::from_read(files::text("/proc/net/unix").as_bytes()).into_iter().flat_map(|all| all.0);
+    // `/var/run` is a link to `/run`.
+    let is_same =
+        |bound: &Path| bound.to_string_lossy().trim_start_matches("/var") == path.trim_start_matches("/var");
+    sockets.filter(|socket| socket.path.as_deref().is_some_and(is_same)).map(|socket| socket.inode).collect()
 }
 
 /// This host's addresses, without loopback.
@@ -89,9 +90,7 @@ pub fn has_default_route() -> bool {
 }
 
 pub fn has_interface(name: &str) -> bool {
-    files::text("/proc/net/dev")
-        .lines()
-        .any(|line| line.split_once(':').is_some_and(|(interface, _)| interface.trim() == name))
+    InterfaceDeviceStatus::from_file("/proc/net/dev").is_ok_and(|all| all.0.contains_key(name))
 }
 
 /// Whether an interface that is up has a network with this address.
