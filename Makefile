@@ -254,6 +254,7 @@ rest:
 
 reference: openapi ## regenerates docs/reference, docs/openapi.json and the tables of docs/rest.md from the code
 	UPDATE=1 $(CARGO) test -q -p rhapsody-options -p rhapsody-text -p rhapsody-rest -p rhapsody-engine -p rhapsody-host --lib
+	UPDATE=1 $(CARGO) test -q -p rhapsody-pcsd --bin rhapsody-pcsd duties::reference
 	UPDATE=1 $(CARGO) test -q -p rhapsody-ops --lib shipped_schema
 	UPDATE=1 $(CARGO) test -q -p rhapsody-cli --bin rhapsody help::reference
 

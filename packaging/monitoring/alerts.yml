@@ -92,6 +92,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A node cannot read an sbd disk"
+      - alert: ClusterDutyFailing
+        expr: rhapsody_duty_failing == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The duty {{ $labels.duty }} keeps failing on {{ $labels.instance }}"
       - alert: ClusterCertificateExpires
         expr: rhapsody_certificate_expiry_timestamp_seconds - time() < 30 * 86400
         for: 1h

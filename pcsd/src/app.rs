@@ -31,6 +31,11 @@ pub struct App {
     pub secrets: crate::secrets::Secrets,
     /// Which nodes lack a change of the secrets, tokens, permissions or known hosts.
     pub replication: crate::replication::Progress,
+    pub digests: crate::replication::digests::Digests,
+    pub duties: crate::duties::Duties,
+    pub observer: crate::duties::observer::Observer,
+    /// The mirror's state, from its first pass until its duty takes it.
+    pub pcs_files: std::sync::Mutex<Option<mirror::PcsFiles>>,
     /// The damaged files of all nodes.
     pub state_files: crate::state_files::StateFiles,
     /// The state of the `/v1` API.
@@ -82,6 +87,10 @@ impl App {
             api_tokens: ApiTokens::new(&paths),
             secrets: crate::secrets::Secrets::new(&paths),
             replication: Default::default(),
+            digests: Default::default(),
+            duties: Default::default(),
+            observer: Default::default(),
+            pcs_files: Default::default(),
             state_files: Default::default(),
             v1: Default::default(),
             logins: Logins::new(paths.clone()),

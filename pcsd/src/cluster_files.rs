@@ -10,7 +10,7 @@ pub use target::{Outcome, Overwrite, Target};
 
 use crate::app::App;
 use crate::commands::rolling::seen;
-use crate::replication::Kind;
+use crate::replication::{self, Kind};
 use anyhow::Context;
 use rhapsody_engine::files::{entries_of, remove_tree};
 use rhapsody_host::files;
@@ -19,9 +19,9 @@ use rhapsody_host::files;
 fn finish_joining(app: &App) -> anyhow::Result<()> {
     // Requests with an API token wait for the next exchange with the other nodes.
     app.api_tokens.synchronized.send_replace(false);
-    [Kind::Secrets, Kind::Tokens, Kind::Hosts].into_iter().for_each(|kind| app.replication.wake(kind));
+    [Kind::Secrets, Kind::Tokens, Kind::Hosts].into_iter().for_each(|kind| replication::wake(app, kind));
     // Not at once: a restore may be about to replace the other nodes' newer permissions too.
-    app.replication.unsettle(Kind::Permissions);
+    replication::unsettle(app, Kind::Permissions);
     // Without this copy, pcsd makes one within seconds.
     let _ = rhapsody_engine::corosync_conf::keep_intact_copy(&app.paths);
     copy_key_to_keyfile(app)

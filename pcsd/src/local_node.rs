@@ -2,6 +2,7 @@
 
 use crate::app::App;
 use crate::cluster_files;
+use crate::duties::{Id, Job, Next, Work};
 use rhapsody_engine::{EngineError, Leftovers, Snapshot};
 use rhapsody_host::files;
 use rhapsody_rest::state::Members;
@@ -153,4 +154,25 @@ async fn members_and_snapshot(app: &App) -> Result<(Members, Snapshot), EngineEr
 pub async fn quorum_text(app: &App) -> Result<String, EngineError> {
     let quorum = app.engine().quorum().await?;
     Ok(crate::status::quorum_text(&quorum))
+}
+
+/// The engine's supervisor returns at once where systemd runs the core.
+#[derive(Default)]
+pub struct SuperviseCore {
+    job: Job,
+    has_returned: Arc<std::sync::OnceLock<()>>,
+}
+
+impl Work for SuperviseCore {
+    async fn step(&mut self, app: &Arc<App>) -> Next {
+        // Only a panic is a reason to start it again. A unit that was removed is none.
+        if !self.job.is_running() && self.has_returned.get().is_none() {
+            let (supervision, has_returned) = (app.engines.supervise(), self.has_returned.clone());
+            self.job = app.duties.spawn(Id::StartCore, async move {
+                supervision.await;
+                has_returned.get_or_init(|| ());
+            });
+        }
+        Next::WHEN_WOKEN
+    }
 }

@@ -1,6 +1,6 @@
 //! `rhapsody-pcsd`, the management daemon of one node. It serves HTTPS and a local socket, runs commands on the
-//! cluster's engine, and sends requests to other nodes. It holds no cluster state, so it can be stopped or replaced at
-//! any time without affecting a resource.
+//! cluster's engine, and sends requests to other nodes. Resources keep running and fail over without it. What it
+//! does unattended is in `duties/table.rs`.
 //!
 //! Start reading at `serve.rs`, which accepts connections and passes requests to the routes in `http`. The routes run
 //! the commands in `commands`, whose table is `commands/handlers.rs`. `app.rs` has the state that they share.
@@ -19,6 +19,7 @@ mod commands;
 mod connection_limits;
 mod corosync;
 mod daemons;
+mod duties;
 mod event_filter;
 mod event_stream;
 mod host_info;
@@ -41,6 +42,7 @@ mod request_cost;
 mod secrets;
 mod serve;
 mod settings;
+mod stamps;
 mod state_files;
 mod status;
 mod stdio;
@@ -52,8 +54,6 @@ use app::App;
 use rhapsody_host::Paths;
 use settings::Settings;
 use std::process::ExitCode;
-use std::sync::Arc;
-use std::time::Duration;
 use tokio::signal::unix::{SignalKind, signal};
 
 /// The runtime has the same size on every host, whatever its number of cores.
@@ -121,8 +121,9 @@ fn run_daemon() -> anyhow::Result<()> {
         .build()
         .context("cannot start")?;
     let result = runtime.block_on(serve_until_signal(paths, settings));
-    // Do not wait for work that still runs, such as a password check or a request to a peer.
-    runtime.shutdown_background();
+    // Do not wait for work that still runs, such as a password check or a request to a peer. The runtime is not shut
+    // down, because the timers of a duty's running step would panic.
+    std::mem::forget(runtime);
     result
 }
 
@@ -132,53 +133,36 @@ async fn serve_until_signal(paths: Paths, settings: Settings) -> anyhow::Result<
     let pcs_files = mirror::PcsFiles::load(&paths, settings.port);
     let app = App::new(paths, settings)?;
     let listeners = serve::Listeners::bind(&app)?;
-    mirror::start(app.clone(), pcs_files);
+    mirror::start(&app, pcs_files);
     let _ = rhapsody_host::files::remove(&app.paths.certificate_never_served());
     for address in listeners.addresses() {
         tracing::info!("listening on {address}");
     }
-    start_background_tasks(&app);
+    duties::driver::start(&app);
     let (stop, stopped) = tokio::sync::watch::channel(false);
-    let serving = tokio::spawn(listeners.serve(app, stopped));
+    let serving = tokio::spawn(listeners.serve(app.clone(), stopped));
     // Connections are accepted from here on.
     let _ = sd_notify::notify(&[sd_notify::NotifyState::Ready]);
-    if let Some(timeout) = sd_notify::watchdog_enabled() {
-        tokio::spawn(feed_watchdog(timeout));
-    }
     tokio::select! {
         _ = terminate.recv() => {}
         _ = interrupt.recv() => {}
+        () = feed_watchdog() => {}
     }
     tracing::info!("shutting down");
     let _ = stop.send(true);
+    app.digests.close();
     let _ = serving.await;
     Ok(())
 }
 
-fn start_background_tasks(app: &Arc<App>) {
-    tokio::spawn(app.engines.supervise());
-    tokio::spawn(daemons::witness::supervise(app.paths.clone()));
-    tokio::spawn(renewal::run(app.clone()));
-    for kind in replication::Kind::ALL {
-        tokio::spawn(replication::keep_synchronized(app.clone(), kind));
-    }
-    tokio::spawn(state_files::watch(app.clone()));
-    tokio::spawn(commands::readiness::monitor::run(app.clone()));
-    tokio::spawn(commands::readiness::spares::runs::recorder::run(app.clone()));
-    tokio::spawn(commands::alerts::watch::run(app.clone()));
-    tokio::spawn(commands::fence_loops::run(app.clone()));
-    tokio::spawn(commands::rolling::watch(app.clone()));
-    tokio::spawn(commands::replicas::history::run(app.clone()));
-    tokio::spawn(commands::resource::retry::run(app.clone()));
-    commands::resource::undo_log::recover(app);
-}
-
 /// Feeds systemd's watchdog three times within each timeout. systemd then restarts a hung daemon, which would keep
 /// every command waiting.
-async fn feed_watchdog(timeout: Duration) {
+async fn feed_watchdog() {
+    let Some(timeout) = sd_notify::watchdog_enabled() else { return std::future::pending().await };
     let mut ticks = tokio::time::interval(timeout / 3);
     loop {
         ticks.tick().await;
-        let _ = sd_notify::notify(&[sd_notify::NotifyState::Watchdog]);
+        // A worker does it, because those serve the requests.
+        let _ = tokio::spawn(async { sd_notify::notify(&[sd_notify::NotifyState::Watchdog]) }).await;
     }
 }

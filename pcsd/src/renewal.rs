@@ -4,6 +4,7 @@
 use crate::app::App;
 use crate::auth::User;
 use crate::commands::{Ctx, Sink, hosts};
+use crate::duties::{Next, Work};
 use crate::known_hosts::Host;
 use crate::peers::{self, PeerRequest};
 use rhapsody_api::task::CommandOptions;
@@ -18,11 +19,18 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 const TOKEN_CHARS: usize = 64;
 
 /// Asks all known hosts for a new token at every [`INTERVAL`]. Each host decides whether its token is due.
-pub async fn run(app: Arc<App>) {
-    tokio::time::sleep(INITIAL_DELAY).await;
-    loop {
-        renew_tokens(&app).await;
-        tokio::time::sleep(INTERVAL).await;
+#[derive(Default)]
+pub struct RenewTokens {
+    has_waited: bool,
+}
+
+impl Work for RenewTokens {
+    async fn step(&mut self, app: &Arc<App>) -> Next {
+        if !std::mem::replace(&mut self.has_waited, true) {
+            return Next::after(INITIAL_DELAY);
+        }
+        renew_tokens(app).await;
+        Next::after(INTERVAL)
     }
 }
 

@@ -126,7 +126,10 @@ fn serve(mut stream: UnixStream, state: &Arc<Mutex<State>>) {
 }
 
 fn answers(request: &Request, state: &mut State) -> Vec<Response> {
-    if !matches!(request, Request::Version | Request::Snapshot | Request::FenceHistory) {
+    if !matches!(
+        request,
+        Request::Version | Request::Snapshot | Request::FenceHistory | Request::Events { .. }
+    ) {
         state.asked.push(request.clone());
     }
     vec![match request {

@@ -5,6 +5,7 @@ mod certificates;
 mod common;
 mod config;
 mod copy;
+mod duties;
 mod fake_core;
 mod live;
 mod pcs_routes;

@@ -21,7 +21,7 @@ async fn both(hosts: &[Pcsd], tokens: &[String], one: (&str, Value), two: (&str,
     [one, two].map(|answer| answer["task_finish_type"] == "SUCCESS")
 }
 
-async fn cluster() -> (Vec<Pcsd>, Vec<String>) {
+pub async fn cluster() -> (Vec<Pcsd>, Vec<String>) {
     let (hosts, token) = three().await;
     let answer = hosts[0].run_command(&token, "cluster.setup", three_nodes(json!({}))).await;
     assert_eq!(answer["task_finish_type"], "SUCCESS", "{answer:#}");

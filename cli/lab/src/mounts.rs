@@ -1,8 +1,8 @@
 //! The kinds of mounts from which a node's file system is built.
 
 use std::ffi::{CStr, CString};
+use std::io;
 use std::path::{Path, PathBuf};
-use std::{fs, io};
 
 use anyhow::{Context, Result};
 use procfs_core::FromRead;

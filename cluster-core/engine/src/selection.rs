@@ -6,7 +6,6 @@ use crate::{Engine, EngineKind};
 use anyhow::Context;
 use rhapsody_host::state::StateFile;
 use rhapsody_host::{Paths, files};
-use std::path::PathBuf;
 
 /// The engines of this host. They connect to nothing until they are used.
 pub struct Engines {
@@ -118,7 +117,7 @@ mod tests {
     fn a_stopped_pacemaker_cluster_is_known_by_its_files() {
         let temp = tempfile::tempdir().unwrap();
         let paths = Paths::below(temp.path());
-        let create = |path: PathBuf| files::write_volatile(&path, b"", 0o600).unwrap();
+        let create = |path: std::path::PathBuf| files::write_volatile(&path, b"", 0o600).unwrap();
 
         create(paths.corosync_conf());
         assert!(!has_foreign_cluster(&paths), "no engine has run the cluster");

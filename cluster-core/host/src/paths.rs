@@ -94,7 +94,6 @@ table! {
     /// The key of the links between nodes.
     corosync_authkey = "/etc/corosync/authkey";
     /// The nodes, links and quorum.
-    /// The nodes, links and quorum.
     corosync_conf = "/etc/corosync/corosync.conf";
     /// The certificate authority of this node's witness.
     qdevice_ca = "/etc/corosync/qdevice/net/ca.pem";
@@ -162,7 +161,7 @@ table! {
     local_secrets = "/var/lib/pacemaker/lrm/secrets";
     /// The directory of the state that survives a reboot.
     state = "/var/lib/rhapsody";
-    /// The core's cache of resource agents' metadata. It may be deleted. It may be deleted.
+    /// The core's cache of resource agents' metadata. It may be deleted.
     descriptions = "/var/lib/rhapsody/agents.json";
     /// The nodes that have not confirmed the revocation of an API token.
     unconfirmed_revocations = "/var/lib/rhapsody/api-token-revocations.json", hidden;

@@ -12,6 +12,8 @@ pub mod admission;
 mod consent;
 pub mod copy;
 mod drain;
+#[doc(hidden)]
+pub mod failures;
 pub mod files;
 mod follow;
 #[doc(hidden)]
@@ -23,6 +25,8 @@ mod reason;
 mod reboot;
 pub mod records;
 mod rehearsal;
+#[doc(hidden)]
+pub mod retry;
 mod returning;
 mod roles;
 pub mod runner;

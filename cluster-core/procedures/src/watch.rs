@@ -1,7 +1,7 @@
 //! Continues the planned work that the CIB describes, even if the command that began it has ended.
 //!
 //! Every pcsd does this. Each step is one change of the configuration from a known version, so only one pcsd succeeds
-//! with it. Without such work the cost is one query of that version each second.
+//! with it.
 
 use crate::follow::Pace;
 use crate::records::restored::Seen;
@@ -40,12 +40,13 @@ pub struct Watch {
     /// The background jobs, by their name in the log. Each holds its token while it runs.
     jobs: BTreeMap<String, Weak<()>>,
     refreshed_at: Option<Instant>,
+    error: Option<String>,
 }
 
 impl Watch {
     /// A tick while the cluster does not run on this node.
     pub fn while_stopped(&mut self, ctx: &Ctx) {
-        (self.seen, self.version) = (None, None);
+        (self.seen, self.version, self.error) = (None, None, None);
         self.refresh_entry(ctx);
     }
 
@@ -57,9 +58,25 @@ impl Watch {
         }
         let ctx = ctx.background();
         match self.check(&*ctx).await {
-            Ok(()) => self.version = version,
-            Err(_) => tracing::debug!("cannot carry on planned work: {}", ctx.error_summary()),
+            Ok(()) => (self.version, self.error) = (version, None),
+            Err(_) => (self.version, self.error) = (None, Some(ctx.error_summary())),
         }
+    }
+
+    /// The longest time until the next tick, unless the configuration changes, or the cluster starts or stops.
+    #[doc(hidden)]
+    pub fn time_to_next_tick(&self, ctx: &Ctx) -> Duration {
+        // An end time is by a clock that may be set, so it is compared at each tick.
+        if self.due.is_some() || self.error.is_some() {
+            return TICK;
+        }
+        self.refreshed_at.map_or(TICK, |at| REFRESH_INTERVAL.saturating_sub(ctx.since(at)))
+    }
+
+    /// Why the last check has failed.
+    #[doc(hidden)]
+    pub fn error(&self) -> Option<&str> {
+        self.error.as_deref()
     }
 
     fn refresh_entry(&mut self, ctx: &Ctx) {

@@ -99,6 +99,9 @@ struct OnDisk {
     records: Vec<Value>,
 }
 
+/// It is much longer than the timeouts of the exchange itself.
+const FIRST_EXCHANGE_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(20);
+
 pub struct ApiTokens {
     path: PathBuf,
     cached: Mutex<Option<Cache>>,
@@ -123,7 +126,13 @@ impl ApiTokens {
     /// The user that a valid secret stands for. Waits for the first exchange, which may bring a revocation.
     pub async fn user(&self, secret: &str) -> Option<User> {
         if !*self.synchronized.borrow() {
-            self.synchronized.subscribe().wait_for(|done| *done).await.ok()?;
+            // An exchange that hangs counts as one that has failed.
+            let _ = tokio::time::timeout(
+                FIRST_EXCHANGE_TIMEOUT,
+                self.synchronized.subscribe().wait_for(|done| *done),
+            )
+            .await;
+            self.synchronized.send_replace(true);
         }
         let contents = self.load().ok()?;
         let ApiToken { token, resources, .. } =

@@ -4,13 +4,13 @@ use super::api_tokens::{self, is_revoked};
 use super::{User, cluster_key};
 use crate::app::App;
 use crate::cluster_files;
+use crate::commands::calls::TOKEN_SYNC;
 use crate::known_hosts::Destination;
 use crate::peers::{self, PeerError, Responses};
 use crate::replication::{self, Kind, Occasion, Records};
 use anyhow::Context;
 use rhapsody_host::state::StateFile;
 use rhapsody_host::{files, format};
-use rhapsody_rest::Call;
 use rhapsody_rest::tokens::TokenRecord;
 use rhapsody_status::Warning;
 use serde::{Deserialize, Serialize};
@@ -19,8 +19,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
-
-pub const TOKEN_SYNC: Call<WholeRecords, WholeRecords> = Call::new(rhapsody_rest::TOKEN_SYNC.name);
 
 /// The tokens of one node, with the fields that the declared type lacks.
 #[derive(Serialize, Deserialize)]

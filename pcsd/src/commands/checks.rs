@@ -5,6 +5,7 @@ use super::resource::{active_nodes, check_change};
 use super::{Ctx, Done, Stop, on_nodes};
 use crate::app::{App, agent_surroundings};
 use crate::cluster_files;
+use crate::commands::calls::{CHECK_PART, Json};
 use crate::peers::PeerError;
 use rhapsody_agents_catalog::AgentName;
 use rhapsody_agents_run::by_hand::Call;
@@ -15,10 +16,7 @@ use rhapsody_engine::{AttributeUpdate, node_state};
 use rhapsody_ops::nvset;
 use rhapsody_ops::resource::check::{self, FAIL_OPEN, NODE_CHECK, SERVICE_CHECK};
 use rhapsody_ops::resource::tree;
-use rhapsody_rest::CHECK_PART;
-use rhapsody_rest::readiness::Document;
 use serde::{Deserialize, Serialize};
-use serde_json::json;
 use std::time::Duration;
 
 /// The timeout of the agent, which uses at most half of it for one attempt.
@@ -27,8 +25,8 @@ const AGENT_TIMEOUT: Duration = Duration::from_secs(30);
 const NODE_TIMEOUT: Duration = Duration::from_secs(40);
 
 /// The request to try one check, which every online node receives.
-#[derive(Serialize, Deserialize)]
-struct Trial {
+#[derive(Clone, Serialize, Deserialize)]
+pub struct Trial {
     id: String,
     agent: String,
     parameters: Vec<(String, String)>,
@@ -38,7 +36,7 @@ struct Trial {
 
 /// A node's response to a [`Trial`].
 #[derive(Serialize, Deserialize)]
-enum Outcome {
+pub enum Outcome {
     NoAgent,
     /// The node has the agent, but is not in `runs_on`.
     NotRun,
@@ -117,7 +115,7 @@ async fn run_trial(ctx: &Ctx, old: &Cib, new: &Cib, trial: &Trial, nodes: &[Stri
     let mut problems = Vec::new();
     let mut failures = Vec::new();
     let mut passes_anywhere = false;
-    for (node, response) in on_nodes::run(ctx, nodes, CHECK_PART, json!(trial), NODE_TIMEOUT).await {
+    for (node, response) in on_nodes::run(ctx, nodes, CHECK_PART, trial.clone(), NODE_TIMEOUT).await {
         match response {
             Ok(Outcome::Passes) => {
                 passes_anywhere = true;
@@ -166,7 +164,7 @@ fn bans_running_resource(old: &Cib, new: &Cib, check_id: &str) -> bool {
 }
 
 /// Handles another node's request for a [`Trial`].
-pub async fn try_locally(ctx: &Ctx, request: Document) -> Done<Document> {
+pub async fn try_locally(ctx: &Ctx, request: Json<Trial>) -> Done<Json<Outcome>> {
     let app = ctx.app.clone();
     on_nodes::serve(ctx, request, move |trial: Trial| run_agent(&app, &trial)).await
 }

@@ -3,11 +3,11 @@
 
 use super::preview::Scenario;
 use super::{
-    Ctx, Done, alerts, api_tokens, booth, certificate, checks, cib, cluster, cluster_lock, conf, config,
-    core, dr, engine, fence_history, fence_test, hosts, join, lifecycle, live, log, permissions, preview,
-    qdevice, quorum_device, readiness, remote_node, repetition, report, resource, rolling, runner, sbd, scsi,
-    secrets, services, setup, start_progress, stored_cib, sync_options, tickets, tokens, transitions, units,
-    wait,
+    Ctx, Done, alerts, api_tokens, booth, calls, certificate, checks, cib, cluster, cluster_lock, conf,
+    config, core, dr, engine, fence_history, fence_test, hosts, join, lifecycle, live, log, permissions,
+    preview, qdevice, quorum_device, readiness, remote_node, repetition, report, resource, rolling, runner,
+    sbd, scsi, secrets, services, setup, start_progress, stored_cib, sync_options, tickets, tokens,
+    transitions, units, wait,
 };
 use crate::status::Rendered;
 use rhapsody_api::messages;
@@ -25,13 +25,6 @@ type Running<'a, T> = Pin<Box<dyn Future<Output = Done<T>> + Send + 'a>>;
 type Handler = for<'a> fn(&'a Ctx, Value) -> Running<'a, Value>;
 /// Computes a command's dry run from the live CIB and its parameters.
 type Previewer = for<'a> fn(&'a Ctx, &'a Cib, Value) -> Running<'a, Scenario>;
-
-/// The types that handlers take and return. They are the declared ones, unless a handler keeps fields that those lack.
-mod calls {
-    pub use crate::auth::token_sync::TOKEN_SYNC;
-    pub use rhapsody_rest::readiness::CHECK_WITH_FACTS as CLUSTER_CHECK;
-    pub use rhapsody_rest::*;
-}
 
 /// One of pcsd's own commands.
 struct Row {

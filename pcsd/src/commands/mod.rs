@@ -7,6 +7,7 @@ pub mod alerts;
 pub mod api_tokens;
 pub mod audit;
 mod booth;
+pub mod calls;
 mod certificate;
 mod checks;
 pub mod cib;

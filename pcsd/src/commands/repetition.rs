@@ -6,6 +6,7 @@
 use super::resource::{cleanup, moving};
 use super::rolling::drains;
 use super::{Ctx, Done, Sink, cib, hosts, on_nodes};
+use crate::commands::calls::{CLUSTER_STATE_PART, Json};
 use crate::known_hosts::Host;
 use crate::{cluster_files, peers};
 use rhapsody_engine::Leftovers;
@@ -13,7 +14,6 @@ use rhapsody_ops::{conf, table as ops};
 use rhapsody_procedures::runner::Cluster as _;
 use rhapsody_rest::cluster::Where;
 use rhapsody_rest::hosts::Auth;
-use rhapsody_rest::readiness::Document;
 use rhapsody_rest::resource::Move;
 use rhapsody_rest::rolling::{NodeDrain, NodeReturn};
 use rhapsody_rest::{self as rest, Declaration, Effect};
@@ -138,13 +138,13 @@ async fn is_in_service(ctx: &Ctx, params: NodeReturn) -> Done<bool> {
 
 /// The state of the cluster's daemons on one node. While they start or stop, they are neither started nor stopped.
 #[derive(Serialize, Deserialize)]
-struct Daemons {
+pub struct Daemons {
     is_started: bool,
     is_stopped: bool,
     is_enabled: bool,
 }
 
-pub async fn report_state(ctx: &Ctx, request: Document) -> Done<Document> {
+pub async fn report_state(ctx: &Ctx, request: Json<()>) -> Done<Json<Daemons>> {
     let app = ctx.app.clone();
     on_nodes::serve(ctx, request, move |(): ()| {
         let engine = app.engine();
@@ -163,8 +163,7 @@ async fn are_all(ctx: &Ctx, params: Where, is_in_state: fn(&Daemons) -> bool) ->
     if nodes.is_empty() {
         nodes.push(cluster_files::own_name(&ctx.app));
     }
-    let states =
-        on_nodes::run(ctx, &nodes, rest::CLUSTER_STATE_PART, Value::Null, peers::STATUS_TIMEOUT).await;
+    let states = on_nodes::run(ctx, &nodes, CLUSTER_STATE_PART, (), peers::STATUS_TIMEOUT).await;
     Ok(states.iter().all(|(_, state)| state.as_ref().is_ok_and(is_in_state)))
 }
 

@@ -108,7 +108,9 @@ impl Daemon {
             bail!(refusal.message);
         }
         if self == Daemon::Witness && !witness::has_unit(&app.paths) {
-            return witness::control(&app.paths, action).await;
+            let result = witness::control(&app.paths, action).await;
+            app.duties.wake(crate::duties::Id::StartWitness);
+            return result;
         }
         // The built-in client runs whenever the core does.
         if self == Daemon::Qdevice && turns_on && qdevice::is_built_in(app) {

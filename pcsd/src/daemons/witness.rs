@@ -1,12 +1,15 @@
 //! Controls the process of Rhapsody's witness. Where systemd does not run it, pcsd starts it and restarts it after a
 //! crash.
 
+use crate::app::App;
+use crate::duties::{Next, Work};
 use anyhow::{Context, Result, bail, ensure};
 use rhapsody_engine::{programs, systemd, tool};
 use rhapsody_host::{Paths, Process, files};
 use rhapsody_rest::daemons::ServiceAction;
 use std::path::Path;
 use std::process::Stdio;
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::process::Command;
 use tokio::sync::Mutex;
@@ -108,16 +111,28 @@ async fn stop(paths: &Paths) -> Result<()> {
 }
 
 /// Starts the witness at boot and after a crash, for as long as there is no systemd unit for it.
-pub async fn supervise(paths: Paths) {
-    let mut is_due_at_boot = paths.witness_enabled().exists() && !paths.witness_pid().exists();
-    while !has_unit(&paths) {
-        let guard = CONTROL_LOCK.lock().await;
-        let should_run = std::mem::take(&mut is_due_at_boot) || last_process(&paths).is_some();
-        let result = if should_run { start(&paths).await } else { Ok(()) };
-        drop(guard);
-        if let Err(error) = &result {
-            tracing::warn!("cannot start the witness: {error:#}");
+#[derive(Default)]
+pub struct Supervise {
+    has_looked: bool,
+}
+
+impl Work for Supervise {
+    async fn step(&mut self, app: &Arc<App>) -> Next {
+        let paths = &app.paths;
+        if has_unit(paths) {
+            return Next::NEVER;
         }
-        tokio::time::sleep(if result.is_ok() { SUPERVISION_INTERVAL } else { RETRY_INTERVAL }).await;
+        let _guard = CONTROL_LOCK.lock().await;
+        let is_first = !std::mem::replace(&mut self.has_looked, true);
+        let is_due_at_boot = is_first && paths.witness_enabled().exists() && !paths.witness_pid().exists();
+        if !is_due_at_boot && last_process(paths).is_none() {
+            return Next::WHEN_WOKEN;
+        }
+        match start(paths).await {
+            Ok(()) => Next::after(SUPERVISION_INTERVAL),
+            Err(error) => {
+                Next::after(RETRY_INTERVAL).with_error(format!("cannot start the witness: {error:#}"))
+            }
+        }
     }
 }

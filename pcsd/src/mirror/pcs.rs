@@ -25,7 +25,7 @@ pub const DIRECTORY: &str = "/var/lib/pcsd";
 const REPLACED: &str = ".replaced";
 /// Deleted files are restored once their directory has been unchanged for this long. A purge of pcs removes the
 /// directory with `rm -r`, which fails if a file reappears meanwhile.
-const RESTORE_DELAY: Duration = Duration::from_secs(1);
+pub(super) const RESTORE_DELAY: Duration = Duration::from_secs(1);
 /// A file of ours is restored only if it is still damaged after this time, because a program may be writing it.
 const WRITE_TIME: Duration = Duration::from_millis(300);
 
@@ -61,6 +61,10 @@ const GROUPS: [Group; 3] = [
         restores: false,
     },
 ];
+
+pub(super) fn names() -> impl Iterator<Item = &'static str> {
+    GROUPS.iter().flat_map(|group| group.names).copied()
+}
 
 /// Adopts the file whatever its version, but never lowers the version.
 fn import_hosts(app: &App, bytes: &[u8]) -> anyhow::Result<()> {

@@ -1,6 +1,5 @@
 //! Reads and writes the permission list, in the format of pcs's `pcs_settings.conf`.
 
-use super::FILE_NAME;
 use super::history::{self, granted_by_both};
 use crate::auth;
 use crate::replication::documents::Comparison;

@@ -5,7 +5,7 @@ use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
 /// One version of a secret, a token, a known host or a change of the permissions.
-#[derive(Clone, PartialEq)]
+#[derive(Clone, PartialEq, Hash)]
 #[cfg_attr(test, derive(Debug))]
 pub struct Record {
     pub version: u64,

@@ -4,12 +4,15 @@
 //! those, so they need no leader and no running cluster. A damaged record is not offered, and comes back with the next
 //! exchange.
 
+mod background;
+pub mod digests;
 pub mod documents;
 pub mod merge;
 mod progress;
 #[cfg(test)]
 mod tests;
 
+pub use background::{Synchronize, unsettle, wake};
 pub use merge::{Record, Records, Replica};
 pub use progress::Progress;
 
@@ -19,12 +22,10 @@ use crate::peers::{self, Responses};
 use crate::{cluster_files, permissions, secrets};
 use merge::Tie;
 use std::sync::Arc;
-use std::time::{Duration, Instant, UNIX_EPOCH};
+use std::time::{Duration, UNIX_EPOCH};
 
 /// The time between two exchanges while there is a reason for them.
 pub const INTERVAL: Duration = Duration::from_secs(10);
-/// The time between two exchanges otherwise.
-const QUIET_INTERVAL: Duration = Duration::from_secs(60);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Kind {
@@ -93,10 +94,11 @@ pub fn receive(app: &App, kind: Kind, records: &Records) -> anyhow::Result<()> {
     match kind.store(app, records) {
         Ok(false) => {}
         // The next exchange shows which nodes lack the change, so that the status names them here too.
-        Ok(true) if kind == Kind::Tokens => app.replication.wake(kind),
-        Ok(true) => app.replication.unsettle(kind),
+        Ok(true) if kind == Kind::Tokens => wake(app, kind),
+        Ok(true) => unsettle(app, kind),
         Err(error) => {
             app.replication.set_store_error(kind, Some(format!("{error:#}")));
+            unsettle(app, kind);
             return Err(error);
         }
     }
@@ -123,6 +125,9 @@ pub async fn exchange(
         }
     };
     app.replication.record(kind, &offer, &responses);
+    if !app.replication.is_settled(kind) {
+        unsettle(app, kind);
+    }
     let received: Vec<&Records> =
         responses.iter().filter_map(|(_, response)| response.as_ref().ok()).collect();
     // Without any response, there is nothing to replace a damaged file with. This host may also have left the cluster.
@@ -132,51 +137,6 @@ pub async fn exchange(
         receive(app, kind, &merged)?;
     }
     Ok(responses)
-}
-
-/// Exchanges one kind of records in the background, to update nodes that were off, cut off or added later.
-pub async fn keep_synchronized(app: Arc<App>, kind: Kind) {
-    let (mut last, mut logged) = (None::<Instant>, None);
-    loop {
-        // After a start or a join, requests with an API token wait for the first exchange, which may bring revocations.
-        // They are released even if it fails, so that tokens stay usable while the other nodes are down.
-        let is_awaited = kind == Kind::Tokens && !*app.api_tokens.synchronized.borrow();
-        if is_awaited || last.is_none_or(|last| is_due(&app, kind, last)) {
-            last = Some(Instant::now());
-            let error = exchange_periodically(&app, kind).await.err().map(|error| format!("{error:#}"));
-            if let Some(error) = error.as_ref().filter(|_| error != logged) {
-                tracing::error!("cannot synchronize the {}: {error}", kind.name());
-            }
-            logged = error;
-        }
-        if is_awaited {
-            app.api_tokens.synchronized.send_replace(true);
-        }
-        if tokio::time::timeout(INTERVAL, app.replication.woken(kind)).await.is_ok() {
-            last = None;
-        }
-    }
-}
-
-/// A cluster without secrets or tokens has no traffic for them.
-fn is_due(app: &App, kind: Kind, last: Instant) -> bool {
-    let is_regular = match kind {
-        Kind::Secrets => app.secrets.are_used(),
-        Kind::Tokens => kind.offer(app).is_ok_and(|records| !records.is_empty()),
-        Kind::Permissions | Kind::Hosts => {
-            !app.replication.is_settled(kind) || last.elapsed() + INTERVAL > QUIET_INTERVAL
-        }
-    };
-    is_regular || app.replication.has_store_error(kind) || app.state_files.has_damage()
-}
-
-async fn exchange_periodically(app: &Arc<App>, kind: Kind) -> anyhow::Result<()> {
-    match kind {
-        Kind::Secrets => secrets::exchange(app, secrets::EXCHANGE_TIMEOUT).await.map(drop),
-        Kind::Tokens => token_sync::exchange(app, peers::STATUS_TIMEOUT).await.map(drop),
-        _ if !crate::commands::sync_options::is_on(&app.paths) => Ok(()),
-        _ => exchange(app, kind, &Records::new(), Occasion::Periodic, peers::STATUS_TIMEOUT).await.map(drop),
-    }
 }
 
 /// The nodes that have not stored this node's records, with the reason.

@@ -5,12 +5,10 @@ use super::{Kind, Records};
 use crate::peers::Responses;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
-use tokio::sync::Notify;
 
 #[derive(Default)]
 pub struct Progress {
     kinds: [Mutex<OfKind>; Kind::ALL.len()],
-    wakeups: [Notify; Kind::ALL.len()],
 }
 
 #[derive(Default)]
@@ -20,6 +18,8 @@ struct OfKind {
     store_error: Option<String>,
     /// The last exchange has reached all nodes, and nothing has arrived since.
     is_settled: bool,
+    /// An exchange is due before its regular time.
+    is_requested: bool,
 }
 
 struct Peer {
@@ -34,17 +34,9 @@ impl Progress {
         self.kinds[kind as usize].lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Starts an exchange before its regular time.
-    pub fn wake(&self, kind: Kind) {
-        self.wakeups[kind as usize].notify_one();
-    }
-
-    pub fn wake_all(&self) {
-        Kind::ALL.into_iter().for_each(|kind| self.wake(kind));
-    }
-
-    pub(super) async fn woken(&self, kind: Kind) {
-        self.wakeups[kind as usize].notified().await;
+    /// Returns the previous value.
+    pub(super) fn set_requested(&self, kind: Kind, is_requested: bool) -> bool {
+        std::mem::replace(&mut self.of(kind).is_requested, is_requested)
     }
 
     pub(super) fn is_settled(&self, kind: Kind) -> bool {
@@ -55,8 +47,7 @@ impl Progress {
         self.of(kind).store_error.is_some()
     }
 
-    /// Starts an exchange within the short interval.
-    pub fn unsettle(&self, kind: Kind) {
+    pub(super) fn unsettle(&self, kind: Kind) {
         self.of(kind).is_settled = false;
     }
 

@@ -3,17 +3,18 @@
 //! Every node checks its own files, and swaps the result with the others. The result travels in both the request and the
 //! response, because a node with damaged credentials can often use only one direction.
 
+mod duty;
 pub mod scan;
+
+pub use duty::CheckFiles;
 
 use crate::app::App;
 use crate::auth::User;
+use crate::commands::calls::{CLUSTER_CHECK_FILES, Json};
 use crate::commands::{Ctx, Done};
 use crate::replication::{self, Kind};
 use crate::{cluster_files, peers};
-use rhapsody_api::messages;
 use rhapsody_readiness::{Finding, warning};
-use rhapsody_rest::CLUSTER_CHECK_FILES;
-use rhapsody_rest::readiness::Document;
 use rhapsody_status::Warning;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -29,20 +30,23 @@ const REPORT_AGE_MAX: Duration = Duration::from_secs(35);
 const KEY_CHANGE_TIME: Duration = Duration::from_secs(15);
 
 /// The state of one node's files.
-#[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Default, PartialEq, Hash, Serialize, Deserialize)]
 #[serde(default)]
-struct Report {
+pub struct Report {
     node: String,
     damaged: Vec<scan::Problem>,
     /// Why the node could not store a change, by the kind of records.
     store_errors: BTreeMap<String, String>,
     /// The fingerprint of each key, by its path. A key has no structure that would show damage.
     keys: BTreeMap<String, String>,
+    /// The duties that keep failing, with their reasons.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    failing_duties: BTreeMap<String, String>,
 }
 
 /// The request of one node to another.
 #[derive(Serialize, Deserialize)]
-struct Swap {
+pub struct Swap {
     report: Report,
     /// The recipient checks its files first. Otherwise it responds with its last report.
     wants_new_report: bool,
@@ -91,36 +95,29 @@ impl StateFiles {
     }
 }
 
-pub async fn watch(app: Arc<App>) {
-    loop {
-        refresh(&app, false).await;
-        tokio::time::sleep(replication::INTERVAL).await;
-    }
-}
-
 /// Checks this node's files, and swaps reports with the other nodes. A node of 0.3.0 has none.
 pub async fn refresh(app: &Arc<App>, wants_new_report: bool) {
-    let swap = Swap { report: check_own_files(app).await, wants_new_report };
-    let (nodes, request) = (cluster_files::other_names(app), Document::new(serde_json::json!(swap)));
-    let responses = peers::call_all(
+    exchange(app, Swap { report: check_own_files(app).await, wants_new_report }).await;
+}
+
+/// Returns whether all nodes have responded.
+async fn exchange(app: &Arc<App>, swap: Swap) -> bool {
+    let (nodes, user) = (cluster_files::other_names(app), User::superuser());
+    let responses =
+        peers::call_all(app, &nodes, CLUSTER_CHECK_FILES, &swap.into(), &user, peers::STATUS_TIMEOUT).await;
+    let is_complete = responses.iter().all(|(_, response)| response.is_ok());
+    update(
         app,
-        &nodes,
-        CLUSTER_CHECK_FILES,
-        &request,
-        &User::superuser(),
-        peers::STATUS_TIMEOUT,
-    )
-    .await;
-    let report = |(node, response): (String, Result<Document, _>)| {
-        Some(Report { node, ..serde_json::from_value(response.ok()?.json).ok()? })
-    };
-    update(app, responses.into_iter().filter_map(report).collect());
+        responses
+            .into_iter()
+            .filter_map(|(node, response)| Some(Report { node, ..response.ok()?.json }))
+            .collect(),
+    );
+    is_complete
 }
 
 /// Handles another node's report, and returns this node's.
-pub async fn swap(ctx: &Ctx, request: Document) -> Done<Document> {
-    let swap: Swap = serde_json::from_value(request.json)
-        .map_err(|error| ctx.stop(messages::command_invalid_payload(error.to_string())))?;
+pub async fn swap(ctx: &Ctx, Json { json: swap }: Json<Swap>) -> Done<Json<Report>> {
     update(&ctx.app, vec![swap.report]);
     let here = cluster_files::own_name(&ctx.app);
     let last = ctx.app.state_files.known().reports.get(&here).map(|(report, _)| report.clone());
@@ -128,25 +125,28 @@ pub async fn swap(ctx: &Ctx, request: Document) -> Done<Document> {
         Some(report) => report,
         None => check_own_files(&ctx.app).await,
     };
-    Ok(Document::new(serde_json::json!(own)))
+    Ok(Report { failing_duties: ctx.app.duties.failing(), ..own }.into())
 }
 
-/// Checks this node's files, and records the result.
 async fn check_own_files(app: &Arc<App>) -> Report {
-    let task_app = app.clone();
-    let check = move || {
-        let app = &*task_app;
-        // The result is recorded under this lock, so that an older one never replaces it.
-        let mut scanner = app.state_files.scanner.lock().unwrap_or_else(PoisonError::into_inner);
-        let mut report = Report { node: cluster_files::own_name(app), ..Report::default() };
-        if app.paths.corosync_conf().exists() {
-            (report.damaged, report.keys) = scanner.scan(app);
-            report.store_errors = app.replication.store_errors();
-        }
-        update(app, vec![report.clone()]);
-        report
+    let app = app.clone();
+    tokio::task::spawn_blocking(move || scan_and_record(&app)).await.unwrap_or_default()
+}
+
+fn scan_and_record(app: &App) -> Report {
+    // The result is recorded under this lock, so that an older one never replaces it.
+    let mut scanner = app.state_files.scanner.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut report = Report {
+        node: cluster_files::own_name(app),
+        failing_duties: app.duties.failing(),
+        ..Report::default()
     };
-    tokio::task::spawn_blocking(check).await.unwrap_or_default()
+    if app.paths.corosync_conf().exists() {
+        (report.damaged, report.keys) = scanner.scan(app);
+        report.store_errors = app.replication.store_errors();
+    }
+    update(app, vec![report.clone()]);
+    report
 }
 
 /// Records new reports. Those of hosts that are no members are dropped.
@@ -156,7 +156,7 @@ fn update(app: &App, reports: Vec<Report>) {
     for report in reports {
         let old = known.reports.get(&report.node).map(|(old, _)| old.damaged.as_slice()).unwrap_or_default();
         for problem in report.damaged.iter().filter(|problem| !old.contains(problem)) {
-            app.replication.wake_all();
+            Kind::ALL.into_iter().for_each(|kind| replication::wake(app, kind));
             if report.node == here {
                 tracing::error!("{} is damaged: {}", problem.path, problem.reason);
             }
@@ -164,7 +164,8 @@ fn update(app: &App, reports: Vec<Report>) {
         known.reports.insert(report.node.clone(), (report, Instant::now()));
     }
     known.reports.retain(|node, (_, time)| {
-        *node == here || (members.contains(node) && time.elapsed() < REPORT_AGE_MAX)
+        *node == here
+            || (members.contains(node) && (time.elapsed() < REPORT_AGE_MAX || app.digests.is_following(node)))
     });
     let since = |path: &String| {
         (path.clone(), known.keys_differ_since.get(path).copied().unwrap_or_else(Instant::now))
@@ -221,11 +222,27 @@ fn findings_of(app: &App, known: &Known) -> Vec<Finding> {
     findings
 }
 
-/// The same as warnings of the status.
+/// The same as warnings of the status, and one for each duty that keeps failing on any node.
 pub fn warnings(app: &App) -> Vec<Warning> {
     let warning = |finding: Finding| {
         let code = if finding.id.starts_with(NOT_STORED) { "CHANGE_NOT_STORED" } else { "FILE_DAMAGED" };
         Warning { code, text: finding.text }
     };
-    findings(app).into_iter().map(warning).collect()
+    let mut failing: BTreeMap<_, _> = app
+        .state_files
+        .known()
+        .reports
+        .iter()
+        .map(|(node, (report, _))| (node.clone(), report.failing_duties.clone()))
+        .collect();
+    // The duty that renews this node's report may be among them.
+    failing.insert(cluster_files::own_name(app), app.duties.failing());
+    let mut warnings: Vec<Warning> = findings(app).into_iter().map(warning).collect();
+    for (node, duties) in failing {
+        for (name, reason) in duties {
+            let text = format!("The duty {name} of rhapsody-pcsd keeps failing on {node}: {reason}");
+            warnings.push(Warning { code: "DUTY_FAILING", text });
+        }
+    }
+    warnings
 }

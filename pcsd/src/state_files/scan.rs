@@ -21,7 +21,7 @@ const REASON_CHARS_MAX: usize = 200;
 const FROM_OTHER_NODE: &str = "copy the file from another node";
 
 /// A damaged file, as other nodes learn of it.
-#[derive(Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Hash, Serialize, Deserialize)]
 pub(super) struct Problem {
     pub path: String,
     pub reason: String,
@@ -114,6 +114,31 @@ impl Scanner {
         self.checkpoint.take_if(|(old, _)| *old != stamp);
         self.checkpoint.get_or_insert_with(|| (stamp, checkpoint_damage(app))).1.clone()
     }
+}
+
+/// The files on which a scan and the replicated records depend, and the directories in which more may appear.
+pub(super) fn inputs(app: &App) -> Vec<PathBuf> {
+    let paths = &app.paths;
+    let entries = |directory: &PathBuf| {
+        Vec::from_iter(names_in(directory).into_iter().map(|name| directory.join(name)))
+    };
+    let mut directories = vec![paths.state(), paths.pcsd(""), paths.local_secrets()];
+    directories.extend(entries(&paths.local_secrets()));
+    let mut files: Vec<PathBuf> =
+        directories.iter().flat_map(entries).filter(|path| !path.is_dir()).collect();
+    files.extend(directories);
+    files.extend([
+        paths.corosync_conf(),
+        paths.corosync_conf_in_force(),
+        paths.node_name(),
+        paths.core_lock(),
+    ]);
+    files.extend([Target::CorosyncAuthkey.path(app), paths.pacemaker_authkey()]);
+    files.extend([paths.site_authorities(), paths.qdevice_ca(), paths.qdevice_identity()]);
+    files.extend([paths.pcsd_toml(), paths.watchdog_enabled(), paths.cib(), paths.imported_fencings()]);
+    files.extend(paths.sbd().into_iter().chain(paths.pcsd_defaults()));
+    files.extend(newest_checkpoint_file(app).map(|(_, path)| path));
+    files
 }
 
 fn add_shared_files(app: &App, problems: &mut Problems) {

@@ -78,7 +78,8 @@ impl Inputs {
         let cib = if is_for_all { whole } else { visible_part(app, user, whole)? };
 
         let mut status = self.take_status(app, &cib, second);
-        if acl_filter::count_elements(&cib) < element_count {
+        let is_partial = acl_filter::count_elements(&cib) < element_count;
+        if is_partial {
             status.seen_in_part();
         } else {
             status.warnings.extend(super::absent_nodes::warnings(app, &cib));
@@ -90,7 +91,11 @@ impl Inputs {
         if self.options.as_pcs {
             status.hide_names_in_warnings();
         }
-        let shown = Shown { text: self.format_text(&cib, &status), status };
+        let mut shown = Shown { text: self.format_text(&cib, &status), status };
+        // An error may name a resource.
+        if self.options.full && !self.options.as_pcs && !is_partial {
+            app.duties.add_to_status(&mut shown.text);
+        }
         let json = serde_json::to_string(&shown)
             .map_err(|error| EngineError::Failed(format!("the status cannot be written: {error}")))?;
         let Inputs { options, starts_at_boot, snapshot, .. } = self;

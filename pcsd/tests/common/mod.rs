@@ -64,14 +64,18 @@ impl Pcsd {
 
     pub fn run(directory: TempDir, port: u16) -> Pcsd {
         let root = directory.path().to_owned();
-        let (child, log) = Self::spawn(&root);
+        let (child, log) = Self::spawn(&root, "");
         Pcsd { root, port, child, log, directory }
     }
 
     /// Starts the process, and returns it and its log when it listens.
-    fn spawn(root: &Path) -> (Child, Arc<Mutex<String>>) {
-        let mut child =
-            Command::new(PROGRAM).env("RHAPSODY_ROOT", root).stderr(Stdio::piped()).spawn().unwrap();
+    fn spawn(root: &Path, fault: &str) -> (Child, Arc<Mutex<String>>) {
+        let mut child = Command::new(PROGRAM)
+            .env("RHAPSODY_ROOT", root)
+            .env("RHAPSODY_DUTY_FAULT", fault)
+            .stderr(Stdio::piped())
+            .spawn()
+            .unwrap();
         let mut lines = BufReader::new(child.stderr.take().unwrap());
         let log = Arc::new(Mutex::new(String::new()));
         let mut line = String::new();
@@ -92,7 +96,13 @@ impl Pcsd {
 
     /// Restarts the daemon with its files after [`Pcsd::terminate`].
     pub fn start_again(&mut self) {
-        (self.child, self.log) = Self::spawn(&self.root);
+        (self.child, self.log) = Self::spawn(&self.root, "");
+    }
+
+    /// Restarts the daemon with a fault such as `observe:panic`.
+    pub fn restart_with_fault(&mut self, fault: &str) {
+        self.kill();
+        (self.child, self.log) = Self::spawn(&self.root, fault);
     }
 
     pub fn pid(&self) -> u32 {

@@ -32,6 +32,11 @@ pub trait Cluster {
     fn stop_retrying(&self) -> Pending<'_, ()>;
     /// Sets or removes a transient node attribute.
     fn set_attribute<'a>(&'a self, node: &'a str, name: &'a str, value: Option<String>) -> Pending<'a, Done>;
+    /// Does what `resource cleanup` would for these failures.
+    #[doc(hidden)]
+    fn clear_failures(&self, _: Vec<crate::retry::Clearing>) -> Pending<'_, Done> {
+        Box::pin(async { Err(crate::Stop) })
+    }
     /// It is `None` if it cannot be read.
     fn fence_history(&self) -> Pending<'_, Option<Vec<FenceEvent>>>;
     /// Takes the cluster lock for a short time. Returns `None` if another command keeps it.

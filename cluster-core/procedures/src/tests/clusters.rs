@@ -83,3 +83,31 @@ pub fn set_property(cib: &mut Cib, name: &str, value: &str) {
     let set = rhapsody_cib::ids::find(cib, "options").unwrap();
     rhapsody_cib::nvpair::set(cib, set, name, value);
 }
+
+/// The settled cluster of the group `shop`, its check and `db`, in which these operations have failed for good.
+pub fn failed_shop(meta: &str, constraints: &str, failures: &[(&str, &str)]) -> Cib {
+    const AGENT: &str = "class='ocf' provider='heartbeat' type='Dummy'";
+    let cib = Cib::parse(&format!(
+        "<cib validate-with='pacemaker-3.9' epoch='1' admin_epoch='0' num_updates='0'><configuration><crm_config>\
+         <cluster_property_set id='o'><nvpair id='f' name='stonith-enabled' value='false'/></cluster_property_set>\
+         </crm_config><nodes><node id='1' uname='n1'/><node id='2' uname='n2'/></nodes><resources>\
+         <primitive id='db' {AGENT}/><group id='shop'><meta_attributes id='m'>{meta}</meta_attributes>\
+         <primitive id='address' {AGENT}/><primitive id='unit' {AGENT}/></group>\
+         <primitive id='check' class='ocf' provider='rhapsody' type='ServiceCheck'>\
+         <instance_attributes id='p'><nvpair id='p1' name='fail_open' value='true'/></instance_attributes>\
+         <meta_attributes id='c'><nvpair id='c1' name='container' value='unit'/></meta_attributes></primitive>\
+         </resources><constraints>{constraints}</constraints></configuration><status/></cib>"
+    ));
+    let site = Site::new(1_800_000_000, None);
+    let mut cib = outlook(&cib.unwrap(), &site).cib;
+    for (operation, node) in failures {
+        let state = cib.node_state(node).unwrap();
+        let attributes = cib
+            .child(state, "transient_attributes")
+            .unwrap_or_else(|| cib.append(state, "transient_attributes"));
+        let block = rhapsody_cib::nvpair::block_mut(&mut cib, attributes, "instance_attributes");
+        rhapsody_cib::nvpair::set(&mut cib, block, &format!("fail-count-{operation}"), "INFINITY");
+    }
+    let settled = rhapsody_status::effects::of(cib.document(), site.now).unwrap().after;
+    Cib::parse(&settled.to_xml()).unwrap()
+}

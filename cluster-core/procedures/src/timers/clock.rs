@@ -44,7 +44,9 @@ impl Clock {
             let members: Vec<String> = view.members().map(str::to_owned).collect();
             let clocks = ctx.clocks(&members).await;
             record.asked_at = Some(ctx.instant());
-            if has_passed(reason.since, until, &clocks, members.len(), ctx.since(record.first_seen)) {
+            if ctx.is_planted("TrustsOwnClock")
+                || has_passed(reason.since, until, &clocks, members.len(), ctx.since(record.first_seen))
+            {
                 record.passed_at = record.asked_at;
             }
         }

@@ -9,10 +9,10 @@ pub mod watch;
 
 use super::{Ctx, Done, cib, cluster, on_nodes};
 use crate::cluster_files;
-use programs::{Delivery, Message};
+use crate::commands::calls::{ALERT_TEST_PART, Json};
+pub use programs::Delivery;
+use programs::Message;
 use rhapsody_api::{Report, messages};
-use rhapsody_rest::ALERT_TEST_PART;
-use rhapsody_rest::readiness::Document;
 use rhapsody_rest::services::AlertTest;
 use serde_json::json;
 use std::time::Duration;
@@ -30,8 +30,7 @@ pub async fn test(ctx: &Ctx, request: AlertTest) -> Done {
     }
     let nodes = ctx.nodes()?;
     let timeout = ctx.timeout_at_least(NODE_TIMEOUT);
-    let responses =
-        on_nodes::run::<Vec<Delivery>>(ctx, &nodes, ALERT_TEST_PART, json!(request.alert_id), timeout).await;
+    let responses = on_nodes::run(ctx, &nodes, ALERT_TEST_PART, request.alert_id, timeout).await;
     for (node, response) in responses {
         match response {
             Ok(deliveries) => {
@@ -54,15 +53,15 @@ fn delivery_report(Delivery { id, failure }: Delivery) -> Report {
 
 /// Sends this node's test messages. The request is the id of an alert, or null for all. Programs and recipients come
 /// from the CIB, never from the request.
-pub async fn test_locally(ctx: &Ctx, request: Document) -> Done<Document> {
+pub async fn test_locally(ctx: &Ctx, request: Json<Option<String>>) -> Done<Json<Vec<Delivery>>> {
     let app = &ctx.app;
     let cib = cib::whole(ctx).await?;
     let cluster = cluster_files::cluster_name(app).unwrap_or_default();
     let node = cluster_files::own_name(app);
     let text = format!("Cluster {cluster}: this is a test from {node}.");
     let message = Message::new("test", text, json!({"cluster": cluster}));
-    let targets = programs::enabled_targets(&cib, request.json.as_str());
+    let targets = programs::enabled_targets(&cib, request.json.as_deref());
     let deliveries = programs::send(app, &cib, targets, &message).await;
     programs::inspect(app, &cib).await;
-    Ok(Document::new(json!(deliveries)))
+    Ok(deliveries.into())
 }

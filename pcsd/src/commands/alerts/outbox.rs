@@ -26,7 +26,7 @@ impl Outbox {
         for target in targets {
             let queue = self.0.entry(target.id.clone()).or_insert_with(|| {
                 let (sender, letters) = mpsc::unbounded_channel();
-                tokio::spawn(deliver_all(app.clone(), letters));
+                app.duties.spawn(crate::duties::Id::SendAlerts, deliver_all(app.clone(), letters));
                 sender
             });
             let _ = queue.send(Letter { target, message: message.clone(), posted: Instant::now() });

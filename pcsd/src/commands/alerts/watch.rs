@@ -1,4 +1,4 @@
-//! The task that inspects the alert programs, and sends the summaries from the DC.
+//! The duty that inspects the alert programs, and sends the summaries from the DC.
 
 use super::outbox::Outbox;
 use super::programs;
@@ -7,6 +7,7 @@ use super::summaries::{ReadinessVerdict, Summaries};
 use crate::app::App;
 use crate::cluster_files;
 use crate::commands::{fence_loops, readiness};
+use crate::duties::{Next, Work, observer};
 use crate::http::v1::events::Hub;
 use rhapsody_agents_run::alerts::Target;
 use rhapsody_cib::Cib;
@@ -18,79 +19,70 @@ use std::time::{Duration, Instant};
 
 const TICK: Duration = Duration::from_secs(2);
 const READINESS_INTERVAL: Duration = Duration::from_secs(8);
-/// After it has read the state of the services, the task leaves it for this many times as long as that took.
+/// After it has read the state of the services, the duty leaves it for this many times as long as that took.
 const REST_FACTOR: u32 = 20;
 /// The time between inspections of an unchanged configuration. It is shorter while a program cannot be executed.
 const INSPECTION_INTERVAL: Duration = Duration::from_secs(60);
 const INSPECTION_INTERVAL_WITH_PROBLEMS: Duration = Duration::from_secs(10);
 
-pub async fn run(app: Arc<App>) {
-    let mut watch = Watch {
-        last_inspection: None,
-        summaries: None,
-        outbox: Outbox::default(),
-        readiness_due: Instant::now(),
-        observed: None,
-        observation_due: Instant::now(),
-    };
-    loop {
-        // Take the time before the sleep. If an alert is configured during the sleep, its summaries then cover a
-        // failover that begins before the tick notices the alert.
-        let tick_start_ms = now_ms();
-        tokio::time::sleep(TICK).await;
-        watch.tick(&app, tick_start_ms).await;
-    }
-}
-
-struct Watch {
+#[derive(Default)]
+pub struct SendAlerts {
     /// `None` at first, and after the engine has failed to respond.
     last_inspection: Option<Inspection>,
     /// Present while a built-in alert program is configured.
     summaries: Option<Summaries>,
     /// When to check the readiness next.
-    readiness_due: Instant,
+    readiness_due: Option<Instant>,
     /// The state of the CIB from which `summaries` has its services.
     observed: Option<VersionKey>,
-    observation_due: Instant,
+    observation_due: Option<Instant>,
     outbox: Outbox,
-}
-
-/// The version of the configuration. Unlike that of the whole CIB, it does not change with the status.
-#[derive(Clone, Copy, PartialEq)]
-struct Epochs {
-    admin_epoch: u64,
-    epoch: u64,
 }
 
 /// The last inspection of the alert programs.
 struct Inspection {
-    /// The `admin_epoch` and `epoch` of the configuration, if the engine reports them.
-    epochs: Option<Epochs>,
+    /// The `admin_epoch` and `epoch` of the configuration.
+    epochs: (u64, u64),
     /// When to repeat the inspection even if the configuration is unchanged.
     repeat_at: Option<Instant>,
 }
 
-impl Watch {
-    async fn tick(&mut self, app: &Arc<App>, tick_start_ms: u64) {
-        let Ok(version) = app.engine().version().await else {
+impl Work for SendAlerts {
+    async fn step(&mut self, app: &Arc<App>) -> Next {
+        let Some(version) = observer::version(app).await else {
             self.last_inspection = None;
             // Keep the summaries while the engine is merely slow to respond, so that no failover is missed.
             self.summaries.take_if(|_| !app.engine().is_running());
-            return;
+            return if self.summaries.is_some() { Next::after(TICK) } else { Next::WHEN_WOKEN };
         };
-        let epochs = version.map(configuration_epochs);
-        let mut loops = None;
+        let error = self.tick(app, version).await.err();
+        let next = match self.last_inspection.as_ref().and_then(|last| last.repeat_at) {
+            // The summaries have several deadlines, which a tick checks without the engine.
+            _ if self.summaries.is_some() || error.is_some() => Next::after(TICK),
+            Some(time) => Next::after(time - Instant::now()),
+            None => Next::WHEN_WOKEN,
+        };
+        next.resting(TICK).with_error(error)
+    }
+}
+
+impl SendAlerts {
+    async fn tick(&mut self, app: &Arc<App>, version: VersionKey) -> Result<(), String> {
+        let (epochs, mut loops) = (observer::epochs(version), None);
         if self.is_inspection_due(epochs) {
-            let Ok(snapshot) = app.engine().snapshot().await else { return };
-            let cib = if mentions_alerts(&snapshot.cib) { parse(snapshot.cib).await } else { None };
-            self.last_inspection = Some(inspect(app, cib.as_ref(), epochs).await);
-            self.start_or_stop_summaries(app, cib.as_ref(), tick_start_ms);
+            // The alert may have been configured during the last rest, and a failover may have begun since.
+            let since_ms = now_ms().saturating_sub(TICK.as_millis() as u64);
+            let text = observer::text(app, version).await?;
+            let view = if mentions_alerts(&text) { Some(observer::parse(app, text).await?) } else { None };
+            let cib = view.as_ref().map(|view| &view.cib);
+            self.last_inspection = Some(inspect(app, cib, epochs).await);
+            self.start_or_stop_summaries(app, cib, since_ms);
             if let Some((summaries, cib)) = self.summaries.as_mut().zip(cib) {
-                summaries.handle_maintenance(records::overdue(&cib), now_ms());
-                loops = Some(fence_loops::notices(app, &cib));
+                summaries.handle_maintenance(records::overdue(cib), now_ms());
+                loops = Some(fence_loops::notices(app, cib));
             }
         } else if self.summaries.is_some() && fence_loops::has_recent_loop(app) {
-            loops = current_cib(app).await.map(|cib| fence_loops::notices(app, &cib));
+            loops = Some(fence_loops::notices(app, &observer::view(app, version).await?.cib));
         }
         // The queue has room for one message, so any other waits for the next tick.
         if !self
@@ -102,32 +94,33 @@ impl Watch {
             self.summarize(app, version).await;
         }
         self.send(app).await;
+        Ok(())
     }
 
     /// Queues a message for a failover that is due. If none is about to be, it does so for an outage or a return, or else
     /// for a change of readiness.
-    async fn summarize(&mut self, app: &Arc<App>, version: Option<VersionKey>) {
+    async fn summarize(&mut self, app: &Arc<App>, version: VersionKey) {
         let Some(summaries) = &mut self.summaries else { return };
         let failovers = Hub::get(app).await.failovers();
         let pending = summaries.pending(&failovers);
         let due = pending.filter(|failover| summaries.is_due(failover, now_ms()));
         let has_news = |summaries: &Summaries| summaries.has_service_news(pending, now_ms());
         let began = Instant::now();
-        let has_changed = version.is_none() || version != self.observed;
-        if due.is_some() || has_news(summaries) || (has_changed && began >= self.observation_due) {
+        let has_changed = Some(version) != self.observed;
+        if due.is_some() || has_news(summaries) || (has_changed && Some(began) >= self.observation_due) {
             let Some(services) = current_services(app).await else { return };
             // The results of fencing are not in the CIB, so they come without a new version.
-            self.observed = version.filter(|_| !services.awaits_fencing);
-            self.observation_due = began + (began.elapsed() * REST_FACTOR).min(READINESS_INTERVAL);
+            self.observed = Some(version).filter(|_| !services.awaits_fencing);
+            self.observation_due = Some(began + (began.elapsed() * REST_FACTOR).min(READINESS_INTERVAL));
             summaries.observe(services, now_ms());
         }
         if let Some(failover) = due {
-            summaries.handle_failover(failover, current_verdict(app).await, now_ms());
+            summaries.handle_failover(failover, current_verdict(app, version).await, now_ms());
         } else if has_news(summaries) {
-            summaries.handle_services(current_verdict(app).await, now_ms());
-        } else if pending.is_none() && Instant::now() >= self.readiness_due {
-            self.readiness_due = Instant::now() + READINESS_INTERVAL;
-            if let Some(verdict) = current_verdict(app).await {
+            summaries.handle_services(current_verdict(app, version).await, now_ms());
+        } else if pending.is_none() && Some(Instant::now()) >= self.readiness_due {
+            self.readiness_due = Some(Instant::now() + READINESS_INTERVAL);
+            if let Some(verdict) = current_verdict(app, version).await {
                 summaries.handle_readiness(verdict, now_ms());
             }
         }
@@ -147,7 +140,7 @@ impl Watch {
         }
     }
 
-    fn is_inspection_due(&self, epochs: Option<Epochs>) -> bool {
+    fn is_inspection_due(&self, epochs: (u64, u64)) -> bool {
         self.last_inspection.as_ref().is_none_or(|last| {
             last.epochs != epochs || last.repeat_at.is_some_and(|time| Instant::now() >= time)
         })
@@ -166,25 +159,20 @@ impl Watch {
     }
 }
 
-fn configuration_epochs((admin_epoch, epoch, ..): VersionKey) -> Epochs {
-    Epochs { admin_epoch, epoch }
-}
-
 /// Whether the CIB has an alert, or a node attribute about one. Other CIBs need not be parsed.
 fn mentions_alerts(xml: &str) -> bool {
     xml.contains("<alert ") || xml.contains("#alert-")
 }
 
-/// Inspects the programs, and decides when to do so again. `cib` is `None` if it has no alerts or cannot be parsed.
-async fn inspect(app: &App, cib: Option<&Cib>, epochs: Option<Epochs>) -> Inspection {
+/// Inspects the programs, and decides when to do so again. `cib` is `None` if it has no alerts.
+async fn inspect(app: &App, cib: Option<&Cib>, epochs: (u64, u64)) -> Inspection {
     let interval = match cib {
         Some(cib) => {
             let has_problems = programs::inspect(app, cib).await;
             Some(if has_problems { INSPECTION_INTERVAL_WITH_PROBLEMS } else { INSPECTION_INTERVAL })
         }
         // Without alerts there is nothing to inspect until the epochs change.
-        None if epochs.is_some() => None,
-        None => Some(INSPECTION_INTERVAL),
+        None => None,
     };
     Inspection { epochs, repeat_at: interval.map(|interval| Instant::now() + interval) }
 }
@@ -209,8 +197,11 @@ async fn current_services(app: &App) -> Option<Services> {
     tokio::task::spawn_blocking(move || Services::read(cib, &fencing, &here, now_ms())).await.ok()
 }
 
-async fn current_verdict(app: &App) -> Option<ReadinessVerdict> {
-    let readiness = readiness::latest(app, Scope::All).await?;
+async fn current_verdict(app: &App, version: VersionKey) -> Option<ReadinessVerdict> {
+    let readiness = match app.readiness.at(version) {
+        Some(cached) => cached,
+        None => readiness::latest(app, Scope::All).await?,
+    };
     Some(ReadinessVerdict {
         is_ready: readiness.ready,
         text: text::conclusion(&readiness, readiness.tested.as_ref()),

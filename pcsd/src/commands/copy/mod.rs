@@ -13,6 +13,7 @@ use super::readiness::{planned, spares};
 use super::{Ctx, Done, on_nodes};
 use crate::app::App;
 use crate::cluster_files;
+use crate::commands::calls::{CLUSTER_COPY_PART, Json, expecting};
 use crate::peers::PeerError;
 use futures_util::future::join_all;
 use rhapsody_api::messages;
@@ -22,13 +23,10 @@ use rhapsody_procedures::copy::{
 };
 use rhapsody_procedures::runner::Pending;
 use rhapsody_readiness::{Finding, Layout, warning};
-use rhapsody_rest::CLUSTER_COPY_PART;
 use rhapsody_rest::copy::{Copied, CopyFiles};
-use rhapsody_rest::readiness::Document;
 use rhapsody_status::Warning;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use store::Store;
@@ -40,7 +38,7 @@ const NOTES_TIMEOUT: Duration = Duration::from_secs(5);
 /// A request to one node.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-enum Part {
+pub enum Part {
     Notes(Notes),
     /// The services that use any of these paths.
     Users(Vec<String>),
@@ -49,7 +47,7 @@ enum Part {
 
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-enum FileRequest {
+pub enum FileRequest {
     /// The request of 0.4.0, whose plans know nothing of writers, hard links and attributes.
     List(Vec<String>),
     /// The paths, and those that are excluded.
@@ -57,6 +55,17 @@ enum FileRequest {
     FollowLinks(LinkQuery),
     Fetch(BTreeMap<String, String>),
     Step(Step, Work, Contents),
+}
+
+#[derive(Serialize)]
+#[serde(untagged)]
+pub enum Response {
+    Notes(Notes),
+    Users(Vec<String>),
+    Listing(Box<Listing>),
+    Routes(Routes),
+    Contents(Contents),
+    Done,
 }
 
 pub async fn plan(ctx: &Ctx, request: CopyFiles) -> Done<Copied> {
@@ -97,7 +106,8 @@ async fn ask<T: DeserializeOwned>(ctx: &Ctx, node: &str, part: Part) -> Reply<T>
     let timeout = ctx.request_timeout(if matches!(part, Part::Notes(_)) { NOTES_TIMEOUT } else { TIMEOUT });
     let nodes = [node.to_owned()];
     // The call on this node has no limit of its own, and a file system can hang.
-    let asking = on_nodes::run::<Result<T, String>>(ctx, &nodes, CLUSTER_COPY_PART, json!(part), timeout);
+    let asking =
+        on_nodes::run::<_, Result<T, String>>(ctx, &nodes, expecting(CLUSTER_COPY_PART), part, timeout);
     let response = tokio::time::timeout(timeout, asking).await.ok().and_then(|mut all| all.pop());
     let is_unknown = |text: &str| {
         // pcs's pcsd refuses the request in a form of its own.
@@ -175,11 +185,11 @@ impl Copies for Ctx {
     }
 }
 
-pub async fn handle_request(ctx: &Ctx, request: Document) -> Done<Document> {
+pub async fn handle_request(ctx: &Ctx, request: Json<Part>) -> Done<Json<Result<Response, String>>> {
     let app = ctx.app.clone();
-    let has_notes = request.json.get("notes").is_some();
+    let has_notes = matches!(request.json, Part::Notes(_));
     let cib = if has_notes { Ok(None) } else { cib_text(&app).await };
-    let answer = move |part: Part| -> Result<Value, String> {
+    let answer = move |part: Part| -> Result<Response, String> {
         let parse = |text: String| Cib::parse(&text).map_err(|error| format!("cannot read the CIB: {error}"));
         let cib = cib?.map(parse).transpose()?;
         match part {
@@ -188,10 +198,10 @@ pub async fn handle_request(ctx: &Ctx, request: Document) -> Done<Document> {
                 if has_changed {
                     app.readiness.clear_prediction();
                 }
-                Ok(json!(notes))
+                Ok(Response::Notes(notes))
             }
             Part::Users(paths) => {
-                Ok(json!(cib.map(|cib| spares::users_of(&app, &cib, &paths)).unwrap_or_default()))
+                Ok(Response::Users(cib.iter().flat_map(|cib| spares::users_of(&app, cib, &paths)).collect()))
             }
             Part::Files(request) => {
                 let now = rhapsody_host::unix_seconds() as i64;
@@ -210,7 +220,7 @@ async fn cib_text(app: &App) -> Result<Option<String>, String> {
     }
 }
 
-fn handle_files(app: &App, layout: &Layout, request: FileRequest) -> Result<Value, String> {
+fn handle_files(app: &App, layout: &Layout, request: FileRequest) -> Result<Response, String> {
     let mut tree = Tree::new(&app.paths, limits::Forbidden::of_node(app, &layout.moving_paths));
     let mut store = Store::open(&app.paths)?;
     tree.kept_inodes = store.state.index.inodes();
@@ -231,14 +241,14 @@ fn handle_files(app: &App, layout: &Layout, request: FileRequest) -> Result<Valu
                 Some((path, _)) => Err(format!(
                     "{path} is open, or has hard links or attributes; run the command on an upgraded node"
                 )),
-                None => Ok(json!(listing)),
+                None => Ok(Response::Listing(listing.into())),
             }
         }
-        FileRequest::Examine(paths, excluded) => Ok(json!(list(&paths, &excluded)?)),
-        FileRequest::FollowLinks(query) => Ok(json!(links::follow(&tree, &query)?)),
-        FileRequest::Fetch(wanted) => Ok(json!(apply::fetch(&tree, &store, wanted)?)),
+        FileRequest::Examine(paths, excluded) => Ok(Response::Listing(list(&paths, &excluded)?.into())),
+        FileRequest::FollowLinks(query) => Ok(Response::Routes(links::follow(&tree, &query)?)),
+        FileRequest::Fetch(wanted) => Ok(Response::Contents(apply::fetch(&tree, &store, wanted)?)),
         FileRequest::Step(step, work, contents) => {
-            apply::take(&tree, &mut store, step, &work, &contents).map(|()| Value::Null)
+            apply::take(&tree, &mut store, step, &work, &contents).map(|()| Response::Done)
         }
     }
 }

@@ -14,7 +14,7 @@ pub mod node;
 mod preflight;
 mod state;
 mod steps;
-mod task;
+pub mod task;
 
 use super::{Ctx, Done, runner, stop_unless};
 use crate::app::App;

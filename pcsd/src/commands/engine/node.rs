@@ -3,7 +3,7 @@
 use super::guard;
 use super::last_status::{self, LastStatus};
 use super::state::{self, Finished};
-use super::task::{Facts, Task};
+use super::task::{Facts, Request, Response, Task};
 use crate::app::App;
 use crate::cluster_files;
 use crate::commands::{Ctx, Done, quorum_device};
@@ -12,31 +12,29 @@ use rhapsody_api::messages;
 use rhapsody_cib::Cib;
 use rhapsody_engine::migration::guard::Guard;
 use rhapsody_engine::{EngineError, EngineKind, migration};
-use rhapsody_rest::cluster::engine::SwitchPart;
-use serde_json::{Value, json};
 
 /// Runs a task that the node with the command has sent.
-pub async fn handle_task(ctx: &Ctx, request: SwitchPart) -> Done<Value> {
+pub async fn handle_task(ctx: &Ctx, request: Request) -> Done<Response> {
     // A task continues if the node that requested it dies, and must not overlap with the tasks of the next request.
     static RUNNING: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
     let _running = RUNNING.lock().await;
     perform(&ctx.app, request.task).await.map_err(|error| ctx.stop(messages::cluster_request_failed(error)))
 }
 
-async fn perform(app: &App, task: Value) -> anyhow::Result<Value> {
+async fn perform(app: &App, task: Task) -> anyhow::Result<Response> {
     let engine = app.engine();
-    match serde_json::from_value(task)? {
-        Task::Describe => return Ok(json!(describe(app)?)),
-        Task::Check(target, cib) => return Ok(json!(obstacles(app, target, &cib).await?)),
+    match task {
+        Task::Describe => return Ok(Response::Facts(describe(app)?.into())),
+        Task::Check(target, cib) => return Ok(Response::Obstacles(obstacles(app, target, &cib).await?)),
         Task::Record(state) => {
             // Record the current engine now, because it cannot be detected once it is stopped.
             app.engines.record(engine.capabilities().engine)?;
             state::store(&app.paths, state.as_ref())?;
             guard::update(app)?;
         }
-        Task::Stop => return Ok(json!(stop(app).await?)),
+        Task::Stop => return Ok(Response::Stopped(stop(app).await?)),
         Task::StopMembership => engine.stop_membership().await?,
-        Task::Stored => return Ok(json!(stored_cibs(app)?)),
+        Task::Stored => return Ok(Response::Stored(stored_cibs(app)?)),
         Task::Finish(finished) => state::finish(&app.paths, &finished)?,
         Task::CatchUp(to, finished) => catch_up(app, to, &finished).await?,
         Task::Install => install(app).await?,
@@ -47,7 +45,7 @@ async fn perform(app: &App, task: Value) -> anyhow::Result<Value> {
         }
         Task::Enable => engine.set_enabled(true).await?,
     }
-    Ok(Value::Null)
+    Ok(Response::Done)
 }
 
 fn describe(app: &App) -> anyhow::Result<Facts> {

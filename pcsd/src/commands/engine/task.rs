@@ -1,15 +1,13 @@
 //! The tasks of an engine switch, and how they are sent to the nodes. [`super::node`] performs them.
 
 use super::state::{Finished, State};
+use crate::commands::calls::{ENGINE_SWITCH_PART, expecting};
 use crate::commands::hosts::unreachable_report;
 use crate::commands::{Ctx, Done};
-use crate::peers::{self, PeerError};
+use crate::peers;
 use rhapsody_engine::EngineKind;
-use rhapsody_rest::ENGINE_SWITCH_PART;
-use rhapsody_rest::cluster::engine::SwitchPart;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use serde_json::json;
 use std::time::Duration;
 
 const TASK_TIMEOUT: Duration = Duration::from_secs(300);
@@ -41,6 +39,22 @@ pub enum Task {
     CatchUp(EngineKind, Finished),
 }
 
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Request {
+    pub task: Task,
+}
+
+#[derive(Serialize)]
+#[serde(untagged)]
+pub enum Response {
+    Facts(Box<Facts>),
+    Obstacles(Vec<String>),
+    Stopped(super::last_status::LastStatus),
+    Stored(Vec<String>),
+    Done,
+}
+
 /// A node's description of itself, from which a switch is planned or continued.
 #[derive(Serialize, Deserialize)]
 pub struct Facts {
@@ -61,10 +75,8 @@ pub struct Facts {
 pub async fn send<T: DeserializeOwned>(ctx: &Ctx, nodes: &[String], task: Task) -> peers::Responses<T> {
     let default_timeout = if matches!(task, Task::Describe) { peers::REQUEST_TIMEOUT } else { TASK_TIMEOUT };
     let timeout = ctx.request_timeout(default_timeout);
-    let request = SwitchPart { task: json!(task) };
-    let responses = peers::call_all(&ctx.app, nodes, ENGINE_SWITCH_PART, &request, &ctx.user, timeout).await;
-    let read = |value| serde_json::from_value(value).map_err(|error| PeerError::Refused(error.to_string()));
-    responses.into_iter().map(|(node, response)| (node, response.and_then(read))).collect()
+    peers::call_all(&ctx.app, nodes, expecting(ENGINE_SWITCH_PART), &Request { task }, &ctx.user, timeout)
+        .await
 }
 
 /// Runs a task on all these nodes at once. It fails, naming them, if any of them does.

@@ -14,12 +14,14 @@ pub use record::Record;
 use super::rolling::background_ctx;
 use super::{Ctx, Done};
 use crate::app::App;
+use crate::duties::observer::{self, Interest};
+use crate::duties::{Next, Work};
 use crate::http::v1::events::Hub;
 use record::FailedStop;
 use rhapsody_api::core::{FenceEvent, FenceState};
 use rhapsody_cib::Cib;
 use rhapsody_ops::plan::FENCING_BAN_PREFIX;
-use rhapsody_procedures::runner::Cluster as _;
+use rhapsody_procedures::runner::{Cluster as _, Process as _};
 use rhapsody_status::Warning;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -29,48 +31,53 @@ const TICK: Duration = Duration::from_secs(2);
 /// An older fencing causes no ban. An administrator may have lifted the one that it has caused.
 const FRESH_MS: u64 = 60_000;
 
-/// Runs for as long as pcsd does.
-pub async fn run(app: Arc<App>) {
-    await_first_fencing(&app).await;
-    let (hub, ctx) = (Hub::get(&app).await, background_ctx(&app));
-    // By node and resource: the time of the last fencing that is known to have its ban.
-    let mut banned: BTreeMap<(String, String), u64> = BTreeMap::new();
-    loop {
-        for stop in failed_stops(&app) {
+#[derive(Default)]
+pub struct EndFenceLoops {
+    has_bans: Interest,
+    follows_journal: bool,
+    /// By node and resource: the time of the last fencing that is known to have its ban.
+    banned: BTreeMap<(String, String), u64>,
+}
+
+impl Work for EndFenceLoops {
+    async fn step(&mut self, app: &Arc<App>) -> Next {
+        if !self.follows_journal {
+            match self.needs_journal(app).await {
+                Ok(true) => self.follows_journal = true,
+                Ok(false) => return Next::WHEN_WOKEN.resting(TICK),
+                Err(error) => return Next::after(TICK).with_error(error),
+            }
+            // The hub wakes this duty at each fencing, because the ban has to be in place before the node has booted.
+            Hub::get(app).await;
+        }
+        let (ctx, mut error) = (background_ctx(app), None);
+        for stop in failed_stops(app) {
             let key = (stop.node.clone(), stop.resource.clone());
             if stop.may_be_banned()
                 && now_ms().abs_diff(stop.fenced_ms) < FRESH_MS
-                && banned.get(&key) != Some(&stop.fenced_ms)
-                && try_ban(&ctx, &stop).await.unwrap_or(false)
+                && self.banned.get(&key) != Some(&stop.fenced_ms)
             {
-                banned.insert(key, stop.fenced_ms);
+                match try_ban(&ctx, &stop).await {
+                    Ok(is_banned) => self.banned.extend(is_banned.then_some((key, stop.fenced_ms))),
+                    Err(_) => error = Some(ctx.error_summary()),
+                }
             }
         }
-        // The ban has to be in place before the node has booted.
-        let _ = tokio::time::timeout(TICK, hub.fenced.notified()).await;
+        if has_recent_loop(app) { Next::after(TICK).with_error(error) } else { Next::WHEN_WOKEN }
     }
 }
 
-/// Waits until there is a fencing or a ban to explain. Most clusters have none, and their pcsd need not read the journal.
-async fn await_first_fencing(app: &App) {
-    let mut seen = None;
-    loop {
-        tokio::time::sleep(TICK).await;
-        let Ok(version) = app.engine().version().await else { continue };
-        if version.is_some() && version == seen {
-            continue;
-        }
-        let Ok(history) = app.engine().fence_history().await else { continue };
-        if history.iter().any(|event| event.action != "on") {
-            return;
-        }
-        let is_reconfigured = version.zip(seen).is_none_or(|(new, old)| (new.0, new.1) != (old.0, old.1));
-        seen = version;
-        if is_reconfigured
-            && app.engine().snapshot().await.is_ok_and(|snapshot| snapshot.cib.contains(FENCING_BAN_PREFIX))
-        {
-            return;
-        }
+impl EndFenceLoops {
+    /// Whether there is a fencing or a ban to explain. Most clusters have none, and their pcsd need not read the journal.
+    async fn needs_journal(&mut self, app: &App) -> Result<bool, String> {
+        let Some(version) = observer::version(app).await else { return Ok(false) };
+        let history = app
+            .engine()
+            .fence_history()
+            .await
+            .map_err(|error| format!("cannot read the fencing history: {error}"))?;
+        Ok(history.iter().any(|event| event.action != "on")
+            || self.has_bans.in_any(app, version, &[FENCING_BAN_PREFIX]).await?)
     }
 }
 

@@ -117,7 +117,7 @@ async fn hand_over_tokens(ctx: &Ctx, name: &str) {
         let reason = format!("{name} gets the other nodes' tokens later: {}", quiet.error_summary());
         ctx.warning(messages::cluster_request_failed(reason));
     }
-    ctx.app.replication.unsettle(Kind::Hosts);
+    crate::replication::unsettle(&ctx.app, Kind::Hosts);
 }
 
 /// A host that takes a node's name is sent the change too, and refuses it, because it is in no cluster yet.

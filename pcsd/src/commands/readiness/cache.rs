@@ -79,6 +79,11 @@ impl Cache {
         (is_current && prediction.scope >= scope).then(|| prediction.readiness.clone())
     }
 
+    /// The whole prediction for this version, if it is cached.
+    pub fn at(&self, version: VersionKey) -> Option<Arc<Checked>> {
+        self.find(Some(version), Scope::All, PREDICTION_AGE_MAX)
+    }
+
     pub fn clear_prediction(&self) {
         self.cached().prediction = None;
     }

@@ -4,8 +4,9 @@
 use super::resources::Depth;
 use super::{predict, probes};
 use crate::app::App;
-use rhapsody_cib::{Cib, ClusterOptions};
-use rhapsody_engine::{VersionKey, node_state};
+use crate::duties::{Next, Work, observer};
+use rhapsody_cib::ClusterOptions;
+use rhapsody_engine::{EngineError, VersionKey, node_state};
 use rhapsody_readiness::{Evidence, ResourceProblem, Scope, Verdict, is_stopped_replica, text};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -19,8 +20,7 @@ const PROBE_INTERVAL: Duration = Duration::from_secs(15 * 60);
 /// The interval until the first probes and while the last ones found a problem, so that a repair shows soon.
 const PROBE_INTERVAL_WITH_PROBLEMS: Duration = Duration::from_secs(2 * 60);
 
-struct Monitor {
-    app: Arc<App>,
+pub struct CheckReadiness {
     /// The version of the CIB in the last round.
     version: Option<VersionKey>,
     /// The generation of the evidence in the last round.
@@ -29,35 +29,32 @@ struct Monitor {
     announced: Verdict,
 }
 
-pub async fn run(app: Arc<App>) {
-    let mut monitor =
-        Monitor { app, version: None, generation: 0, last_probe: Instant::now(), announced: Verdict::Ready };
-    loop {
-        tokio::time::sleep(QUIET_TIME).await;
-        if !monitor.poll_is_quiet().await {
-            continue;
-        }
-        monitor.probe_if_due().await;
-        let began = Instant::now();
-        monitor.predict_and_announce().await;
-        tokio::time::sleep((began.elapsed() * REST_FACTOR).min(PROBE_INTERVAL)).await;
+impl Default for CheckReadiness {
+    fn default() -> Self {
+        CheckReadiness { version: None, generation: 0, last_probe: Instant::now(), announced: Verdict::Ready }
     }
 }
 
-impl Monitor {
-    /// Reads the version of the CIB, and returns whether it is that of the last round. If the engine does not respond,
-    /// the cached prediction is dropped.
-    async fn poll_is_quiet(&mut self) -> bool {
-        let Ok(version) = self.app.engine().version().await else {
-            self.app.readiness.clear_prediction();
-            return false;
+impl Work for CheckReadiness {
+    async fn step(&mut self, app: &Arc<App>) -> Next {
+        let Some(version) = observer::version(app).await else {
+            app.readiness.clear_prediction();
+            return Next::after(QUIET_TIME);
         };
-        std::mem::replace(&mut self.version, version) == version
+        if self.version.replace(version) != Some(version) {
+            return Next::after(QUIET_TIME);
+        }
+        let probed = self.probe_if_due(app, version).await;
+        let began = Instant::now();
+        let error = self.predict_and_announce(app).await.and(probed).err().map(|error| error.to_string());
+        Next::after(QUIET_TIME + (began.elapsed() * REST_FACTOR).min(PROBE_INTERVAL)).with_error(error)
     }
+}
 
-    async fn probe_if_due(&mut self) {
+impl CheckReadiness {
+    async fn probe_if_due(&mut self, app: &Arc<App>, version: VersionKey) -> Result<(), EngineError> {
         let (needs_early_probe, generation) = {
-            let cached = self.app.readiness.cached();
+            let cached = app.readiness.cached();
             (cached.evidence.as_ref().is_none_or(has_problems), cached.generation)
         };
         // New evidence restarts the interval, also if a command or another node has probed.
@@ -67,29 +64,26 @@ impl Monitor {
         }
         let interval = if needs_early_probe { PROBE_INTERVAL_WITH_PROBLEMS } else { PROBE_INTERVAL };
         if self.last_probe.elapsed() <= interval {
-            return;
+            return Ok(());
         }
         self.last_probe = Instant::now();
-        if may_probe(&self.app).await
-            && let Err(error) = probes::renew(&self.app, Depth::Read).await
-        {
-            tracing::warn!("cannot probe the nodes for 'cluster check': {error}");
-        }
+        if may_probe(app, version).await { probes::renew(app, Depth::Read).await } else { Ok(()) }
     }
 
     /// Renews the prediction if it is out of date, and logs and publishes a changed verdict.
-    async fn predict_and_announce(&mut self) {
-        let readiness = match self.app.readiness.find(self.version, Scope::All, PROBE_INTERVAL) {
+    async fn predict_and_announce(&mut self, app: &Arc<App>) -> Result<(), EngineError> {
+        let readiness = match app.readiness.find(self.version, Scope::All, PROBE_INTERVAL) {
             Some(readiness) => Some(readiness),
-            None => predict(&self.app, Scope::All, usize::MAX).await.ok().flatten(),
+            None => predict(app, Scope::All, usize::MAX).await?,
         };
-        let Some(readiness) = readiness else { return };
+        let Some(readiness) = readiness else { return Ok(()) };
         let verdict = Verdict::of(&readiness);
         if verdict != self.announced {
             self.announced = verdict;
             tracing::info!("cluster check: {}", text::conclusion(&readiness, readiness.tested.as_ref()));
-            crate::http::v1::readiness::announce(&self.app, &readiness).await;
+            crate::http::v1::readiness::announce(app, &readiness).await;
         }
+        Ok(())
     }
 }
 
@@ -106,10 +100,10 @@ fn has_problems(evidence: &Evidence) -> bool {
 
 /// Whether this node should probe. Only the DC does, and not in maintenance mode, when the administrator may be working
 /// on nodes and devices.
-async fn may_probe(app: &App) -> bool {
-    let Ok(snapshot) = app.engine().snapshot().await else { return false };
+async fn may_probe(app: &App, version: VersionKey) -> bool {
     let (here, now) = (crate::cluster_files::own_name(app), rhapsody_host::unix_seconds() as i64);
-    Cib::parse(&snapshot.cib).is_ok_and(|cib| {
-        node_state::dc(&cib) == Some(here.as_str()) && !ClusterOptions::at(&cib, now).maintenance_mode()
+    observer::view(app, version).await.is_ok_and(|view| {
+        node_state::dc(&view.cib) == Some(here.as_str())
+            && !ClusterOptions::at(&view.cib, now).maintenance_mode()
     })
 }

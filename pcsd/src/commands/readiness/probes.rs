@@ -4,6 +4,7 @@ use super::resources::Depth;
 use super::{addresses, blocking, fencings, host, replication, resources, spares};
 use crate::app::App;
 use crate::auth::User;
+use crate::commands::calls::{CLUSTER_CHECK_RESULTS, Json};
 use crate::commands::fence_test::survey;
 use crate::commands::{Ctx, Done, Sink, cib, cluster};
 use crate::{cluster_files, peers};
@@ -14,10 +15,8 @@ use rhapsody_host::unix_seconds;
 use rhapsody_readiness::tested::{FencingRecord, LastRuns};
 use rhapsody_readiness::{Evidence, Layout, NodeEvidence, Standings, acknowledged};
 use rhapsody_rest::fencing::{ProbeDevices, Probed};
-use rhapsody_rest::readiness::{Document, Share};
-use rhapsody_rest::{
-    CLUSTER_CHECK_NODE, CLUSTER_CHECK_READ, CLUSTER_CHECK_RESULTS, CLUSTER_CHECK_SHARE, Nothing,
-};
+use rhapsody_rest::readiness::Share;
+use rhapsody_rest::{CLUSTER_CHECK_NODE, CLUSTER_CHECK_READ, CLUSTER_CHECK_SHARE, Nothing};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -28,8 +27,8 @@ const NODE_TIMEOUT: Duration = Duration::from_secs(40);
 pub(super) const SHARE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The evidence as it is sent to other nodes. An older pcsd ignores the fields that it does not know.
-#[derive(Default, Serialize, Deserialize)]
-struct Results {
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub struct Results {
     #[serde(flatten)]
     evidence: Evidence,
     #[serde(default)]
@@ -95,9 +94,9 @@ async fn probe_members(ctx: &Ctx, here: &str, others: &[String], depth: Depth, e
 
 /// Sends the results to the nodes. Failures are ignored: such a node keeps its earlier evidence until that expires.
 async fn send_results(ctx: &Ctx, nodes: &[String], results: &Results, alike: &spares::Alike) {
-    let document = Document::new(serde_json::json!([results, alike]));
+    let request = Json::from((results.clone(), alike.clone()));
     let responses =
-        peers::call_all(&ctx.app, nodes, CLUSTER_CHECK_RESULTS, &document, &ctx.user, SHARE_TIMEOUT).await;
+        peers::call_all(&ctx.app, nodes, CLUSTER_CHECK_RESULTS, &request, &ctx.user, SHARE_TIMEOUT).await;
     // A node that failed may run the pcsd of 0.2.0, so send it the older request, which has only the evidence.
     let older: Vec<String> =
         responses.into_iter().filter(|(_, response)| response.is_err()).map(|(node, _)| node).collect();
@@ -169,8 +168,8 @@ pub async fn fingerprints(_: &Ctx, _: Nothing) -> Done<BTreeMap<String, String>>
 }
 
 /// Receives the evidence and the comparison of the spares from the node that has collected them.
-pub async fn receive_results(ctx: &Ctx, results: Document) -> Done {
-    let (results, alike): (Results, _) = spares::parse_request(ctx, results)?;
+pub async fn receive_results(ctx: &Ctx, request: Json<(Results, spares::Alike)>) -> Done {
+    let (results, alike) = request.json;
     fencings::merge(&ctx.app, vec![results.fencings.clone()]).await;
     store_evidence(ctx, results, alike);
     Ok(())

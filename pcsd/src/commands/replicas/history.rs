@@ -5,40 +5,44 @@
 use crate::app::App;
 use crate::commands::readiness::planned;
 use crate::commands::rolling::{background_ctx, own_name};
-use crate::commands::{Ctx, Done, cib};
+use crate::commands::{Ctx, Done};
+use crate::duties::observer::{self, Interest};
+use crate::duties::{Id, Next, Work};
 use rhapsody_procedures::gaps;
-use rhapsody_procedures::runner::Cluster as _;
+use rhapsody_procedures::runner::{Cluster as _, Process as _};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// A primary that serves for a shorter time may go unnoticed.
+/// The interval at which a returning replica is compared, and at which a failed look is repeated.
 const TICK: Duration = Duration::from_millis(500);
-/// The same while no agent has stored a promotion. The first one has nothing before it to skip.
-const IDLE_TICK: Duration = Duration::from_secs(2);
 /// How long the probes wait for the end of a transition.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Runs for as long as pcsd does.
-pub async fn run(app: Arc<App>) {
-    let (mut seen, mut has_promotions) = (None, false);
-    let mut recorder = gaps::Recorder::default();
-    loop {
-        tokio::time::sleep(if has_promotions { TICK } else { IDLE_TICK }).await;
-        let Ok(version) = app.engine().version().await else { continue };
-        // Without a stored promotion, changes of the status do not matter.
-        let is_same = seen.zip(version).is_some_and(|(old, new): (rhapsody_engine::VersionKey, _)| {
-            if has_promotions { old == new } else { (old.0, old.1) == (new.0, new.1) }
-        });
-        if is_same && !(has_promotions && recorder.is_waiting()) {
-            continue;
-        }
-        let ctx = background_ctx(&app);
-        let Ok(snapshot) = cib::snapshot(&ctx).await else { continue };
-        // Search the text first, to avoid parsing other CIBs. The agent `redis` has a property of the same name.
-        has_promotions =
-            snapshot.cib.contains(gaps::PROMOTION_SUFFIX) && snapshot.cib.contains("mysql_replication");
-        if !has_promotions || record(&ctx, &mut recorder).await.is_ok() {
-            seen = version;
+/// The set in which the agent stores its promotions. The first one has nothing before it to skip.
+const PROPERTY_SET: &str = "mysql_replication";
+
+#[derive(Default)]
+pub struct TrackReplicas {
+    interest: Interest,
+    recorder: gaps::Recorder,
+}
+
+impl Work for TrackReplicas {
+    async fn step(&mut self, app: &Arc<App>) -> Next {
+        let Some(version) = observer::version(app).await else {
+            self.interest = Interest::default();
+            return Next::WHEN_WOKEN;
+        };
+        let ctx = background_ctx(app);
+        let result = match self.interest.in_any(app, version, &[PROPERTY_SET]).await {
+            Ok(false) => return Next::WHEN_WOKEN,
+            Ok(true) => record(&ctx, &mut self.recorder).await.map_err(|_| ctx.error_summary()),
+            Err(error) => Err(error),
+        };
+        if result.is_ok() && !self.recorder.is_waiting() {
+            Next::WHEN_WOKEN
+        } else {
+            Next::after(TICK).with_error(result.err())
         }
     }
 }
@@ -51,13 +55,13 @@ async fn record(ctx: &Ctx, recorder: &mut gaps::Recorder) -> Done {
     }
     let Some(new) = recorder.look(ctx, view.clone()).await? else { return Ok(()) };
     let has_gap = view.instances().any(|instance| gaps::is_possible(&new, instance.id, instance.node));
-    // If another change comes first, the next tick sees a new version.
+    // If another change comes first, the next step sees a new version.
     let is_applied = ctx.apply(&view.cib, new, true).await;
     ctx.stop_retrying().await;
     if is_applied? && has_gap {
         // The finding comes from the probes, because the server may prove that there is no gap.
-        let ctx = background_ctx(&ctx.app);
-        tokio::spawn(async move {
+        let (app, ctx) = (&ctx.app, background_ctx(&ctx.app));
+        app.duties.spawn(Id::TrackReplicas, async move {
             if ctx.await_idle(IDLE_TIMEOUT).await {
                 planned::probe(&ctx).await;
             }

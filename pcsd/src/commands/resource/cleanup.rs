@@ -12,6 +12,7 @@ use rhapsody_engine::{AttributeUpdate, Scope, node_state};
 use rhapsody_ops::awaited::Wish;
 use rhapsody_ops::objects::Kind;
 use rhapsody_ops::resource::{check, tree};
+use rhapsody_procedures::failures::{FailedOperation, covered_primitives, forget_failures};
 use rhapsody_readiness::checks::budgets;
 use rhapsody_rest::resource::{Cleaned, Cleanup, Refresh};
 
@@ -100,17 +101,6 @@ async fn affected_nodes(ctx: &Ctx, node: Option<&str>) -> Vec<String> {
     view.members.into_iter().filter(|member| member.online).map(|member| member.name).collect()
 }
 
-/// The ids of the primitives that a cleanup or refresh covers. Without `strict`, a resource stands for its whole group
-/// or clone.
-pub(super) fn covered_primitives(cib: &Cib, resource: Option<&str>, strict: bool) -> Vec<String> {
-    let primitives = match resource.and_then(|id| tree::find(cib, id)) {
-        Some(resource) if strict => tree::primitives_in(cib, resource),
-        Some(resource) => tree::primitives_in(cib, tree::top(cib, resource)),
-        None => tree::primitives(cib),
-    };
-    primitives.into_iter().map(|primitive| tree::id(cib, primitive)).collect()
-}
-
 /// The dry run of a cleanup.
 pub async fn preview(ctx: &Ctx, old: &Cib, params: Cleanup) -> Done<Scenario> {
     let interval_ms = interval_ms(ctx, &params)?;
@@ -171,53 +161,6 @@ fn interval_ms(ctx: &Ctx, params: &Cleanup) -> Done<Option<u64>> {
         duration::parse_exact_ms(text).ok_or_else(|| ctx.stop(messages::invalid_option_value_interval(text)))
     };
     params.interval.as_deref().map(parse).transpose()
-}
-
-/// Removes the fail counts and failure records that a cleanup covers.
-pub(super) fn forget_failures(cib: &mut Cib, cleanup: &Cleanup, interval_ms: Option<u64>) {
-    let ids = match cleanup.resource.as_deref() {
-        Some(orphan) if tree::find(cib, orphan).is_none() => vec![orphan.to_owned()],
-        resource => covered_primitives(cib, resource, cleanup.strict),
-    };
-    let is_covered = |failure: FailedOperation<'_>| {
-        ids.iter().any(|id| failure.instance.split(':').next() == Some(id.as_str()))
-            && cleanup.operation.as_deref().is_none_or(|operation| operation == failure.operation)
-            && interval_ms.is_none_or(|interval_ms| failure.interval_ms.parse::<u64>() == Ok(interval_ms))
-    };
-    let section = cleanup.node.as_deref().map_or(cib.status(), |node| cib.node_state(node));
-    let elements = section.into_iter().flat_map(|section| cib.descendants(section));
-    let failures: Vec<Element> =
-        elements.filter(|element| FailedOperation::read(cib, *element).is_some_and(is_covered)).collect();
-    failures.into_iter().for_each(|failure| cib.remove(failure));
-}
-
-/// The operation that a fail count or a failure record is about.
-struct FailedOperation<'a> {
-    /// The resource's id, which may have an instance number.
-    instance: &'a str,
-    operation: &'a str,
-    interval_ms: &'a str,
-}
-
-impl<'a> FailedOperation<'a> {
-    fn read(cib: &'a Cib, element: Element) -> Option<Self> {
-        Self::from_fail_count(cib, element).or_else(|| Self::from_record(cib, element))
-    }
-
-    /// A fail count is named `fail-count-INSTANCE#OPERATION_INTERVAL`.
-    fn from_fail_count(cib: &'a Cib, nvpair: Element) -> Option<Self> {
-        let (key, interval_ms) = cib.attr(nvpair, "name")?.strip_prefix("fail-count-")?.rsplit_once('_')?;
-        let (instance, operation) = key.split_once('#')?;
-        Some(FailedOperation { instance, operation, interval_ms })
-    }
-
-    fn from_record(cib: &'a Cib, record: Element) -> Option<Self> {
-        Some(FailedOperation {
-            instance: cib.attr(record, "id")?.strip_suffix("_last_failure_0")?,
-            operation: cib.attr(record, "operation")?,
-            interval_ms: cib.attr(record, "interval").unwrap_or("0"),
-        })
-    }
 }
 
 #[cfg(test)]

@@ -2,7 +2,6 @@
 //! removed.
 
 use super::awaited::Expectation;
-use super::cleanup::forget_failures;
 use super::undo_log::UndoEntry;
 use super::{
     Consequences, Roles, Step, Trial, budget, constraint_ids, effects_of, nodes_in_roles, primitives_of,
@@ -20,6 +19,7 @@ use rhapsody_host::unix_seconds;
 use rhapsody_ops::awaited::Wish;
 use rhapsody_ops::resource::moving::Request;
 use rhapsody_ops::table;
+use rhapsody_procedures::failures::forget_failures;
 use rhapsody_rest::resource::{Cleanup, Move};
 use rhapsody_rest::wait::Wait;
 use rhapsody_status::effects;
@@ -224,8 +224,8 @@ fn new_constraint(old: &Cib, new: &Cib) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::retry::tests::cluster;
     use super::*;
+    use crate::commands::test_clusters::failed_shop as cluster;
 
     #[test]
     fn a_fail_count_is_blamed_only_if_it_is_the_cause() {

@@ -8,17 +8,20 @@ use crate::auth::User;
 use crate::cluster_files::own_name;
 use crate::commands::commit::{self, Attempt};
 use crate::commands::{Ctx, Done, Sink, Stop};
+use crate::duties::{Id, Next, Work};
 use rhapsody_api::task::CommandOptions;
 use rhapsody_host::{files, unix_seconds};
 use rhapsody_ops::ids;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 /// Without quorum a rollback is retried for ten minutes.
 const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 const TRIES: u32 = 300;
+/// Marks the files of this process. A pid would not do, because it may be the same after a reboot.
+static PROCESS: LazyLock<String> = LazyLock::new(|| uuid::Uuid::new_v4().to_string());
 
 /// The pending rollback of one change. If it is dropped, the rollback runs in the background.
 #[must_use]
@@ -79,7 +82,7 @@ impl UndoEntry {
         static NEXT_NUMBER: AtomicU64 = AtomicU64::new(0);
         let directory = ctx.app.paths.undo_log();
         let number = NEXT_NUMBER.fetch_add(1, Ordering::Relaxed);
-        let path = directory.join(format!("{}-{}-{number}.json", unix_seconds(), std::process::id()));
+        let path = directory.join(format!("{}-{}-{number}.json", unix_seconds(), *PROCESS));
         let text = serde_json::to_vec(&rollback).unwrap_or_default();
         let written =
             files::private_folder(&directory).and_then(|()| files::write_whole(&path, &text, 0o600));
@@ -106,10 +109,11 @@ impl UndoEntry {
 
 impl Drop for UndoEntry {
     fn drop(&mut self) {
-        if self.is_pending
-            && let Ok(runtime) = tokio::runtime::Handle::try_current()
-        {
-            runtime.spawn(retry_rollback(self.app.clone(), self.path.clone(), self.rollback.clone()));
+        if self.is_pending && tokio::runtime::Handle::try_current().is_ok() {
+            self.app.duties.spawn(
+                Id::RollBack,
+                retry_rollback(self.app.clone(), self.path.clone(), self.rollback.clone()),
+            );
         }
     }
 }
@@ -138,14 +142,23 @@ async fn retry_rollback(app: Arc<App>, path: PathBuf, rollback: Step) {
 
 /// Completes the rollbacks that an earlier pcsd left, in the background. A file that cannot be read or parsed is
 /// removed without a rollback.
-pub fn recover(app: &Arc<App>) {
-    let entries = std::fs::read_dir(app.paths.undo_log()).into_iter().flatten().flatten();
-    for path in entries.map(|entry| entry.path()) {
-        if let Some(rollback) = read_rollback(&path) {
-            tokio::spawn(retry_rollback(app.clone(), path, rollback));
-        } else {
-            let _ = files::remove(&path);
+#[derive(Default)]
+pub struct RollBack;
+
+impl Work for RollBack {
+    async fn step(&mut self, app: &Arc<App>) -> Next {
+        let entries = std::fs::read_dir(app.paths.undo_log()).into_iter().flatten().flatten();
+        // A command of this pcsd may have begun already.
+        for path in
+            entries.map(|entry| entry.path()).filter(|path| !path.to_string_lossy().contains(&*PROCESS))
+        {
+            if let Some(rollback) = read_rollback(&path) {
+                app.duties.spawn(Id::RollBack, retry_rollback(app.clone(), path, rollback));
+            } else {
+                let _ = files::remove(&path);
+            }
         }
+        Next::NEVER
     }
 }
 

@@ -4,10 +4,12 @@ use crate::app::App;
 use crate::auth::User;
 use crate::commands::fence_test::probe::boot_id;
 use crate::commands::{Ctx, Done};
+use crate::duties::{Next, Work};
 use crate::peers;
 use rhapsody_engine::systemd;
 use rhapsody_host::files;
 use rhapsody_rest::{CLUSTER_REBOOT_OBSTACLE, Nothing};
+use std::sync::Arc;
 use std::time::Duration;
 
 /// The timeout for a node's response to whether it can reboot.
@@ -62,14 +64,25 @@ pub fn clear_start_request(app: &App) {
 }
 
 /// Starts the cluster once after a rolling reboot, even if it is not enabled at boot.
-pub async fn start_after_reboot(app: &App) {
-    let Ok(previous_boot) = std::fs::read_to_string(app.paths.start_after_reboot()) else { return };
-    // Only pcsd has restarted, and the reboot is still to come.
-    if boot_id() == Some(previous_boot) {
-        return;
+#[derive(Default)]
+pub struct StartAfterReboot;
+
+impl Work for StartAfterReboot {
+    async fn step(&mut self, app: &Arc<App>) -> Next {
+        // The CIB cannot hold that request, since it is unavailable until then.
+        let Ok(previous_boot) = std::fs::read_to_string(app.paths.start_after_reboot()) else {
+            return Next::NEVER;
+        };
+        // Only pcsd has restarted, and the reboot is still to come.
+        if boot_id() == Some(previous_boot) {
+            return Next::NEVER;
+        }
+        let error = crate::local_node::start(app).await.err();
+        clear_start_request(app);
+        Next::NEVER.with_error(
+            error.map(|error| {
+                format!("cannot start the cluster after the rolling reboot of this node: {error}")
+            }),
+        )
     }
-    if let Err(error) = crate::local_node::start(app).await {
-        tracing::error!("cannot start the cluster after the rolling reboot of this node: {error}");
-    }
-    clear_start_request(app);
 }

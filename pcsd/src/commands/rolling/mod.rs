@@ -15,7 +15,8 @@ pub mod waits;
 use super::{Ctx, Sink};
 use crate::app::App;
 use crate::auth::User;
-use rhapsody_procedures::{TICK, Watch};
+use crate::duties::{Next, Work, observer};
+use rhapsody_procedures::Watch;
 use std::sync::Arc;
 
 /// The current time in seconds since 1970, as the records store it.
@@ -33,17 +34,17 @@ pub fn background_ctx(app: &Arc<App>) -> Ctx {
     Ctx::new(app.clone(), User::superuser(), Default::default(), Sink::default())
 }
 
-/// Carries on the work of interrupted commands, for as long as pcsd runs.
-pub async fn watch(app: Arc<App>) {
-    machine::start_after_reboot(&app).await;
-    let (mut watch, ctx) = (Watch::default(), background_ctx(&app));
-    loop {
-        tokio::time::sleep(TICK).await;
-        let Ok(key) = app.engine().version().await else {
-            watch.while_stopped(&ctx);
-            continue;
-        };
-        start_state::apply(&app).await;
-        watch.while_running(&ctx, key.map(|(admin_epoch, epoch, ..)| (admin_epoch, epoch))).await;
+/// Carries on the work of interrupted commands.
+#[derive(Default)]
+pub struct PlannedWork(Watch);
+
+impl Work for PlannedWork {
+    async fn step(&mut self, app: &Arc<App>) -> Next {
+        let (watch, ctx) = (&mut self.0, background_ctx(app));
+        match observer::version(app).await {
+            Some(version) => watch.while_running(&ctx, Some(observer::epochs(version))).await,
+            None => watch.while_stopped(&ctx),
+        }
+        Next::after(watch.time_to_next_tick(&ctx)).with_error(watch.error().map(str::to_owned))
     }
 }

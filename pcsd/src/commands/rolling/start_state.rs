@@ -6,28 +6,48 @@
 use super::{background_ctx, now};
 use crate::app::App;
 use crate::commands::{Ctx, Done, cib, cluster};
+use crate::duties::{Next, Work, observer};
 use rhapsody_cib::Cib;
 use rhapsody_engine::AttributeUpdate;
 use rhapsody_procedures::records::{self, Reason, STANDBY_REASON};
 use rhapsody_procedures::runner::Process as _;
-use rhapsody_procedures::{START_STATE, update_cib};
+use rhapsody_procedures::{START_STATE, TICK, update_cib};
 use std::sync::Arc;
 
-/// Makes this node's start state permanent, if one is pending. After a failure, the next call tries again.
+#[derive(Default)]
+pub struct StoreStartState;
+
+impl Work for StoreStartState {
+    async fn step(&mut self, app: &Arc<App>) -> Next {
+        if observer::version(app).await.is_none() {
+            return Next::WHEN_WOKEN;
+        }
+        match store(app).await {
+            Ok(()) => Next::WHEN_WOKEN.resting(TICK),
+            Err(error) => {
+                Next::after(TICK).with_error(format!("PCMK_node_start_state is not stored yet: {error}"))
+            }
+        }
+    }
+}
+
+/// Makes this node's start state permanent, if one is pending. After a failure, the duty tries again.
 pub async fn apply(app: &Arc<App>) {
+    let _ = store(app).await;
+}
+
+async fn store(app: &Arc<App>) -> Result<(), String> {
     // A concurrent caller could set `standby` again after the administrator has changed it.
     static ONE_AT_A_TIME: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
     if app.engine().capabilities().external_daemons {
-        return;
+        return Ok(());
     }
     let _guard = ONE_AT_A_TIME.lock().await;
     let node = crate::cluster_files::own_name(app);
     let values = app.engine().attribute(START_STATE.to_owned(), Some(node.clone())).await.unwrap_or_default();
-    let Some(value) = values.into_iter().find_map(|attribute| attribute.value) else { return };
+    let Some(value) = values.into_iter().find_map(|attribute| attribute.value) else { return Ok(()) };
     let ctx = background_ctx(app);
-    if make_permanent(&ctx, &node, &value).await.is_err() {
-        tracing::debug!("PCMK_node_start_state is not stored yet: {}", ctx.error_summary());
-    }
+    make_permanent(&ctx, &node, &value).await.map_err(|_| ctx.error_summary())
 }
 
 /// Stores `value` as the permanent `standby`, and then removes the two transient attributes. Does nothing until there is

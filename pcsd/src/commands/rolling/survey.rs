@@ -2,6 +2,7 @@
 //! a run, and what a client would find.
 
 use super::{clients, now, own_name};
+use crate::commands::calls::{CLUSTER_SURVEY_PART, Json, expecting};
 use crate::commands::readiness::spares::Port;
 use crate::commands::readiness::spares::runs::recorder;
 use crate::commands::replicas::{self, Comparison, LAG_MAX, Reading, Role};
@@ -13,11 +14,8 @@ use rhapsody_engine::tool;
 use rhapsody_host::system;
 use rhapsody_procedures::runner::Inhibitors;
 use rhapsody_procedures::{Answer, Listener};
-use rhapsody_rest::CLUSTER_SURVEY_PART;
-use rhapsody_rest::readiness::Document;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -32,13 +30,36 @@ const LOGIND_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-enum Request {
-    Position { id: String, role: Role },
+pub enum Request {
+    Position {
+        id: String,
+        role: Role,
+    },
     Inhibitors,
     Clock,
-    RecordRuns { ids: BTreeSet<String>, is_proof: bool },
-    RecordFailure { ids: BTreeSet<String>, reason: String },
+    RecordRuns {
+        ids: BTreeSet<String>,
+        is_proof: bool,
+    },
+    RecordFailure {
+        ids: BTreeSet<String>,
+        reason: String,
+    },
     Connect(Vec<SocketAddr>),
+    /// A request of a later version.
+    #[serde(untagged, skip_serializing)]
+    Unknown(serde::de::IgnoredAny),
+}
+
+#[derive(Serialize)]
+#[serde(untagged)]
+pub enum Response {
+    Position(Reading),
+    Inhibitors(Inhibitors),
+    Clock(i64),
+    RecordRuns(Option<BTreeMap<String, Vec<Port>>>),
+    RecordFailure,
+    Connect(Vec<Answer>),
 }
 
 /// Compares a replica with its primary. One that is behind is asked once more.
@@ -71,7 +92,7 @@ pub async fn inhibitors(ctx: &Ctx, node: &str) -> Inhibitors {
 /// The time on each of the nodes that answer.
 pub async fn clocks(ctx: &Ctx, nodes: &[String]) -> Vec<i64> {
     let responses =
-        on_nodes::run(ctx, nodes, CLUSTER_SURVEY_PART, json!(Request::Clock), CLOCK_TIMEOUT).await;
+        on_nodes::run(ctx, nodes, expecting(CLUSTER_SURVEY_PART), Request::Clock, CLOCK_TIMEOUT).await;
     responses.into_iter().filter_map(|(_, time)| time.ok()).collect()
 }
 
@@ -101,7 +122,7 @@ pub async fn connect(ctx: &Ctx, node: &str, targets: Vec<SocketAddr>) -> Option<
 async fn ask<T: DeserializeOwned>(ctx: &Ctx, node: &str, request: Request) -> Result<T, PeerError> {
     let nodes = [node.to_owned()];
     let timeout = if matches!(request, Request::RecordRuns { .. }) { RECORD_TIMEOUT } else { NODE_TIMEOUT };
-    let mut responses = on_nodes::run(ctx, &nodes, CLUSTER_SURVEY_PART, json!(request), timeout).await;
+    let mut responses = on_nodes::run(ctx, &nodes, expecting(CLUSTER_SURVEY_PART), request, timeout).await;
     responses.pop().map_or_else(|| Err(PeerError::Unknown(node.to_owned())), |(_, response)| response)
 }
 
@@ -110,16 +131,20 @@ fn is_older(error: &PeerError) -> bool {
 }
 
 /// Answers for this node. Programs and parameters come from the CIB, never from the request.
-pub async fn answer(ctx: &Ctx, request: Document) -> Done<Document> {
-    let request = serde_json::from_value(request.json)
-        .map_err(|_| ctx.stop(messages::command_unknown(CLUSTER_SURVEY_PART.name)))?;
-    Ok(Document::new(match request {
-        Request::Position { id, role } => json!(own_position(ctx, &id, role).await?),
-        Request::Inhibitors => json!(own_inhibitors(ctx).await),
-        Request::Clock => json!(now()),
-        Request::RecordRuns { ids, is_proof } => json!(recorder::record_now(ctx, ids, is_proof).await?),
-        Request::RecordFailure { ids, reason } => json!(recorder::record_failure(ctx, ids, reason).await),
-        Request::Connect(targets) => json!(clients::connect(ctx, targets).await?),
+pub async fn answer(ctx: &Ctx, request: Json<Request>) -> Done<Json<Response>> {
+    Ok(Json::from(match request.json {
+        Request::Unknown(_) => return Err(ctx.stop(messages::command_unknown(CLUSTER_SURVEY_PART.name))),
+        Request::Position { id, role } => Response::Position(own_position(ctx, &id, role).await?),
+        Request::Inhibitors => Response::Inhibitors(own_inhibitors(ctx).await),
+        Request::Clock => Response::Clock(now()),
+        Request::RecordRuns { ids, is_proof } => {
+            Response::RecordRuns(recorder::record_now(ctx, ids, is_proof).await?)
+        }
+        Request::RecordFailure { ids, reason } => {
+            recorder::record_failure(ctx, ids, reason).await;
+            Response::RecordFailure
+        }
+        Request::Connect(targets) => Response::Connect(clients::connect(ctx, targets).await?),
     }))
 }
 

@@ -3,13 +3,16 @@
 use crate::commands::commit::{Attempt, apply};
 use crate::commands::fence_test::probe::boot_id;
 use crate::commands::readiness::{self, planned};
-use crate::commands::resource::simulate;
+use crate::commands::resource::{retry, simulate};
 use crate::commands::rolling::{self, machine, monitors, seen, survey};
 use crate::commands::{Ctx, Done, cib, cluster, cluster_lock, engine, replicas};
+use crate::duties::observer;
 use rhapsody_api::core::FenceEvent;
+use rhapsody_api::messages;
 use rhapsody_cib::Cib;
 use rhapsody_engine::AttributeUpdate;
 use rhapsody_procedures::records::restored::Seen;
+use rhapsody_procedures::retry::Clearing;
 use rhapsody_procedures::runner::{Cluster, Inhibitors, Lock, Machine, Pending, Survey};
 use rhapsody_procedures::{Answer, Comparison, Listener, View};
 use rhapsody_readiness::{Finding, Site};
@@ -36,7 +39,9 @@ impl Cluster for Ctx {
     fn view(&self) -> Pending<'_, Done<Arc<View>>> {
         Box::pin(async {
             let text = cib::snapshot(self).await?.cib;
-            simulate(self, move || View::parse(text, rolling::now()).map(Arc::new)).await
+            observer::parse(&self.app, text)
+                .await
+                .map_err(|reason| self.stop(messages::cib_simulate_error(reason)))
         })
     }
 
@@ -63,6 +68,10 @@ impl Cluster for Ctx {
                 .map(drop)
                 .map_err(|error| cluster::refused(self, &error))
         })
+    }
+
+    fn clear_failures(&self, clearings: Vec<Clearing>) -> Pending<'_, Done> {
+        Box::pin(retry::clear(self, clearings))
     }
 
     fn fence_history(&self) -> Pending<'_, Option<Vec<FenceEvent>>> {

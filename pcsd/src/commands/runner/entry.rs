@@ -1,14 +1,13 @@
 //! The file in which this node keeps the record of the unfinished procedure on files, and its exchange with the others.
 
 use crate::app::App;
+use crate::commands::calls::{CLUSTER_PROCEDURE_PART, Json};
 use crate::commands::{Ctx, Done, on_nodes};
 use crate::peers::PeerError;
 use rhapsody_api::{Message, messages};
 use rhapsody_host::state::StateFile;
 use rhapsody_host::{Paths, files};
 use rhapsody_procedures::files::{Entry, Reply};
-use rhapsody_rest::CLUSTER_PROCEDURE_PART;
-use rhapsody_rest::readiness::Document;
 use rhapsody_status::Warning;
 use serde_json::json;
 use std::sync::{Mutex, PoisonError};
@@ -38,7 +37,7 @@ fn offer(paths: &Paths, entry: Entry) -> Result<Entry, String> {
     written.map(|()| entry).map_err(|error| format!("cannot write {}: {error}", path.display()))
 }
 
-pub async fn handle_request(ctx: &Ctx, request: Document) -> Done<Document> {
+pub async fn handle_request(ctx: &Ctx, request: Json<Option<Entry>>) -> Done<Json<Result<Entry, String>>> {
     let app = ctx.app.clone();
     let answer =
         move |entry: Option<Entry>| entry.map_or_else(|| load(&app.paths), |entry| offer(&app.paths, entry));
@@ -57,7 +56,8 @@ pub(super) async fn exchange(ctx: &Ctx, nodes: &[String], offer: Option<&Entry>)
         Err(error) => Reply::Failed(error.to_string()),
     };
     let responses =
-        on_nodes::run(ctx, nodes, CLUSTER_PROCEDURE_PART, json!(offer), ctx.timeout_at_least(TIMEOUT)).await;
+        on_nodes::run(ctx, nodes, CLUSTER_PROCEDURE_PART, offer.cloned(), ctx.timeout_at_least(TIMEOUT))
+            .await;
     responses.into_iter().map(|(node, response)| (node, reply(response))).collect()
 }
 

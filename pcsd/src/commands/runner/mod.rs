@@ -81,7 +81,7 @@ impl Process for Ctx {
     }
 
     fn spawn(&self, job: Pending<'static, ()>) {
-        tokio::spawn(job);
+        self.app.duties.spawn(crate::duties::Id::PlannedWork, job);
     }
 
     fn background(&self) -> Arc<dyn Runner> {

@@ -3,14 +3,13 @@
 use super::journal::{Excerpt, Request};
 use super::unit_of;
 use crate::acl_filter;
+use crate::commands::calls::UNIT_JOURNAL_PART;
 use crate::commands::{Ctx, Done, cib, on_nodes};
 use rhapsody_cib::{Cib, secrets};
 use rhapsody_ops::cib_diff::masked;
 use rhapsody_ops::resource::{check, tree};
-use rhapsody_rest::UNIT_JOURNAL_PART;
 use rhapsody_rest::services::{UnitFailure, UnitFailuresOf};
 use rhapsody_status::{Failure, Status};
-use serde_json::json;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -80,7 +79,7 @@ async fn fetch_excerpt(ctx: &Ctx, failed: &FailedUnit<'_>) -> Excerpt {
     };
     let duration_ms = failure.exec.parse::<i64>().unwrap_or(0);
     let ended_s = began_s.saturating_add(duration_ms / 1000);
-    let request = json!(Request { unit: failed.unit.to_owned(), began_s, ended_s, is_tail: false });
+    let request = Request { unit: failed.unit.to_owned(), began_s, ended_s, is_tail: false };
     let nodes = std::slice::from_ref(&failure.node);
     let mut responses = on_nodes::run(ctx, nodes, UNIT_JOURNAL_PART, request, NODE_TIMEOUT).await;
     responses.pop().and_then(|(_, response)| response.ok()).unwrap_or_default()

@@ -1,7 +1,7 @@
 //! Reads how a unit failed from this node's journal. The unit's own state is gone once it is started again.
 
+use crate::commands::calls::Json;
 use crate::commands::{Ctx, Done, on_nodes};
-use rhapsody_rest::readiness::Document;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -35,7 +35,7 @@ pub struct Excerpt {
 }
 
 /// Handles a [`Request`] with this node's journal.
-pub async fn local_excerpt(ctx: &Ctx, request: Document) -> Done<Document> {
+pub async fn local_excerpt(ctx: &Ctx, request: Json<Request>) -> Done<Json<Excerpt>> {
     on_nodes::serve(ctx, request, |request: Request| {
         let entries = read_entries(&request).unwrap_or_default();
         if request.is_tail { parse_tail(&entries) } else { parse_excerpt(&entries, request.began_s) }

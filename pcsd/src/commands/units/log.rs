@@ -1,17 +1,16 @@
 //! The last lines of a resource's running units, from the journals of their nodes.
 
 use super::failures::mask_line;
-use super::journal::{Excerpt, Request};
+use super::journal::Request;
 use super::unit_of;
 use crate::acl_filter;
+use crate::commands::calls::UNIT_JOURNAL_PART;
 use crate::commands::{Ctx, Done, cib, on_nodes};
 use rhapsody_api::messages;
 use rhapsody_cib::secrets;
 use rhapsody_ops::resource::tree;
-use rhapsody_rest::UNIT_JOURNAL_PART;
 use rhapsody_rest::services::{UnitLog, UnitLogOf};
 use rhapsody_status::Status;
-use serde_json::json;
 use std::time::Duration;
 
 /// The most units and nodes that are asked, because each costs a run of journalctl.
@@ -42,11 +41,9 @@ pub async fn list(ctx: &Ctx, request: UnitLogOf) -> Done<Vec<UnitLog>> {
     }
     let known_secrets = &secrets::hide(&mut *cib::whole(ctx).await?);
     let read = |mut log: UnitLog| async move {
-        let request = json!(Request { unit: log.unit.clone(), began_s: 0, ended_s: now, is_tail: true });
+        let request = Request { unit: log.unit.clone(), began_s: 0, ended_s: now, is_tail: true };
         let nodes = [log.node.clone()];
-        for (_, response) in
-            on_nodes::run::<Excerpt>(ctx, &nodes, UNIT_JOURNAL_PART, request, NODE_TIMEOUT).await
-        {
+        for (_, response) in on_nodes::run(ctx, &nodes, UNIT_JOURNAL_PART, request, NODE_TIMEOUT).await {
             match response {
                 Ok(excerpt) => {
                     log.lines = excerpt

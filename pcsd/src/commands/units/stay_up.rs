@@ -1,11 +1,9 @@
 //! Watches units that have just started. A unit is active as soon as its process exists, so a start proves little.
 
 use super::journal::exit_text;
+use crate::commands::calls::{Json, UNIT_STAYS_UP_PART};
 use crate::commands::{Ctx, Done, on_nodes};
-use rhapsody_rest::UNIT_STAYS_UP_PART;
-use rhapsody_rest::readiness::Document;
 use rustix::time::{ClockId, clock_gettime};
-use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -18,7 +16,7 @@ const PROPERTIES: &str = "ActiveState,InvocationID,ActiveEnterTimestampMonotonic
 /// The output of `systemctl show` for one unit.
 type Properties = BTreeMap<String, String>;
 /// How each unit ended that did not stay up, by its name.
-type Endings = BTreeMap<String, String>;
+pub type Endings = BTreeMap<String, String>;
 
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub struct UnitOnNode {
@@ -36,7 +34,7 @@ pub async fn watch(ctx: &Ctx, watched: BTreeSet<UnitOnNode>) -> BTreeMap<UnitOnN
     let mut requests = Vec::new();
     for (node, units) in &by_node {
         let nodes = std::slice::from_ref(node);
-        requests.push(on_nodes::run::<Endings>(ctx, nodes, UNIT_STAYS_UP_PART, json!(units), NODE_TIMEOUT));
+        requests.push(on_nodes::run(ctx, nodes, UNIT_STAYS_UP_PART, units.clone(), NODE_TIMEOUT));
     }
     let mut endings = BTreeMap::new();
     for (node, response) in futures_util::future::join_all(requests).await.into_iter().flatten() {
@@ -48,7 +46,7 @@ pub async fn watch(ctx: &Ctx, watched: BTreeSet<UnitOnNode>) -> BTreeMap<UnitOnN
 }
 
 /// Handles the request of [`watch`] for this node.
-pub async fn watch_locally(ctx: &Ctx, request: Document) -> Done<Document> {
+pub async fn watch_locally(ctx: &Ctx, request: Json<Vec<String>>) -> Done<Json<Endings>> {
     on_nodes::serve(ctx, request, |units: Vec<String>| await_endings(&units).unwrap_or_default()).await
 }
 

@@ -121,6 +121,7 @@ pub static ROUTES: &[Route] = &[
 
     route!(Any "/remote/known_hosts_change", Needs(Full), v0_sync::known_hosts_change),
     route!(Any "/remote/get_configs", Needs(Full), v0_sync::get_configs),
+    route!(Get "/remote/get_digests", Needs(Full), crate::replication::digests::respond),
     route!(Any "/remote/set_configs", Needs(Full), v0_sync::set_configs),
     route!(Any "/remote/get_sync_capabilities", Token, v0_sync::get_sync_capabilities),
     route!(Any "/remote/get_cluster_known_hosts", Needs(Full), v0_sync::get_cluster_known_hosts),

@@ -31,14 +31,12 @@ pub use usage::Port;
 pub use users::users_of;
 
 use super::blocking;
+use crate::commands::calls::{CLUSTER_CHECK_COMPARE, CLUSTER_CHECK_USAGE, Json};
 use crate::commands::{Ctx, Done, cib, cluster};
 use crate::peers::{self, Responses};
 use host::Host;
 use rhapsody_api::messages;
-use rhapsody_rest::readiness::Document;
-use rhapsody_rest::{CLUSTER_CHECK_COMPARE, CLUSTER_CHECK_USAGE, Nothing};
-use serde::de::DeserializeOwned;
-use serde_json::json;
+use rhapsody_rest::Nothing;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tokio::sync::Semaphore;
@@ -54,7 +52,9 @@ const PEER_TIMEOUT: Duration = Duration::from_secs(20);
 static READERS: Semaphore = Semaphore::const_new(2);
 
 /// The usage of each service, by its id.
-type Usages = BTreeMap<String, Usage>;
+pub type Usages = BTreeMap<String, Usage>;
+/// What one node lacks for each service.
+pub type ByService = BTreeMap<String, compare::Comparison>;
 
 /// Runs both steps on this node and on `others`.
 pub async fn run(ctx: &Ctx, here: &str, others: &[String]) -> Comparisons {
@@ -63,55 +63,49 @@ pub async fn run(ctx: &Ctx, here: &str, others: &[String]) -> Comparisons {
         describe_usage(ctx, Nothing {}),
         peers::call_all(&ctx.app, others, CLUSTER_CHECK_USAGE, &Nothing {}, &ctx.user, PEER_TIMEOUT)
     );
-    let usages_by_node: BTreeMap<String, Usages> = parse_responses(here, local, of_peers, &mut silent);
+    let usages_by_node: BTreeMap<String, Usages> = by_node(here, local, of_peers, &mut silent);
     let usages: Usages = usages_by_node.into_values().flatten().collect();
     if usages.is_empty() {
         return Comparisons { usages, by_node: BTreeMap::new(), silent };
     }
 
-    let request = Document::new(json!(usages));
+    let request = Json::from(usages.clone());
     let (local, of_peers) = tokio::join!(
         compare_locally(ctx, request.clone()),
         peers::call_all(&ctx.app, others, CLUSTER_CHECK_COMPARE, &request, &ctx.user, PEER_TIMEOUT)
     );
-    Comparisons { usages, by_node: parse_responses(here, local, of_peers, &mut silent), silent }
+    Comparisons { usages, by_node: by_node(here, local, of_peers, &mut silent), silent }
 }
 
-/// Parses the responses, by node. Nodes without a readable response are added to `silent`.
-fn parse_responses<T: DeserializeOwned>(
+/// Collects the responses by node. Nodes without a readable response are added to `silent`.
+fn by_node<T>(
     here: &str,
-    local: Done<Document>,
-    of_peers: Responses<Document>,
+    local: Done<Json<T>>,
+    of_peers: Responses<Json<T>>,
     silent: &mut BTreeSet<String>,
 ) -> BTreeMap<String, T> {
     let of_peers = of_peers.into_iter().map(|(node, response)| (node, response.ok()));
-    let mut parsed = BTreeMap::new();
+    let mut responses = BTreeMap::new();
     for (node, response) in of_peers.chain([(here.to_owned(), local.ok())]) {
-        if let Some(response) = response.and_then(|document| serde_json::from_value(document.json).ok()) {
-            parsed.insert(node, response);
+        if let Some(response) = response {
+            responses.insert(node, response.json);
         } else {
             silent.insert(node);
         }
     }
-    parsed
+    responses
 }
 
 /// The first step: describes the services that are active on this node.
-pub async fn describe_usage(ctx: &Ctx, _: Nothing) -> Done<Document> {
+pub async fn describe_usage(ctx: &Ctx, _: Nothing) -> Done<Json<Usages>> {
     let usages = on_host(ctx, collect::describe_services).await?;
-    Ok(Document::new(json!(usages)))
+    Ok(usages.into())
 }
 
 /// The second step: compares this node with the descriptions.
-pub async fn compare_locally(ctx: &Ctx, request: Document) -> Done<Document> {
-    let usages: Usages = parse_request(ctx, request)?;
-    let comparisons = on_host(ctx, move |host| compare::compare_services(host, &usages)).await?;
-    Ok(Document::new(json!(comparisons)))
-}
-
-pub fn parse_request<T: DeserializeOwned>(ctx: &Ctx, request: Document) -> Done<T> {
-    serde_json::from_value(request.json)
-        .map_err(|error| ctx.stop(messages::request_refused(format!("the request cannot be read: {error}"))))
+pub async fn compare_locally(ctx: &Ctx, request: Json<Usages>) -> Done<Json<ByService>> {
+    let comparisons = on_host(ctx, move |host| compare::compare_services(host, &request.json)).await?;
+    Ok(comparisons.into())
 }
 
 /// Reads the facts about this node and runs `work` on them, on a blocking thread and within [`STEP_TIMEOUT`].

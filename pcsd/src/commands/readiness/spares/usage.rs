@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 /// The things that one service uses on its active node.
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Usage {
     /// The active node.
@@ -49,7 +49,7 @@ pub struct Usage {
 }
 
 /// The state of a file or an account on the active node.
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Input {
     /// It is the same on a node where contents and permissions are the same.
@@ -84,7 +84,7 @@ pub enum Need {
 }
 
 /// A path that the service uses, as it is on the active node.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct PathUse {
     pub path: String,
     pub kind: Kind,
@@ -113,7 +113,7 @@ pub struct PathUse {
     pub contents: Vec<String>,
 }
 
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 pub struct Account {
     pub name: String,
     pub uid: u32,

@@ -4,15 +4,16 @@ use super::ClusterEvent;
 use super::log::Log;
 use crate::app::App;
 use crate::commands::fence_loops::Record;
+use crate::duties::{Id, Job, Next, Work, observer};
 use crate::http::v1::lock;
 use rhapsody_api::core::{Event, EventData};
 use rhapsody_engine::Subscription;
 use rhapsody_story::failover::{Failover, Tracker};
-use std::cell::Cell;
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex, Once};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
-use tokio::sync::{Notify, watch};
+use tokio::sync::watch;
 
 /// The interval at which an idle hub ends overdue failovers, and at which it tries to subscribe again.
 const TICK: Duration = Duration::from_secs(1);
@@ -33,6 +34,7 @@ impl From<&Event> for Position {
 }
 
 /// The recent events and failovers of the cluster.
+#[derive(Default)]
 pub struct Hub {
     pub(super) log: Mutex<Log>,
     /// Has two uses. Its receivers, the listeners, are notified of each new event. Its value becomes true once the
@@ -40,9 +42,9 @@ pub struct Hub {
     pub(super) published: watch::Sender<bool>,
     failovers: Mutex<Failovers>,
     fencings: Mutex<Record>,
-    /// Is notified of each successful fencing.
-    pub fenced: Notify,
-    start: Once,
+    /// The position of the last event that was published.
+    last: Mutex<Position>,
+    is_needed: AtomicBool,
 }
 
 #[derive(Default)]
@@ -52,25 +54,17 @@ struct Failovers {
     ended: VecDeque<Failover>,
 }
 
-impl Default for Hub {
-    fn default() -> Hub {
-        Hub {
-            log: Mutex::default(),
-            published: Default::default(),
-            failovers: Mutex::default(),
-            fencings: Mutex::default(),
-            fenced: Notify::new(),
-            start: Once::new(),
-        }
-    }
-}
-
 impl Hub {
-    /// Returns the hub once it has read the journal. The first call starts it.
+    /// Returns the hub once it has read the journal, or keeps failing to. The first call starts it.
     pub async fn get(app: &Arc<App>) -> &Hub {
         let hub = &app.v1.events;
-        hub.start.call_once(|| drop(tokio::spawn(feed(app.clone()))));
-        let _ = hub.published.subscribe().wait_for(|ready| *ready).await;
+        if !hub.is_needed.swap(true, Ordering::Relaxed) {
+            app.duties.wake(Id::FollowEvents);
+        }
+        let mut published = hub.published.subscribe();
+        while !*published.borrow_and_update() && !app.duties.last_result(Id::FollowEvents).keeps_failing {
+            let _ = tokio::time::timeout(TICK, published.changed()).await;
+        }
         hub
     }
 
@@ -120,11 +114,13 @@ impl Hub {
     }
 
     /// Sends an event of the engine to the listeners, followed by the starts and ends of failovers that it implies.
-    fn publish(&self, mut event: Event) {
+    fn publish(&self, app: &App, mut event: Event) {
+        // It is set first, so that an event which causes a panic is not replayed.
+        *lock(&self.last) = Position::from(&event);
         crate::event_filter::mask_attribute(&mut event);
         lock(&self.fencings).observe(&event);
-        if matches!(event.data(), EventData::Fenced { .. }) {
-            self.fenced.notify_one();
+        if matches!(event.data(), EventData::Fenced { .. } | EventData::PeerSuspected { .. }) {
+            app.duties.wake(Id::EndFenceLoops);
         }
         self.expire_failover(event.wall_ms);
         let failovers = self.track(event.wall_ms, |tracker| tracker.observe(&event));
@@ -132,21 +128,17 @@ impl Hub {
         failovers.into_iter().for_each(|event| self.push(event));
     }
 
-    /// Publishes the subscription's events until it ends. `last` is the position of the last event that was replayed from
-    /// the journal. Returns the position of the last event that was published.
-    async fn follow(&self, mut subscription: Subscription, mut last: Position) -> Position {
-        let replayed = last;
+    /// Publishes the subscription's events until it ends.
+    async fn follow(&self, app: &App, mut subscription: Subscription) {
+        let replayed = *lock(&self.last);
         loop {
             match tokio::time::timeout(TICK, subscription.recv()).await {
                 // The subscription began before the journal was read, so its first events may be published already. An
                 // event is skipped only if neither its time nor its number is new: a restart resets the numbers, and the
                 // clock may be set back.
                 Ok(Some(event)) if event.wall_ms <= replayed.wall_ms && event.number <= replayed.number => {}
-                Ok(Some(event)) => {
-                    last = Position::from(&event);
-                    self.publish(event);
-                }
-                Ok(None) => return last,
+                Ok(Some(event)) => self.publish(app, event),
+                Ok(None) => return,
                 Err(_idle) => self.expire_failover(now_ms()),
             }
         }
@@ -158,39 +150,54 @@ fn now_ms() -> u64 {
 }
 
 /// Feeds the hub from the journal and the engine, and subscribes again whenever the engine restarts.
-async fn feed(app: Arc<App>) {
-    let (hub, mut last) = (&app.v1.events, Position::default());
-    loop {
+#[derive(Default)]
+pub struct FollowEvents(Job);
+
+impl Work for FollowEvents {
+    async fn step(&mut self, app: &Arc<App>) -> Next {
+        let hub = &app.v1.events;
+        if !hub.is_needed.load(Ordering::Relaxed) || self.0.is_running() {
+            return Next::WHEN_WOKEN;
+        }
+        // The first round reads the journal even while the cluster is stopped, because `Hub::get` waits for that.
+        let is_first = !*hub.published.borrow();
+        if !is_first && observer::version(app).await.is_none() {
+            return Next::WHEN_WOKEN;
+        }
         // Subscribing first leaves no hole between the journal and the subscription. 0 selects only future events.
         let subscription = app.engine().subscribe(0).await;
-        // The first round reads the journal even while the cluster is stopped, because `Hub::get` waits for that.
-        if subscription.is_ok() || !*hub.published.borrow() {
-            let app = app.clone();
-            last = tokio::task::spawn_blocking(move || replay_journal(&app, last)).await.unwrap_or(last);
+        if subscription.is_ok() || is_first {
+            replay_journal(app);
             hub.expire_failover(now_ms());
             hub.published.send_replace(true);
         }
-        if let Ok(subscription) = subscription {
-            last = hub.follow(subscription, last).await;
+        let subscription = match subscription {
+            Ok(subscription) => subscription,
+            Err(error) => {
+                return Next::after(TICK).with_error(app.engine().is_running().then(|| error.to_string()));
+            }
+        };
+        let own_app = app.clone();
+        self.0 = app.duties.wake_after(Id::FollowEvents, async move {
+            let hub = &own_app.v1.events;
+            hub.follow(&own_app, subscription).await;
             hub.push(ClusterEvent::gap(now_ms(), "the connection to the cluster on this node ended"));
-        }
-        tokio::time::sleep(TICK).await;
+            tokio::time::sleep(TICK).await;
+        });
+        Next::WHEN_WOKEN
     }
 }
 
-/// Publishes the journal's events that follow `after`, and returns the position of the last one.
-fn replay_journal(app: &App, after: Position) -> Position {
-    let last = Cell::new(after);
+/// Publishes the journal's events that follow the last published one.
+fn replay_journal(app: &App) {
+    let after = *lock(&app.v1.events.last);
     let period_s = after.wall_ms / 1000..=u64::MAX;
     // `journal` collects the events that its filter accepts. This filter publishes each event and then rejects it, so
     // that the whole journal is never in memory at once.
     app.engine().journal(&period_s, &|event| {
-        let position = Position::from(event);
-        if position > after {
-            last.set(position);
-            app.v1.events.publish(event.clone());
+        if Position::from(event) > after {
+            app.v1.events.publish(app, event.clone());
         }
         false
     });
-    last.get()
 }

@@ -9,7 +9,7 @@ mod log;
 mod sse;
 
 pub use event::{ClusterEvent, EventKind};
-pub use hub::Hub;
+pub use hub::{FollowEvents, Hub};
 pub use listener::Listener;
 pub use log::LISTENERS_MAX;
 pub use sse::{CONTENT_TYPE, serve};

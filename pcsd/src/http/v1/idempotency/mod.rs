@@ -5,7 +5,7 @@
 //! yield, but cannot both run while one node hears of both. Afterwards the answer replaces the claims. A claim that
 //! never gets an answer stays, because the request may have had its effect.
 
-mod store;
+pub mod store;
 
 pub use store::Store;
 
@@ -16,13 +16,12 @@ use super::problem::Problem;
 use super::query::DRY_RUN;
 use super::route::{Route, declaration};
 use crate::cluster_files;
+use crate::commands::calls::{IDEMPOTENCY_PART, Json};
 use crate::commands::{self, Ctx, Done, on_nodes};
 use crate::peers::Responses;
 use axum::http::{HeaderName, HeaderValue, header};
 use axum::response::{IntoResponse, Response};
 use rhapsody_api::messages;
-use rhapsody_rest::IDEMPOTENCY_PART;
-use rhapsody_rest::readiness::Document;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 use std::sync::Arc;
@@ -140,7 +139,7 @@ impl Claim {
         if nodes.is_empty() {
             return Vec::new();
         }
-        on_nodes::run(&self.ctx, nodes, IDEMPOTENCY_PART, json!((order, self.key.id, record)), TIMEOUT).await
+        on_nodes::run(&self.ctx, nodes, IDEMPOTENCY_PART, (order, self.key.id, record.clone()), TIMEOUT).await
     }
 
     /// Claims the key on this node, or returns the record that it has.
@@ -258,7 +257,7 @@ pub fn mark(result: HandlerResult) -> Response {
 }
 
 /// Carries out an order for this node's store.
-pub async fn serve_node(ctx: &Ctx, request: Document) -> Done<Document> {
+pub async fn serve_node(ctx: &Ctx, request: Json<(Order, Id, Record)>) -> Done<Json<store::Response>> {
     let app = ctx.app.clone();
     let obey = move |(order, id, record)| app.v1.idempotency.obey(&app.paths, order, id, record);
     on_nodes::serve(ctx, request, obey).await

@@ -44,6 +44,7 @@ pub async fn serve(call: Call) -> HandlerResult {
     let hub = Hub::get(app).await;
     scrape.gauge("rhapsody_api_event_listeners", "Open event streams", hub.listener_count() as f64);
     failovers::add(&mut scrape, &hub.failovers());
+    add_duties(&mut scrape, app);
     app.v1.requests.add_to(&mut scrape);
 
     let text = scrape.into_open_metrics().map_err(|_| messages::internal_error())?;
@@ -68,6 +69,22 @@ async fn add_cluster(scrape: &mut Scrape, app: &Arc<App>, view: &View) {
     }
     let silences = link_silence::all(app).await;
     corosync::add_silences(scrape, &silences);
+}
+
+fn add_duties(scrape: &mut Scrape, app: &App) {
+    let success =
+        scrape.series("rhapsody_duty_last_success", "Whether the last step of a duty of this pcsd succeeded");
+    let age =
+        scrape.series("rhapsody_duty_last_result_age_seconds", "The time since the last result of a duty");
+    let failing = scrape.series("rhapsody_duty_failing", "Whether a duty of this pcsd keeps failing");
+    for result in app.duties.last_results() {
+        let labels = [("duty", result.name)];
+        failing.add(&labels, result.keeps_failing);
+        if let Some(time) = result.age {
+            success.add(&labels, result.error.is_none());
+            age.add(&labels, time.as_secs_f64());
+        }
+    }
 }
 
 fn add_token_expiry(scrape: &mut Scrape, call: &Call) {

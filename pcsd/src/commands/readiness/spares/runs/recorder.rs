@@ -10,8 +10,10 @@ use crate::commands::readiness::spares::usage::Port;
 use crate::commands::readiness::spares::{Host, collect, on_host};
 use crate::commands::rolling::background_ctx;
 use crate::commands::{Ctx, Done};
+use crate::duties::{Next, Work, observer};
 use rhapsody_api::core::CRASHED;
-use rhapsody_procedures::runner::Cluster as _;
+use rhapsody_engine::VersionKey;
+use rhapsody_procedures::runner::{Cluster as _, Process as _};
 use rhapsody_procedures::{Instance, View, default_watch_s};
 use rhapsody_readiness::{Layout, checks};
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,8 +24,8 @@ const TICK: Duration = Duration::from_secs(1);
 /// After a look at the cluster, the recorder pauses for this many times its duration.
 const REST_FACTOR: u32 = 50;
 const REST_MAX: Duration = Duration::from_secs(30);
-/// A large CIB must have been unchanged for this many ticks, so that the recorder never competes with a failover.
-const QUIET_TICKS: u32 = 5;
+/// A large CIB must have been unchanged for this long, so that the recorder never competes with a failover.
+const QUIET_TIME: Duration = Duration::from_secs(5);
 
 /// A run that is not on record yet.
 pub(super) struct Pending {
@@ -34,34 +36,47 @@ pub(super) struct Pending {
     pub watch_s: i64,
 }
 
-pub async fn run(app: Arc<App>) {
-    let (mut version, mut quiet_ticks) = (None, 0);
-    // When to look again although the CIB is unchanged, in seconds since 1970.
-    let mut due: Option<i64> = None;
-    let (mut is_large, mut tracker, mut answered) = (false, Tracker::default(), Instant::now());
-    loop {
-        tokio::time::sleep(TICK).await;
-        let Ok(current) = app.engine().version().await else { continue };
+#[derive(Default)]
+pub struct RecordRuns {
+    /// The last version of the CIB, and when it was first seen.
+    seen: Option<(VersionKey, Instant)>,
+    /// When to look next, in seconds since 1970.
+    due: Option<i64>,
+    is_large: bool,
+    tracker: Tracker,
+    stopped_at: Option<Instant>,
+}
+
+impl Work for RecordRuns {
+    async fn step(&mut self, app: &Arc<App>) -> Next {
+        let Some(version) = observer::version(app).await else {
+            self.stopped_at.get_or_insert_with(Instant::now);
+            return Next::WHEN_WOKEN;
+        };
         // The services may have moved while the cluster was stopped here.
-        if std::mem::replace(&mut answered, Instant::now()).elapsed() > 2 * REST_MAX {
-            tracker = Tracker::default();
+        if self.stopped_at.take().is_some_and(|at| at.elapsed() > 2 * REST_MAX) {
+            self.tracker = Tracker::default();
         }
-        quiet_ticks += 1;
-        if current.is_none() || current != version {
-            (quiet_ticks, due) = (if current.is_none() { QUIET_TICKS } else { 0 }, Some(0));
-            version = current;
+        if self.seen.is_none_or(|(seen, _)| seen != version) {
+            (self.seen, self.due) = (Some((version, Instant::now())), Some(0));
         }
-        quiet_ticks = quiet_ticks.min(QUIET_TICKS);
-        if due.is_none_or(|due| due > now_s()) || (is_large && quiet_ticks < QUIET_TICKS) {
-            continue;
+        let Some(due) = self.due else { return Next::WHEN_WOKEN };
+        if due > now_s() || (self.is_large && self.seen.is_some_and(|(_, at)| at.elapsed() < QUIET_TIME)) {
+            return Next::after(TICK);
         }
-        let (ctx, began) = (background_ctx(&app), Instant::now());
-        let Ok(view) = ctx.view().await else { continue };
-        is_large = view.size() > SMALL_CIB_BYTES;
-        let rest = (began.elapsed() * REST_FACTOR).min(REST_MAX);
-        due = look(&ctx, view, &mut tracker).await.unwrap_or(Some(now_s() + REST_MAX.as_secs() as i64));
-        if is_large {
-            tokio::time::sleep(rest).await;
+        let (ctx, began) = (background_ctx(app), Instant::now());
+        let view = match observer::view(app, version).await {
+            Ok(view) => view,
+            Err(error) => return Next::after(TICK).with_error(error),
+        };
+        self.is_large = view.size() > SMALL_CIB_BYTES;
+        let rest = if self.is_large { (began.elapsed() * REST_FACTOR).clamp(TICK, REST_MAX) } else { TICK };
+        match look(&ctx, view, &mut self.tracker).await {
+            Ok(due) => {
+                self.due = due;
+                Next::after(rest).resting(rest)
+            }
+            Err(_) => Next::after(REST_MAX).resting(rest).with_error(ctx.error_summary()),
         }
     }
 }

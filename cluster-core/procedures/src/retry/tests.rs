@@ -1,43 +1,15 @@
 //! Tests of which failures a retry clears, on a simulated cluster of two nodes.
 
 use super::*;
+use crate::tests::clusters::failed_shop as cluster;
+use rhapsody_cib::Cib;
 use rhapsody_cib::nvpair;
-use rhapsody_engine::migration::set_attribute;
-use rhapsody_readiness::{Site, outlook};
 
-const AGENT: &str = "class='ocf' provider='heartbeat' type='Dummy'";
 const RETRIED: &str = "<nvpair id='r' name='retry-start' value='true'/>";
 const UNIT_FAILED: [(&str, &str); 2] = [("unit#start_0", "n1"), ("unit#start_0", "n2")];
 
-/// The settled cluster of the group `shop`, its check and `db`, in which these operations have failed for good.
-pub fn cluster(meta: &str, constraints: &str, failures: &[(&str, &str)]) -> Cib {
-    let cib = Cib::parse(&format!(
-        "<cib validate-with='pacemaker-3.9' epoch='1' admin_epoch='0' num_updates='0'><configuration><crm_config>\
-         <cluster_property_set id='o'><nvpair id='f' name='stonith-enabled' value='false'/></cluster_property_set>\
-         </crm_config><nodes><node id='1' uname='n1'/><node id='2' uname='n2'/></nodes><resources>\
-         <primitive id='db' {AGENT}/><group id='shop'><meta_attributes id='m'>{meta}</meta_attributes>\
-         <primitive id='address' {AGENT}/><primitive id='unit' {AGENT}/></group>\
-         <primitive id='check' class='ocf' provider='rhapsody' type='ServiceCheck'>\
-         <instance_attributes id='p'><nvpair id='p1' name='fail_open' value='true'/></instance_attributes>\
-         <meta_attributes id='c'><nvpair id='c1' name='container' value='unit'/></meta_attributes></primitive>\
-         </resources><constraints>{constraints}</constraints></configuration><status/></cib>"
-    ));
-    let site = Site::new(rhapsody_host::unix_seconds() as i64, None);
-    let mut cib = outlook(&cib.unwrap(), &site).cib;
-    for (operation, node) in failures {
-        let state = cib.node_state(node).unwrap();
-        let attributes = cib
-            .child(state, "transient_attributes")
-            .unwrap_or_else(|| cib.append(state, "transient_attributes"));
-        let block = nvpair::block_mut(&mut cib, attributes, "instance_attributes");
-        nvpair::set(&mut cib, block, &format!("fail-count-{operation}"), "INFINITY");
-    }
-    let settled = rhapsody_status::effects::of(cib.document(), site.now).unwrap().after;
-    Cib::parse(&settled.to_xml()).unwrap()
-}
-
 fn cleared(cib: &Cib) -> Vec<String> {
-    let clearings = plan::retries(cib).into_iter().flat_map(|retry| retry.clearings);
+    let clearings = plan::retries(cib, 0).into_iter().flat_map(|retry| retry.clearings);
     clearings.map(|clearing| format!("{} on {}", clearing.resource, clearing.node)).collect()
 }
 
@@ -102,9 +74,9 @@ fn a_check_with_its_own_response_keeps_its_bans() {
 fn the_ban_by_a_check_is_lifted_before_the_last_node_has_stopped_the_service() {
     let mut cib = cluster("", "", &[("check#move_0", "n2")]);
     assert!(cleared(&cib).is_empty());
-    set_attribute(&mut cib, "n1", "standby", "on");
+    crate::records::set(&mut cib, "n1", "standby", "on");
     assert_eq!(cleared(&cib), ["check on n2"]);
-    assert!(plan::retries(&cib)[0].is_of_checks);
+    assert!(plan::retries(&cib, 0)[0].is_of_checks);
 }
 
 #[test]

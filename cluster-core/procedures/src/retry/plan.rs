@@ -1,18 +1,18 @@
 //! Decides which failures to clear. The scheduler is asked first, so nothing is cleared for a service that is disabled,
 //! unmanaged, blocked, or without quorum, nor if the try would interrupt another resource.
 
-use crate::commands::resource::cleanup::forget_failures;
+use crate::failures::forget_failures;
 use rhapsody_cib::{Cib, Element, boolean, nvpair};
-use rhapsody_engine::node_state;
-use rhapsody_host::unix_seconds;
 use rhapsody_ops::resource::check::{self, RETRY_START};
 use rhapsody_ops::resource::tree;
 use rhapsody_readiness::checks::fails_open;
 use rhapsody_rest::resource::Cleanup;
+use rhapsody_status::Status;
 use rhapsody_status::effects::{self, Touch};
 use std::collections::BTreeMap;
 
 /// The next try of one service.
+#[non_exhaustive]
 pub struct Retry {
     /// The id of a top-level resource.
     pub service: String,
@@ -25,6 +25,7 @@ pub struct Retry {
 
 /// The failures of one primitive on one node.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct Clearing {
     pub resource: String,
     pub node: String,
@@ -50,20 +51,23 @@ pub fn bans(cib: &Cib, id: &str, node: &str) -> Vec<Clearing> {
     services.into_iter().flat_map(|service| service.of_checks).filter(|ban| ban.node == node).collect()
 }
 
-pub fn retries(cib: &Cib) -> Vec<Retry> {
+/// `now` is in seconds since 1970.
+pub fn retries(cib: &Cib, now: i64) -> Vec<Retry> {
     let resources = cib.resources().into_iter().flat_map(|section| cib.children(section));
     let services = resources.filter(|resource| matches!(cib.name(*resource), "group" | "primitive"));
-    services.filter_map(|resource| retry(cib, resource)).collect()
+    services.filter_map(|resource| retry(cib, resource, now)).collect()
 }
 
-fn retry(cib: &Cib, resource: Element) -> Option<Retry> {
+fn retry(cib: &Cib, resource: Element, now: i64) -> Option<Retry> {
     let service = Some(Service::read(cib, resource)).filter(|service| !service.of_all.is_empty())?;
-    let is_stopped = |member: &&String| crate::commands::resource::active_nodes(cib, member).is_empty();
+    let status = Status::new(cib, now);
+    let is_stopped =
+        |member: &&String| status.find(member).iter().all(|it| !it.active || it.nodes.is_empty());
     let stopped: Vec<&String> = service.members.iter().filter(is_stopped).collect();
     if stopped.is_empty() && service.of_checks.is_empty() {
         return None;
     }
-    let pending = actions(cib)?;
+    let pending = actions(cib, now)?;
     let will_run = |actions: &Actions, member: &String| {
         let touch = actions.get(member).copied().unwrap_or_default();
         if stopped.contains(&member) { touch.starts > 0 } else { !touch.loses() }
@@ -73,7 +77,7 @@ fn retry(cib: &Cib, resource: Element) -> Option<Retry> {
         return None;
     }
     let useful = |clearings: &[Clearing]| {
-        useful(cib, clearings, |actions| {
+        useful(cib, now, clearings, |actions| {
             lost.iter().any(|member| will_run(actions, member))
                 && !service.interrupts_others(actions, &pending)
         })
@@ -121,18 +125,18 @@ impl Service {
 }
 
 /// Keeps the clearings of each node that alone would lead to good actions.
-fn useful(cib: &Cib, clearings: &[Clearing], are_good: impl Fn(&Actions) -> bool) -> Vec<Clearing> {
+fn useful(cib: &Cib, now: i64, clearings: &[Clearing], are_good: impl Fn(&Actions) -> bool) -> Vec<Clearing> {
     let mut by_node: BTreeMap<String, Vec<Clearing>> = BTreeMap::new();
     for clearing in clearings {
         by_node.entry(clearing.node.clone()).or_default().push(clearing.clone());
     }
     let is_useful =
-        |clearings: &Vec<Clearing>| actions(&cleared(cib, clearings)).is_some_and(|it| are_good(&it));
+        |clearings: &Vec<Clearing>| actions(&cleared(cib, clearings), now).is_some_and(|it| are_good(&it));
     by_node.into_values().filter(is_useful).flatten().collect()
 }
 
-fn actions(cib: &Cib) -> Option<Actions> {
-    effects::of(cib.document(), unix_seconds() as i64).ok().map(|effects| effects.touched)
+fn actions(cib: &Cib, now: i64) -> Option<Actions> {
+    effects::of(cib.document(), now).ok().map(|effects| effects.touched)
 }
 
 pub fn cleared(cib: &Cib, clearings: &[Clearing]) -> Cib {
@@ -159,9 +163,10 @@ fn has_own_response(cib: &Cib, primitive: Element) -> bool {
 /// One entry for each node on which the primitive has such a failure.
 fn failures(cib: &Cib, primitive: Element, operation: Option<&'static str>) -> Vec<Clearing> {
     let resource = tree::id(cib, primitive);
-    let on_node =
-        |(node, _): (&str, _)| Clearing { resource: resource.clone(), node: node.to_owned(), operation };
-    node_state::all(cib)
+    let on_node = |node: &str| Clearing { resource: resource.clone(), node: node.to_owned(), operation };
+    let states = cib.status().into_iter().flat_map(|status| cib.children_named(status, "node_state"));
+    states
+        .filter_map(|state| cib.attr(state, "uname"))
         .map(on_node)
         .filter(|clearing| attributes(cib, clearing, "fail-count").next().is_some())
         .collect()
@@ -175,7 +180,11 @@ fn identify(cib: &Cib, clearing: &Clearing) -> String {
 /// The values of the node attributes `KIND-RESOURCE#OPERATION_INTERVAL` that a clearing covers.
 fn attributes<'a>(cib: &'a Cib, clearing: &Clearing, kind: &str) -> impl Iterator<Item = &'a str> + use<'a> {
     let prefix = format!("{kind}-{}#{}", clearing.resource, clearing.operation.unwrap_or_default());
-    let all =
-        cib.node_state(&clearing.node).into_iter().flat_map(move |state| node_state::attributes(cib, state));
+    let sections = cib
+        .node_state(&clearing.node)
+        .into_iter()
+        .flat_map(|state| cib.children_named(state, "transient_attributes"));
+    let pairs = sections.flat_map(|section| cib.descendants(section));
+    let all = pairs.filter_map(|pair| cib.attr(pair, "name").zip(cib.attr(pair, "value")));
     all.filter(move |(name, _)| name.starts_with(&prefix)).map(|(_, value)| value)
 }

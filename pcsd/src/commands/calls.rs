@@ -1,0 +1,58 @@
+//! The types with which pcsd sends and handles each command. They are the declared ones, except for those here.
+//!
+//! The declared types are released, and cannot grow. For internal commands they therefore describe only an envelope.
+
+use super::readiness::{probes, spares};
+use super::rolling::survey;
+use super::units::{journal as unit_journal, stay_up};
+use super::{alerts, checks, copy as copying, engine, repetition};
+use crate::auth::token_sync::WholeRecords;
+use crate::http::v1::idempotency::store as idempotency;
+use crate::state_files;
+use rhapsody_procedures::files::Entry;
+use serde::{Deserialize, Serialize};
+
+pub use rhapsody_rest::readiness::CHECK_WITH_FACTS as CLUSTER_CHECK;
+pub use rhapsody_rest::*;
+
+/// The envelope that is declared as `Document`.
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Json<T> {
+    pub json: T,
+}
+
+impl<T> From<T> for Json<T> {
+    fn from(json: T) -> Json<T> {
+        Json { json }
+    }
+}
+
+macro_rules! calls {
+    ($($id:ident: $request:ty => $response:ty;)*) => {
+        $(pub const $id: Call<$request, $response> = Call::new(rhapsody_rest::$id.name);)*
+    };
+}
+
+calls! {
+    ALERT_TEST_PART: Json<Option<String>> => Json<Vec<alerts::Delivery>>;
+    CHECK_PART: Json<checks::Trial> => Json<checks::Outcome>;
+    CLUSTER_CHECK_COMPARE: Json<spares::Usages> => Json<spares::ByService>;
+    CLUSTER_CHECK_FILES: Json<state_files::Swap> => Json<state_files::Report>;
+    CLUSTER_CHECK_RESULTS: Json<(probes::Results, spares::Alike)> => ();
+    CLUSTER_CHECK_USAGE: Nothing => Json<spares::Usages>;
+    CLUSTER_COPY_PART: Json<copying::Part> => Json<Result<copying::Response, String>>;
+    CLUSTER_PROCEDURE_PART: Json<Option<Entry>> => Json<Result<Entry, String>>;
+    CLUSTER_STATE_PART: Json<()> => Json<repetition::Daemons>;
+    CLUSTER_SURVEY_PART: Json<survey::Request> => Json<survey::Response>;
+    ENGINE_SWITCH_PART: engine::task::Request => engine::task::Response;
+    IDEMPOTENCY_PART: Json<(idempotency::Order, idempotency::Id, idempotency::Record)> => Json<idempotency::Response>;
+    TOKEN_SYNC: WholeRecords => WholeRecords;
+    UNIT_JOURNAL_PART: Json<unit_journal::Request> => Json<unit_journal::Excerpt>;
+    UNIT_STAYS_UP_PART: Json<Vec<String>> => Json<stay_up::Endings>;
+}
+
+/// Narrows a response to one of its variants. They have no tags, because the request determines which one comes.
+pub const fn expecting<R, T, V>(call: Call<R, T>) -> Call<R, V> {
+    Call::new(call.name)
+}

@@ -1,0 +1,160 @@
+//! Follows the engine for all duties, wakes them, and shares one reading of the CIB among them.
+//!
+//! While the cluster is quiet, it waits for the engine's next event. While the cluster is busy, it polls the version
+//! instead, because a large transition has thousands of events.
+
+use super::driver::lock;
+use super::{Id, Job, Next, Wake, Work};
+use crate::app::App;
+use rhapsody_engine::VersionKey;
+use rhapsody_procedures::View;
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+use tokio::sync::OnceCell;
+
+/// The interval while the CIB changes.
+const BUSY_INTERVAL: Duration = Duration::from_millis(500);
+/// The interval without a subscription, as while the cluster is stopped.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// The interval beside a subscription. It finds the few changes that have no event.
+const QUIET_INTERVAL: Duration = Duration::from_secs(5);
+/// After this time without a look, the observer has failed, and the duties ask the engine themselves.
+const OVERDUE: Duration = Duration::from_secs(12);
+
+type Parsed = Arc<OnceCell<Result<Arc<View>, String>>>;
+
+#[derive(Default)]
+pub struct Observer {
+    /// The time of the last look, and the version unless the engine gave none.
+    last: Mutex<Option<(Instant, Option<VersionKey>)>>,
+    /// The CIB that was read for a version.
+    text: tokio::sync::Mutex<Option<(VersionKey, Arc<str>)>>,
+    /// The last CIB that was parsed, with the second for which its rules were evaluated.
+    view: Mutex<Option<(Arc<str>, i64, Parsed)>>,
+}
+
+impl Observer {
+    /// Returns after a pause if the observer has failed, and otherwise never.
+    pub(super) async fn overdue(&self) {
+        let time_left = || lock(&self.last).and_then(|(at, _)| OVERDUE.checked_sub(at.elapsed()));
+        loop {
+            tokio::time::sleep(time_left().unwrap_or(POLL_INTERVAL)).await;
+            if time_left().is_none() {
+                return;
+            }
+        }
+    }
+}
+
+/// The version of the CIB at the last look, or `None` if the cluster is stopped on this node or does not respond.
+pub async fn version(app: &App) -> Option<VersionKey> {
+    let last = *lock(&app.observer.last);
+    match last {
+        Some((at, version)) if at.elapsed() < OVERDUE => version,
+        _ => read_version(app).await.map(|(version, _)| version),
+    }
+}
+
+/// Also returns whether the engine has the version at hand. Otherwise a hash of the CIB stands in for the epoch.
+async fn read_version(app: &App) -> Option<(VersionKey, bool)> {
+    let engine = app.engine();
+    if let Some(version) = engine.version().await.ok()? {
+        return Some((version, true));
+    }
+    let (text, mut hasher) = (engine.snapshot().await.ok()?.cib, DefaultHasher::new());
+    text.hash(&mut hasher);
+    let version = (0, hasher.finish(), 0, 0);
+    *app.observer.text.lock().await = Some((version, text));
+    Some((version, false))
+}
+
+/// The part of a version that does not change with the status.
+pub fn epochs((admin_epoch, epoch, ..): VersionKey) -> (u64, u64) {
+    (admin_epoch, epoch)
+}
+
+/// The CIB at this version or a later one. A duty reads the engine itself before it changes the cluster.
+pub async fn text(app: &App, version: VersionKey) -> Result<Arc<str>, String> {
+    let mut cached = app.observer.text.lock().await;
+    if let Some((_, text)) = cached.as_ref().filter(|(read_for, _)| *read_for == version) {
+        return Ok(text.clone());
+    }
+    let text = app.engine().snapshot().await.map_err(|error| format!("cannot read the CIB: {error}"))?.cib;
+    *cached = Some((version, text.clone()));
+    Ok(text)
+}
+
+/// The same, as the scheduler reads it.
+pub async fn view(app: &App, version: VersionKey) -> Result<Arc<View>, String> {
+    parse(app, text(app, version).await?).await
+}
+
+/// Parses a CIB once for all callers that have it within one second.
+pub async fn parse(app: &App, text: Arc<str>) -> Result<Arc<View>, String> {
+    let now = rhapsody_host::unix_seconds() as i64;
+    let parsed = {
+        let mut cached = lock(&app.observer.view);
+        cached.take_if(|(other, at, _)| *at != now || *other != text);
+        cached.get_or_insert_with(|| (text.clone(), now, Parsed::default())).2.clone()
+    };
+    let compute = || async move {
+        let view = tokio::task::spawn_blocking(move || View::parse(text, now).map(Arc::new)).await;
+        view.unwrap_or_else(|_| Err("the scheduler failed; see the log of rhapsody-pcsd".to_owned()))
+    };
+    parsed.get_or_init(compute).await.clone()
+}
+
+/// Whether a duty has anything to do in this configuration. If not, changes of the status cost it no reading.
+#[derive(Default)]
+pub struct Interest(Option<((u64, u64), bool)>);
+
+impl Interest {
+    /// Whether the CIB had any of the words when its configuration last changed. A search is much cheaper than parsing.
+    pub async fn in_any(&mut self, app: &App, version: VersionKey, words: &[&str]) -> Result<bool, String> {
+        if let Some((_, is_found)) = self.0.filter(|(searched, _)| *searched == epochs(version)) {
+            return Ok(is_found);
+        }
+        let text = text(app, version).await?;
+        Ok(self.0.insert((epochs(version), words.iter().any(|word| text.contains(word)))).1)
+    }
+}
+
+#[derive(Default)]
+pub struct Observe {
+    /// The job that waits for one event.
+    waiter: Option<Job>,
+    is_quiet: bool,
+}
+
+impl Work for Observe {
+    async fn step(&mut self, app: &Arc<App>) -> Next {
+        let had_event = self.waiter.take_if(|job| !job.is_running()).is_some();
+        // Subscribing first leaves no hole between the version and the events.
+        if self.is_quiet
+            && !had_event
+            && self.waiter.is_none()
+            && let Ok(mut events) = app.engine().subscribe(0).await
+        {
+            self.waiter = Some(app.duties.wake_after(Id::Observe, async move { _ = events.recv().await }));
+        }
+        let reading = read_version(app).await;
+        let version = reading.map(|(version, _)| version);
+        let previous = lock(&app.observer.last).replace((Instant::now(), version));
+        let has_changed = previous.map(|(_, version)| version) != Some(version);
+        let is_cheap = reading.is_some_and(|(_, is_cheap)| is_cheap);
+        let was_quiet = std::mem::replace(&mut self.is_quiet, is_cheap && !has_changed);
+        if has_changed {
+            app.duties.announce(Wake::Cib);
+        } else if was_quiet || !is_cheap {
+            // A large CIB would otherwise stay in memory.
+            *lock(&app.observer.view) = None;
+            app.observer.text.try_lock().into_iter().for_each(|mut text| *text = None);
+        }
+        Next::after(match (self.is_quiet, self.waiter.is_some()) {
+            (true, true) => QUIET_INTERVAL,
+            _ if is_cheap => BUSY_INTERVAL,
+            _ => POLL_INTERVAL,
+        })
+    }
+}

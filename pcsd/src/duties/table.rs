@@ -1,0 +1,218 @@
+//! The table of duties. `docs/reference/unattended.md` is generated from it.
+
+use super::driver::{Steps, steps};
+use super::{Wake, observer};
+use crate::commands::{alerts, fence_loops, readiness, replicas, resource, rolling};
+use crate::http::v1::events;
+use crate::replication::{Kind, Synchronize, digests};
+use crate::{daemons, local_node, mirror, renewal, state_files};
+use std::time::Duration;
+
+const QUICK: Duration = Duration::from_secs(60);
+/// For a step that may wait for a change of the CIB, or for fence devices.
+const SLOW: Duration = Duration::from_secs(300);
+
+pub struct Duty {
+    pub id: Id,
+    pub name: &'static str,
+    pub start: fn() -> Steps,
+    pub wakes: &'static [Wake],
+    /// A step that takes longer is reported as hanging.
+    pub limit: Duration,
+    #[cfg(test)]
+    pub manual: super::reference::Entry,
+}
+
+/// Defines `Id` and `DUTIES` in the same order. The fields in braces are only for the manual.
+macro_rules! duties {
+    ($($id:ident $name:literal: $work:ty, wakes [$($wake:ident)*], limit $limit:ident, may $may:ident {
+        $($field:ident: $text:literal,)*
+    })*) => {
+        #[derive(Clone, Copy)]
+        pub enum Id { $($id),* }
+
+        pub const DUTIES: &[Duty] = &[$(Duty {
+            id: Id::$id,
+            name: $name,
+            start: steps::<$work>,
+            wakes: &[$(Wake::$wake),*],
+            limit: $limit,
+            #[cfg(test)]
+            manual: super::reference::Entry { may: super::reference::May::$may, $($field: $text),* },
+        }),*];
+    };
+}
+
+duties! {
+    PlannedWork "planned-work": rolling::PlannedWork, wakes [Cib], limit SLOW, may Reboot {
+        does: "It finishes or undoes an interrupted drain, return or rehearsal, and takes the steps of a rolling \
+            reboot. It ends a standby or maintenance at its end time. It also learns whether an unfinished \
+            change or copy of files has ended.",
+        cause: "A command has left a record of [planned work](../patching.md).",
+        runs_on: "Any node with quorum, 10 s after the command could have. A node reboots only itself, and ends only \
+            its own maintenance.",
+        off: "Give no `--until`, and cancel a rolling reboot with `--cancel`.",
+        without_pcsd: "The other nodes take over. A rolling reboot stops when it reaches this node, and this node's \
+            maintenance becomes overdue.",
+    }
+    RetryStart "retry-start": resource::retry::RetryStart, wakes [Cib], limit SLOW, may MoveServices {
+        does: "It clears failures as `resource cleanup` does, so that a service is started again.",
+        cause: "Failed starts or [checks](../health-checks.md) keep the service off every node. The tries are 10 \
+            to 45 s apart.",
+        runs_on: "The DC, and the other nodes 4 s later.",
+        off: "Set `retry-start=false` on the resource, and `fail_open=false` on its checks.",
+        without_pcsd: "The other nodes take over. Without any pcsd, the service stays stopped until a cleanup.",
+    }
+    EndFenceLoops "end-fence-loops": fence_loops::EndFenceLoops, wakes [Cib], limit SLOW, may ChangeCib {
+        does: "It bans a resource from a node on which it is not active.",
+        cause: "Its failed stop has got the node [fenced](../fencing.md) twice in a row, and it starts on another \
+            node. This needs the embedded engine.",
+        runs_on: "Any node.",
+        off: "It has no switch. `constraint delete` lifts the ban.",
+        without_pcsd: "The other nodes take over. Without any pcsd, the node is fenced after each boot.",
+    }
+    RollBack "roll-back": resource::undo_log::RollBack, wakes [], limit QUICK, may ChangeCib {
+        does: "It removes the temporary constraint of a command. The scheduler may then move the resource back.",
+        cause: "A `resource move` or `relocate run` was interrupted. The tries last ten minutes.",
+        runs_on: "The node that ran the command.",
+        off: "It has no switch.",
+        without_pcsd: "The constraint stays. On the embedded engine, the DC removes it if the node has left.",
+    }
+    StoreStartState "store-start-state": rolling::start_state::StoreStartState, wakes [Cib], limit SLOW, may ChangeCib {
+        does: "It makes the node's start state permanent, as Pacemaker does by itself.",
+        cause: "The node joins with `PCMK_node_start_state`, on the embedded engine.",
+        runs_on: "That node.",
+        off: "Remove the variable.",
+        without_pcsd: "The start state remains a transient attribute.",
+    }
+    TrackReplicas "track-replicas": replicas::history::TrackReplicas, wakes [Cib], limit SLOW, may ChangeCib {
+        does: "It records in node attributes which [replica](replicas.md) has missed a promotion. It queries a \
+            replica that returns.",
+        cause: "An instance of the agent `mysql` without GTIDs changes its role.",
+        runs_on: "Each node.",
+        off: "It has no switch.",
+        without_pcsd: "The other nodes take over. Without any pcsd, a missed promotion can go unnoticed.",
+    }
+    StartCore "start-core": local_node::SuperviseCore, wakes [], limit QUICK, may StartDaemons {
+        does: "It starts an enabled cluster at boot, and starts the core again after a crash.",
+        cause: "A boot or a crash, on a host without systemd.",
+        runs_on: "Each node, also without quorum.",
+        off: "`cluster disable` prevents the start at boot.",
+        without_pcsd: "A core that has crashed stays down.",
+    }
+    StartWitness "start-witness": daemons::witness::Supervise, wakes [], limit QUICK, may StartDaemons {
+        does: "It starts an enabled [witness](../witness.md) at boot, and again after a crash.",
+        cause: "A boot or a crash, on a host without systemd.",
+        runs_on: "The witness's host.",
+        off: "`qdevice disable net` prevents the start at boot.",
+        without_pcsd: "A witness that has crashed stays down.",
+    }
+    StartAfterReboot "start-after-reboot": rolling::machine::StartAfterReboot, wakes [], limit SLOW, may StartDaemons {
+        does: "It starts the cluster once, even if that is not enabled at boot.",
+        cause: "The node has rebooted itself in a [rolling reboot](../patching.md).",
+        runs_on: "That node, also without quorum.",
+        off: "Start no rolling reboot.",
+        without_pcsd: "The node stays out unless the cluster is enabled, and the rolling reboot stops at its timeout.",
+    }
+    SendAlerts "send-alerts": alerts::watch::SendAlerts, wakes [Cib], limit SLOW, may Report {
+        does: "It sends the [messages](../alerts.md) about failovers, outages and readiness. It also reports \
+            alert programs that cannot be executed.",
+        cause: "Such an event, while the program `webhook` or `mail` is configured. The programs are inspected \
+            each minute.",
+        runs_on: "The DC sends. Each node inspects its programs.",
+        off: "Delete the alert.",
+        without_pcsd: "If it is the DC's pcsd, these messages are not sent, and those in its queue are lost.",
+    }
+    CheckReadiness "check-readiness": readiness::monitor::CheckReadiness, wakes [], limit SLOW, may Report {
+        does: "It renews the result of [`cluster check`](../readiness.md). Its probes query the nodes, replicas \
+            and fence devices.",
+        cause: "The CIB has been unchanged for 5 s. The probes run every 15 minutes, and every 2 while they find a \
+            problem on a node.",
+        runs_on: "Each node predicts. The DC probes.",
+        off: "Maintenance mode stops the probes.",
+        without_pcsd: "If it is the DC's pcsd, the results of the probes expire after an hour.",
+    }
+    RecordRuns "record-runs": readiness::spares::runs::recorder::RecordRuns, wakes [Cib], limit SLOW, may WriteOwnFiles {
+        does: "It records which services have run on this node, with the files that they use, and the outcome of \
+            each takeover.",
+        cause: "A service has started, stopped or failed, or a node was fenced.",
+        runs_on: "Each node.",
+        off: "It has no switch.",
+        without_pcsd: "A run that ends meanwhile is no proof for `cluster check`.",
+    }
+    CheckFiles "check-files": state_files::CheckFiles, wakes [Digests], limit QUICK, may WriteOwnFiles {
+        does: "It looks for damaged files, and reports them to the other nodes. It keeps the last intact \
+            corosync.conf and settings of sbd, and restores `tokens.json`.",
+        cause: "A file's size or times have changed, which is checked every 5 s. All files are read every 5 \
+            minutes.",
+        runs_on: "Each node.",
+        off: "It has no switch.",
+        without_pcsd: "This node's damaged files are not reported.",
+    }
+    SyncSecrets "sync-secrets": Synchronize<{ Kind::Secrets as usize }>, wakes [Digests], limit QUICK, may WriteOwnFiles {
+        does: "It fetches newer secret parameters, and restores damaged ones. A node that was removed deletes its \
+            secrets.",
+        cause: "pcsd starts, or a node's secrets have changed.",
+        runs_on: "Each node.",
+        off: "It has no switch.",
+        without_pcsd: "This node keeps its old secrets.",
+    }
+    SyncTokens "sync-tokens": Synchronize<{ Kind::Tokens as usize }>, wakes [Digests], limit QUICK, may WriteOwnFiles {
+        does: "It exchanges API tokens and their revocations.",
+        cause: "pcsd starts, or a node's tokens have changed.",
+        runs_on: "Each node.",
+        off: "It has no switch.",
+        without_pcsd: "The node catches up when pcsd starts.",
+    }
+    SyncPermissions "sync-permissions": Synchronize<{ Kind::Permissions as usize }>, wakes [Digests], limit QUICK, may WriteOwnFiles {
+        does: "It exchanges the permissions of users and groups.",
+        cause: "pcsd starts, or a node's permissions have changed.",
+        runs_on: "Each node.",
+        off: "Send `sync_thread_disable` to `/remote/set_sync_options`.",
+        without_pcsd: "The node catches up when pcsd starts.",
+    }
+    SyncHosts "sync-hosts": Synchronize<{ Kind::Hosts as usize }>, wakes [Digests], limit QUICK, may WriteOwnFiles {
+        does: "It exchanges the known hosts.",
+        cause: "pcsd starts, or a node's known hosts have changed.",
+        runs_on: "Each node.",
+        off: "Send `sync_thread_disable` to `/remote/set_sync_options`.",
+        without_pcsd: "The node catches up when pcsd starts.",
+    }
+    RenewTokens "renew-tokens": renewal::RenewTokens, wakes [], limit SLOW, may WriteOwnFiles {
+        does: "It renews this host's tokens for the other hosts.",
+        cause: "Half of a token's lifetime has passed, which is checked each hour.",
+        runs_on: "Each host.",
+        off: "It has no switch.",
+        without_pcsd: "This host renews no token.",
+    }
+    MirrorFiles "mirror-files": mirror::MirrorFiles, wakes [], limit QUICK, may WriteOwnFiles {
+        does: "It copies changes between our files and those in `/var/lib/pcsd`, and serves a replaced \
+            certificate. Beside Debian's pcs, it also copies the checkpoints.",
+        cause: "One of those files has changed.",
+        runs_on: "Each host.",
+        off: "It has no switch.",
+        without_pcsd: "The changes are copied when pcsd starts.",
+    }
+    Observe "observe": observer::Observe, wakes [], limit QUICK, may Observe {
+        does: "It follows the CIB for the other duties.",
+        cause: "An event of the engine, and every 5 s.",
+        runs_on: "Each node.",
+        off: "It has no switch.",
+        without_pcsd: "Nothing else changes.",
+    }
+    FollowEvents "follow-events": events::FollowEvents, wakes [Cib], limit QUICK, may Observe {
+        does: "It reads the journal and the engine's events, for the API, the console and the alerts.",
+        cause: "The first of those needs them.",
+        runs_on: "Each node.",
+        off: "It has no switch.",
+        without_pcsd: "The events are read from the journal later.",
+    }
+    FollowPeers "follow-peers": digests::FollowPeers, wakes [Digests], limit QUICK, may Observe {
+        does: "It keeps one request open to each other pcsd, which answers when its records or its damaged files \
+            change.",
+        cause: "The host is a node.",
+        runs_on: "Each node.",
+        off: "It has no switch.",
+        without_pcsd: "The other nodes try their exchanges with this one every 10 s.",
+    }
+}

@@ -1,0 +1,97 @@
+//! Duties that panic or hang, and the exchanges of a quiet cluster. Only a debug build can plant a fault.
+#![cfg(debug_assertions)]
+
+use crate::common::*;
+use crate::fake_core::FakeCore;
+use crate::together::cluster;
+use rhapsody_api::core::Request;
+use serde_json::json;
+
+async fn status(pcsd: &Pcsd, token: &str, full: bool) -> String {
+    let answer = pcsd.run_command(token, "rhapsody.status", json!({"full": full})).await;
+    answer["result"]["text"].as_str().unwrap_or_else(|| panic!("{answer}")).to_owned()
+}
+
+/// The name of each duty, and whether its last step has succeeded.
+async fn results(pcsd: &Pcsd, token: &str) -> Vec<(String, bool)> {
+    let text = status(pcsd, token, true).await;
+    let lines = text.lines().skip_while(|line| !line.starts_with("Duties")).skip(1);
+    lines
+        .map_while(|line| line.trim().split_once(": "))
+        .map(|(name, result)| (name.to_owned(), result.starts_with("ok")))
+        .collect()
+}
+
+async fn each_duty_has(fault: &str) {
+    let mut pcsd = Pcsd::start();
+    let (core, token) = (FakeCore::start(&pcsd.root), pcsd.token().await);
+    until(async || results(&pcsd, &token).await.iter().filter(|(_, is_ok)| *is_ok).count() > 20).await;
+    assert!(!status(&pcsd, &token, false).await.to_lowercase().contains("dut"));
+    for (name, _) in results(&pcsd, &token).await {
+        pcsd.restart_with_fault(&format!("{name}:{fault}"));
+        let warning = format!("The duty {name} of rhapsody-pcsd keeps failing");
+        until(async || status(&pcsd, &token, false).await.contains(&warning)).await;
+        until(async || results(&pcsd, &token).await.iter().all(|(other, is_ok)| *is_ok == (*other != name)))
+            .await;
+        let scrape = client().get(pcsd.url("/metrics")).bearer_auth(&token).send().await.unwrap();
+        let metrics = scrape.text().await.unwrap();
+        assert!(metrics.contains(&format!("rhapsody_duty_failing{{duty=\"{name}\"}} 1")), "{metrics}");
+
+        // Another duty still does its work.
+        if name == "observe" || name == "mirror-files" {
+            core.state.lock().unwrap().asked.clear();
+            core.state.lock().unwrap().event += 1;
+            let is_start_state = |request: &Request| matches!(request, Request::GetAttribute { .. });
+            until(async || core.state.lock().unwrap().asked.iter().any(is_start_state)).await;
+        } else {
+            let copy = pcsd.root.join("var/lib/pcsd/pcsd.crt");
+            std::fs::create_dir_all(copy.parent().unwrap()).unwrap();
+            let ours = pcsd.root.join("var/lib/rhapsody/pcsd/pcsd.crt");
+            let changed = std::fs::read_to_string(&ours).unwrap() + "\n";
+            rhapsody_host::files::write_volatile(&ours, changed.as_bytes(), 0o600).unwrap();
+            until(async || std::fs::read_to_string(&copy).is_ok_and(|text| text == changed)).await;
+        }
+        if fault == "hang" {
+            let threads = std::fs::read_dir(format!("/proc/{}/task", pcsd.pid())).unwrap().flatten();
+            let names = threads.filter_map(|thread| std::fs::read_to_string(thread.path().join("comm")).ok());
+            assert_eq!(names.filter(|thread| name.starts_with(thread.trim())).count(), 1, "{name} runs once");
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_duty_that_panics_is_named_and_the_others_go_on() {
+    each_duty_has("panic").await;
+}
+
+#[tokio::test]
+async fn a_duty_that_hangs_is_named_and_the_others_go_on() {
+    each_duty_has("hang").await;
+}
+
+#[tokio::test]
+async fn other_nodes_name_a_failing_duty_and_fetch_what_it_would_have_sent() {
+    const TOKENS: &str = "var/lib/rhapsody/api-tokens.json";
+    let (mut hosts, tokens) = cluster().await;
+    for (number, host) in (1..).zip(&hosts) {
+        std::fs::write(host.root.join("run/rhapsody/node-name"), format!("n{number}")).unwrap();
+    }
+    let _core = FakeCore::start(&hosts[0].root);
+    hosts[1].restart_with_fault("sync-tokens:hang");
+    until(async || {
+        status(&hosts[0], &tokens[0], false)
+            .await
+            .contains("sync-tokens of rhapsody-pcsd keeps failing on n2")
+    })
+    .await;
+
+    // The others have no tokens, and so no reason for an exchange but the digest.
+    let token = json!({"name": "late", "scope": "read", "created_by": "root", "created_at": 1, "expires_at": u32::MAX});
+    let file = json!({"format_version": 1, "records": [{"sha256": "ab", "revoked": true, "token": token}]});
+    rhapsody_host::files::write_whole(&hosts[1].root.join(TOKENS), file.to_string().as_bytes(), 0o600)
+        .unwrap();
+    until(async || {
+        std::fs::read_to_string(hosts[2].root.join(TOKENS)).is_ok_and(|text| text.contains("late"))
+    })
+    .await;
+}
