@@ -9,6 +9,7 @@ mod commands;
 mod copy;
 mod crashes;
 mod database;
+mod duties;
 mod faults;
 mod join;
 mod runner;
@@ -18,6 +19,8 @@ mod steps;
 pub use copy::run_copy;
 #[doc(hidden)]
 pub use crashes::run as run_with_database;
+#[doc(hidden)]
+pub use duties::run as run_duties;
 pub use faults::Fault;
 pub use join::run as run_join;
 

@@ -10,6 +10,7 @@ use rhapsody_conf::Conf;
 use rhapsody_node::Input;
 use rhapsody_procedures::files::{Action, Entry, Nodes, Order, Outcome, Reply};
 use rhapsody_procedures::records::restored::{self, Seen};
+use rhapsody_procedures::retry::{Clearing, Retrier};
 use rhapsody_procedures::runner::{Cluster, Files, Inhibitors, Lock, Machine, Pending, Process, Survey};
 use rhapsody_procedures::{Answer, Comparison, Ctx, Done, Listener, Runner, Stop, TICK, View, Watch, gaps};
 use rhapsody_protocol::{ConfigVersion, CoreError, FenceEvent, Request, Response};
@@ -113,15 +114,39 @@ impl Pcsd {
         Pcsd { m, generation, client, is_cancelled: AtomicBool::new(false), errors: Mutex::default() }
     }
 
+    fn version(&self) -> Option<(u64, u64, u64, u64)> {
+        with(|site| site.world.machines[self.m].node().map(|node| node.cib_key()))
+    }
+
+    /// Like pcsd's driver, this takes a step only after a change, or when the duty has asked for one.
     pub async fn watch(self) {
-        let mut watch = Watch::default();
+        let (mut watch, mut seen, mut due) = (Watch::default(), None, self.instant());
         loop {
             self.pause(TICK).await;
-            match with(|site| site.world.machines[self.m].node().map(|node| node.cib_key())) {
+            let version = self.version();
+            if std::mem::replace(&mut seen, version) == version && self.instant() < due {
+                continue;
+            }
+            match version {
                 Some((admin_epoch, epoch, ..)) => {
                     watch.while_running(&self, Some((admin_epoch, epoch))).await
                 }
                 None => watch.while_stopped(&self),
+            }
+            due = self.instant() + watch.time_to_next_tick(&self);
+        }
+    }
+
+    pub async fn retry_starts(self) {
+        let (mut retrier, mut seen, mut due) = (Retrier::default(), None, None);
+        loop {
+            self.pause(TICK / 2).await;
+            let version = self.version();
+            let has_changed = std::mem::replace(&mut seen, version) != version;
+            if version.is_none() {
+                retrier = Retrier::default();
+            } else if has_changed || due.is_some_and(|due| due <= self.instant()) {
+                due = retrier.look(&self).await.unwrap_or_else(|_| Some(self.instant() + TICK));
             }
         }
     }
@@ -131,7 +156,7 @@ impl Pcsd {
         let (mut seen, mut recorder) = (None, gaps::Recorder::default());
         loop {
             self.pause(TICK / 2).await;
-            let version = with(|site| site.world.machines[self.m].node().map(|node| node.cib_key()));
+            let version = self.version();
             if (std::mem::replace(&mut seen, version) != version || recorder.is_waiting())
                 && let Some(view) =
                     with(|site| site.view(self.m)).filter(|view| view.is_online(&node_name(self.m)))
@@ -306,6 +331,25 @@ impl Cluster for Pcsd {
         })
     }
 
+    fn clear_failures(&self, clearings: Vec<Clearing>) -> Pending<'_, Done> {
+        Box::pin(async move {
+            with(|site| super::duties::before_retry(site, self.m));
+            for Clearing { resource, node, operation, .. } in clearings {
+                let cleanup = Request::Cleanup {
+                    resource: Some(resource),
+                    node: Some(node),
+                    operation: operation.map(str::to_owned),
+                    interval_ms: operation.map(|_| 0),
+                    strict: true,
+                };
+                if request(self.m, cleanup).await != Some(Response::Done) {
+                    return Err(self.refuse("the cleanup has failed"));
+                }
+            }
+            Ok(())
+        })
+    }
+
     fn fence_history(&self) -> Pending<'_, Option<Vec<FenceEvent>>> {
         Box::pin(async {
             let Response::FenceHistory { events } = request(self.m, Request::FenceHistory).await? else {
@@ -354,7 +398,11 @@ impl Survey for Pcsd {
 
     fn clocks<'a>(&'a self, nodes: &'a [String]) -> Pending<'a, Vec<i64>> {
         let responding = nodes.iter().filter(|node| with(|site| site.responds(index(node))));
-        Box::pin(ready(responding.map(|_| self.now()).collect()))
+        Box::pin(ready(
+            responding
+                .map(|node| with(|site| (site.world.clock(index(node)).wall_ms / 1000) as i64))
+                .collect(),
+        ))
     }
 
     fn reboot_obstacle<'a>(&'a self, nodes: &'a [String]) -> Pending<'a, Option<(String, String)>> {
@@ -390,6 +438,7 @@ impl Machine for Pcsd {
         let shut_down = move || async move {
             with(|site| {
                 let boot = site.world.machines[m].boot;
+                site.actions.reboots.insert((m, boot));
                 site.world.request(m, Request::Stop);
                 power_off_when_stopped(&mut site.world, m, boot);
             });
@@ -422,7 +471,8 @@ impl Machine for Pcsd {
     }
 
     fn confirm_states(&self, _: View, _: String) -> Pending<'_, Done<Result<(), String>>> {
-        unreachable!("no run has a timed maintenance")
+        // No run stops a service manually.
+        Box::pin(ready(Ok(Ok(()))))
     }
 
     fn is_switching(&self) -> bool {

@@ -36,6 +36,7 @@ pub struct Site {
     /// Only the runs with [`Crashes`] have one.
     pub database: Option<Database>,
     pub crashes: Crashes,
+    pub actions: super::duties::Actions,
     pub bug: Option<&'static str>,
     /// The command that has the cluster lock, and when that expires.
     pub lock: Option<Lease>,
@@ -148,6 +149,7 @@ impl Site {
             faults,
             database: None,
             crashes: Crashes::default(),
+            actions: Default::default(),
             bug,
             lock: None,
             commands,
@@ -179,7 +181,7 @@ impl Site {
             let is_killed = host.dies_at.take_if(|at| *at <= now).is_some();
             if host.boot.is_some_and(|boot| is_killed || boot != machine.boot) {
                 (host.boot, host.generation) = (None, host.generation + 1);
-                host.starts_at = now + self.rng.between(100, 3000);
+                host.starts_at = host.starts_at.max(now + self.rng.between(100, 3000));
                 if let Some(lease) = self.lock.as_mut().filter(|lease| lease.m == m) {
                     lease.expires_at = lease.expires_at.min(now + LEASE_MS);
                 }
@@ -188,7 +190,11 @@ impl Site {
                 host.boot = Some(machine.boot);
                 let pcsd = Pcsd::new(m, host.generation, None);
                 let recorder = Pcsd::new(m, host.generation, None);
+                let retrier = Pcsd::new(m, host.generation, None);
                 self.spawn(m, Box::pin(pcsd.watch()));
+                if self.world.plan.has_injection(super::duties::RETRIED) {
+                    self.spawn(m, Box::pin(retrier.retry_starts()));
+                }
                 if self.database.as_ref().is_some_and(|database| database.leaves_gaps) {
                     self.spawn(m, Box::pin(recorder.record_gaps()));
                 }

@@ -51,6 +51,9 @@ pub fn crash_with_recovery(world: &mut World, resource: &str, recovery_ms: u64) 
 /// The defect that affects this operation, if any.
 pub fn defect(world: &World, m: usize, operation: &Operation) -> Option<Defect> {
     let action = if is_probe(operation) { "probe" } else { &operation.task };
+    if action == "start" && world.cannot_start == Some(operation.resource.id.as_str()) {
+        return Some(Defect::Fails);
+    }
     let applies = |broken: &&Broken| {
         broken.action == action
             && broken.machine.is_none_or(|affected| affected == m)

@@ -74,6 +74,8 @@ pub struct World {
     /// The duration of the next operation of each kind, on any machine.
     pub slow_agents: Vec<(&'static str, u64)>,
     pub broken_agents: Vec<defects::Broken>,
+    /// A resource whose start fails on every machine.
+    pub(crate) cannot_start: Option<&'static str>,
     /// By machine and resource: how long each start takes until one has recovered the service from its crash.
     pub(crate) recoveries: BTreeMap<(usize, String), u64>,
     /// Every document that lost a merge, as text.
@@ -127,6 +129,7 @@ impl World {
             agent_faults: Vec::new(),
             slow_agents: Vec::new(),
             broken_agents: Vec::new(),
+            cannot_start: None,
             recoveries: BTreeMap::new(),
             lost_documents: Vec::new(),
             faults_have_ended: false,

@@ -3,8 +3,8 @@
 //! The variables of the other random runs apply here too. `RHAPSODY_BUG=NAME` plants a bug in a replayed seed.
 
 use super::from_env;
-use rhapsody_sim::procedures::{Fault, PROCEDURES, Report, run, run_with_database};
-use std::collections::BTreeSet;
+use rhapsody_sim::procedures::{Fault, PROCEDURES, Report, run, run_duties, run_with_database};
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 /// Runs the seeds on all cores.
@@ -86,6 +86,44 @@ fn procedures_survive_a_fault_at_any_step() {
                 );
             }
         }
+    }
+}
+
+#[test]
+fn duties_survive_a_lost_dc_a_restarted_pcsd_and_a_wrong_clock() {
+    if let Some(seed) = from_env("RHAPSODY_SEED") {
+        let (violations, _, log) = run_duties(seed, None, true);
+        println!("{}", log.join("\n"));
+        return assert_eq!(violations, [""; 0]);
+    }
+    let (first, count) =
+        (from_env("RHAPSODY_FIRST_SEED").unwrap_or(1), from_env("RHAPSODY_SEEDS").unwrap_or(100));
+    let (mut failed, mut tally) = (Vec::new(), BTreeMap::<&str, u64>::new());
+    for (seed, (violations, marks, _)) in run_all(first..first + count, run_duties) {
+        failed.extend(violations.first().map(|violation| format!("{seed} {marks:?}: {violation}")));
+        BTreeSet::from_iter(marks).into_iter().for_each(|mark| *tally.entry(mark).or_default() += 1);
+    }
+    println!("{count} runs with duties: {tally:?}");
+    assert!(
+        failed.is_empty(),
+        "{} seeds failed; replay one with RHAPSODY_SEED:\n{}",
+        failed.len(),
+        failed.join("\n")
+    );
+    for mark in ["lost DC", "restarted pcsd", "wrong clock", "timer ended", "retry by the DC", "reboot"] {
+        assert!(count < 50 || tally.contains_key(mark), "no run had: {mark}");
+    }
+}
+
+#[cfg(debug_assertions)]
+#[test]
+fn a_planted_bug_in_each_duty_is_noticed() {
+    for (bug, check) in [("TrustsOwnClock", "D1"), ("TakesNothingOver", "D2"), ("RetriesOnlyOnDc", "D4")] {
+        let notices =
+            |seed: &u64| run_duties(*seed, Some(bug), false).0.iter().any(|text| text.contains(check));
+        let seed = (1..=500).find(notices).unwrap_or_else(|| panic!("{bug} went unnoticed"));
+        assert_eq!(run_duties(seed, None, false).0, [""; 0], "seed {seed} fails without {bug} too");
+        println!("{bug}: seed {seed}");
     }
 }
 
