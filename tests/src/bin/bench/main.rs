@@ -6,7 +6,7 @@
 //! `docs/internals/benchmarks.md` lists the parts. If a row's peer is not installed, the row shows only Rhapsody. The
 //! recorded scheduler cases are measured if DIR contains them.
 //!
-//! `--older PROGRAM,...` compares the part `files`, `api`, `start` or `scheduler` with older builds of `rhapsody`
+//! `--older PROGRAM,...` compares the part `files`, `api`, `idle`, `start` or `scheduler` with older builds of `rhapsody`
 //! instead of the peer; without `--only`, the part is `scheduler`.
 //! `--sizes NODESxRESOURCES,...` sets the clusters of `start`.
 //! `PEER=no` in the environment measures Rhapsody alone.
@@ -23,6 +23,7 @@ mod dummy_service;
 mod empty_cib;
 mod engines;
 mod http_check;
+mod idle;
 mod large_input;
 mod live;
 mod machines;
@@ -102,11 +103,12 @@ fn measure_beside_older(table: &mut Table, options: &Options) -> Result<(), Stri
     match options.only.unwrap_or(Part::Scheduler) {
         Part::Files => older::measure_files(table, runs * FILE_RUNS_FACTOR, older),
         Part::Api => api::measure_beside_older(table, *runs, older),
+        Part::Idle => older.iter().for_each(|older| idle::measure(table, *runs, Some(older))),
         Part::Start => older.iter().for_each(|older| start::measure(table, *runs, sizes, Some(older))),
         Part::Scheduler => {
             older.iter().for_each(|older| scheduler::measure_beside_older(table, *runs, older))
         }
-        _ => return Err("--older works only with the parts files, api, start and scheduler".to_owned()),
+        _ => return Err("--older works only with the parts files, api, idle, start and scheduler".to_owned()),
     }
     Ok(())
 }
@@ -170,6 +172,9 @@ fn measure_live(table: &mut Table, options: &Options) {
     }
     if options.selects(Part::Churn) {
         churn::measure(table);
+    }
+    if options.selects(Part::Idle) {
+        idle::measure(table, runs, None);
     }
     if options.selects(Part::Rolling) {
         rolling::measure(table, runs);

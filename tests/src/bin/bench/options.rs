@@ -26,6 +26,7 @@ pub enum Part {
     Pauses,
     Start,
     Churn,
+    Idle,
     Rolling,
     Api,
     Console,
@@ -33,7 +34,7 @@ pub enum Part {
     Reboots,
 }
 
-const PART_NAMES: [(&str, Part); 22] = [
+const PART_NAMES: [(&str, Part); 23] = [
     ("files", Part::Files),
     ("probed", Part::Probed),
     ("input", Part::Input),
@@ -51,6 +52,7 @@ const PART_NAMES: [(&str, Part); 22] = [
     ("pauses", Part::Pauses),
     ("start", Part::Start),
     ("churn", Part::Churn),
+    ("idle", Part::Idle),
     ("rolling", Part::Rolling),
     ("api", Part::Api),
     ("console", Part::Console),
