@@ -1,4 +1,4 @@
-//! Versions of the stored formats. `docs/upgrading.md` lists them.
+//! Versions of the stored formats. `docs/reference/release-notes.md` lists them.
 //!
 //! A document carries its version in a `format_version` field. Files with no room for one (the journal, the
 //! incarnation, the executor's state) are covered by a file named `format` in their directory. Older releases

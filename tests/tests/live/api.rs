@@ -1,12 +1,12 @@
-//! docs/api.md as printed, and the parts of the `/v1` API that need a running cluster.
+//! docs/reference/api.md as printed, and the parts of the `/v1` API that need a running cluster.
 
 use rhapsody_tests::{Cluster, can_run_live, has};
 use serde_json::{Value, json};
 
 /// The page's commands, with the lab's power switch in place of the IPMI boards.
 fn tutorial() -> String {
-    let blocks =
-        include_str!("../../../docs/api.md").split("<!-- api: ").filter(|it| it.starts_with("begin"));
+    let page = include_str!("../../../docs/reference/api.md");
+    let blocks = page.split("<!-- api: ").filter(|it| it.starts_with("begin"));
     let lines: Vec<_> = blocks.flat_map(str::lines).filter_map(|line| line.strip_prefix("    ")).collect();
     let board = r#""ip": "192.0.2.10$i", "username": "admin", "password": "secret", "lanplus": 1, "#;
     lines.join("\n").replace("fence_ipmilan", "fence_rhapsody_lab").replace(board, "")

@@ -2,7 +2,8 @@
 //!
 //! Each `sh` block of those pages follows a comment that says where it runs: `<!-- on n1 n2 -->`, or
 //! `<!-- on n1, against a file -->` for devices that a lab does not have. `<!-- status shows: A | B -->`
-//! waits until `rhapsody status` has these parts in this order. `cluster join` gets the last token for its node.
+//! waits until `rhapsody status` has these parts in this order, and `links show:` does so for `status links`.
+//! `cluster join` gets the last token for its node.
 
 use rhapsody_tests::{Cluster, can_run_live, has, tree};
 use std::collections::BTreeMap;
@@ -68,6 +69,8 @@ fn run_page(c: &Cluster, page: &str) -> usize {
             line.strip_prefix("<!-- ").and_then(|rest| rest.strip_suffix(" -->")).unwrap_or_default();
         if let Some(parts) = comment.strip_prefix("status shows: ") {
             c.shows("n1", "rhapsody status", &parts.split(" | ").collect::<Vec<_>>());
+        } else if let Some(parts) = comment.strip_prefix("links show: ") {
+            c.shows("n1", "rhapsody status links", &parts.split(" | ").collect::<Vec<_>>());
         } else if let Some(nodes) = comment.strip_prefix("on ") {
             place = Some(nodes);
         } else if line == "```sh" {

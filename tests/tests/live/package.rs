@@ -31,6 +31,7 @@ fn from_bare_machines_to_an_address_that_moves_and_back() {
             let line = line.replace("apt install", "apt-get install -qq --no-install-recommends");
             c.types(node, &format!("cd /root/1 && export DEBIAN_FRONTEND=noninteractive; {line}"), &typed);
         }
+        c.types(node, "passwd hacluster", &typed);
     });
     c.ok("n1", "dpkg --search /usr/share/doc/rhapsody/docs/systemd.md /usr/share/man/man8/pcs.8.gz");
     c.ok(
@@ -40,6 +41,7 @@ fn from_bare_machines_to_an_address_that_moves_and_back() {
     for line in lines("docs/migrating.md", "one node") {
         c.types("n1", &line, &typed);
     }
+    c.ok("n1", "pcs property set stonith-enabled=false");
     let status = || c.on("n1", "pcs status").all();
     let both = |node: &str| {
         until(&format!("address and nginx on {node}"), Duration::from_secs(30), || {

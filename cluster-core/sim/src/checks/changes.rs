@@ -20,7 +20,7 @@ impl Checks {
     }
 
     /// Must be called before the disk of machine `m` loses data. With an `lms` witness, a node may acknowledge a
-    /// change that is on no other disk. The loss of such a change is a known limit (docs/known-limits.md), so this
+    /// change that is on no other disk. The loss of such a change is a known limit (docs/reference/hazards.md), so this
     /// stops requiring it to survive, and allows its version to be used again.
     pub fn before_damage(world: &mut World, m: usize) {
         if !world.plan.has_lms_witness() {
