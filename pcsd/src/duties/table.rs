@@ -47,7 +47,10 @@ duties! {
     PlannedWork "planned-work": rolling::PlannedWork, wakes [Cib], limit SLOW, may Reboot {
         does: "It finishes or undoes an interrupted drain, return or rehearsal, and takes the steps of a rolling \
             reboot. It ends a standby or maintenance at its end time. It also learns whether an unfinished \
-            change or copy of files has ended.",
+            change or copy of files has ended. \
+            A maintenance ends only if nothing would be stopped, started or fenced. To know that, its node \
+            runs each monitor once. Otherwise the maintenance is overdue, and stays until you end it. The \
+            status and the alerts say so.",
         cause: "A command has left a record of [planned work](../patching.md).",
         runs_on: "Any node with quorum, 10 s after the command could have. A node reboots only itself, and ends only \
             its own maintenance.",
@@ -56,17 +59,24 @@ duties! {
             maintenance becomes overdue.",
     }
     RetryStart "retry-start": resource::retry::RetryStart, wakes [Cib], limit SLOW, may MoveServices {
-        does: "It clears failures as `resource cleanup` does, so that a service is started again.",
-        cause: "Failed starts or [checks](../health-checks.md) keep the service off every node. The tries are 10 \
-            to 45 s apart.",
+        does: "It clears failures as `resource cleanup` does, so that a service is started again. \
+            The tries are 10 to 45 s apart, so a service can stay down for that long after its backend has \
+            returned.",
+        cause: "Failed starts or [checks](../health-checks.md) keep the service off every node. It needs \
+            `retry-start=true`, which `create-service` sets, or a check with `fail_open=true`.",
         runs_on: "The DC, and the other nodes 4 s later.",
         off: "Set `retry-start=false` on the resource, and `fail_open=false` on its checks.",
         without_pcsd: "The other nodes take over. Without any pcsd, the service stays stopped until a cleanup.",
     }
     EndFenceLoops "end-fence-loops": fence_loops::EndFenceLoops, wakes [Cib], limit SLOW, may ChangeCib {
-        does: "It bans a resource from a node on which it is not active.",
+        does: "It bans a resource from a node on which it is not active. \
+            The node then rejoins and serves the rest, and the resource is no longer probed there. The status \
+            and an alert name the agent's reason, and the command that lifts the ban. [Fencing in \
+            detail](../internals/fencing.md#fencing-loops) has the rules.",
         cause: "Its failed stop has got the node [fenced](../fencing.md) twice in a row, and it starts on another \
-            node. This needs the embedded engine.",
+            node. This needs the embedded engine. \
+            There is only a warning if the resource has run on that node meanwhile. A last node that has to \
+            fence itself can stay off.",
         runs_on: "Any node.",
         off: "It has no switch. `constraint delete` lifts the ban.",
         without_pcsd: "The other nodes take over. Without any pcsd, the node is fenced after each boot.",
@@ -125,7 +135,8 @@ duties! {
     }
     CheckReadiness "check-readiness": readiness::monitor::CheckReadiness, wakes [], limit SLOW, may Report {
         does: "It renews the result of [`cluster check`](../readiness.md). Its probes query the nodes, replicas \
-            and fence devices.",
+            and fence devices. \
+            They do not call the agents' validation.",
         cause: "The CIB has been unchanged for 5 s. The probes run every 15 minutes, and every 2 while they find a \
             problem on a node.",
         runs_on: "Each node predicts. The DC probes.",
@@ -142,7 +153,10 @@ duties! {
     }
     CheckFiles "check-files": state_files::CheckFiles, wakes [Digests], limit QUICK, may WriteOwnFiles {
         does: "It looks for damaged files, and reports them to the other nodes. It keeps the last intact \
-            corosync.conf and settings of sbd, and restores `tokens.json`.",
+            corosync.conf and settings of sbd, and restores `tokens.json`. \
+            Damaged secrets, API tokens, permissions and known hosts are fetched from another node. The \
+            damaged file is kept with `.replaced-` in its name. If a node cannot store a change of these, the \
+            status names it until it has caught up.",
         cause: "A file's size or times have changed, which is checked every 5 s. All files are read every 5 \
             minutes.",
         runs_on: "Each node.",
