@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC2154
 # The PAF recipe of docs/recipes.md, with a client that counts acknowledged writes.
 
-psql() { on "$1" /usr/lib/postgresql/15/bin/psql -XAt -h 10.77.0.100 -p 5440 -U postgres -c "$2"; }
+psql() { on "$1" env PGPASSWORD=change-me /usr/lib/postgresql/15/bin/psql -XAt -h 10.77.0.100 -p 5440 -U postgres -c "$2"; }
 acknowledged() { wc -l <"$work/acknowledged"; }
 more_than() { [ "$(acknowledged)" -gt "$1" ]; }
 await_writes() { await more_than $(($(acknowledged) + 10)); }

@@ -10,7 +10,7 @@ replica() { if [ "$(primary)" = n1 ]; then echo n2; else echo n1; fi; }
 # follows NODE
 follows() {
   case $database in
-    redis) says master_link_status:up "$1" redis-cli info replication ;;
+    redis) says master_link_status:up "$1" env REDISCLI_AUTH=change-me redis-cli info replication ;;
     mariadb) says 'Slave_IO_Running: Yes' "$1" mariadb -e 'SHOW SLAVE STATUS\G' ;;
     postgres) [ "$(local_psql "$1" 'SELECT status FROM pg_stat_wal_receiver')" = streaming ] && is_candidate "$1" ;;
   esac
@@ -18,8 +18,8 @@ follows() {
 
 stored() {
   case $database in
-    redis) on client redis-cli -h 10.77.0.100 smembers orders ;;
-    mariadb) on client mariadb -h 10.77.0.100 -u shop -Ne 'SELECT id FROM shop.orders' ;;
+    redis) on client env REDISCLI_AUTH=change-me redis-cli -h 10.77.0.100 smembers orders ;;
+    mariadb) on client mariadb -h 10.77.0.100 -u shop -pchange-me -Ne 'SELECT id FROM shop.orders' ;;
     postgres) psql client 'SELECT id FROM orders' ;;
   esac
 }
@@ -61,13 +61,15 @@ filter() {
 # impair stopped|slow|cut NODE
 impair() {
   case $1:$database in
-    stopped:redis) ok "$2" sh -c 'redis-cli config set masterauth outdated; redis-cli client kill type master' ;;
+    stopped:redis)
+      ok "$2" env REDISCLI_AUTH=change-me sh -c 'redis-cli config set masterauth outdated; redis-cli client kill type master'
+      ;;
     stopped:mariadb) sql "$2" 'STOP SLAVE SQL_THREAD' ;;
     stopped:postgres) set_in_postgres "$2" "SET primary_conninfo = 'host=10.77.0.100 port=1 application_name=$2'" ;;
     slow:*)
       filter "$2" 'limit rate over 2/second'
       case $database in
-        redis) shell "$(primary)" 'head -c 12000000 /dev/zero | redis-cli -x set ballast' >/dev/null ;;
+        redis) shell "$(primary)" 'head -c 12000000 /dev/zero | env REDISCLI_AUTH=change-me redis-cli -x set ballast' >/dev/null ;;
         mariadb) sql "$(primary)" "CREATE OR REPLACE TABLE shop.ballast AS SELECT CONCAT(UUID(), REPEAT('x', 12000000)) AS x" ;;
         postgres) psql n1 "SELECT pg_logical_emit_message(true, 'x', repeat('x', 12000000))" >/dev/null ;;
       esac
@@ -78,7 +80,7 @@ impair() {
 
 repair() {
   case $1:$database in
-    stopped:redis) ok "$2" redis-cli config set masterauth '' ;;
+    stopped:redis) ok "$2" env REDISCLI_AUTH=change-me redis-cli config set masterauth change-me ;;
     stopped:mariadb) sql "$2" 'START SLAVE' ;;
     stopped:postgres) set_in_postgres "$2" 'RESET primary_conninfo' ;;
     *) ok "$2" nft delete table inet lag ;;
@@ -227,7 +229,7 @@ test_third_replica() {
   ok n1 rhapsody constraint location postgres-clone rule role=Promoted score=100 '#uname eq n1'
   ok n1 rhapsody constraint location postgres-clone rule role=Promoted score=50 '#uname eq n2'
   # Neither side may notice that the link is cut.
-  set_in_postgres n3 "SET primary_conninfo = 'host=10.77.0.100 port=$port application_name=n3 keepalives=0'"
+  set_in_postgres n3 "SET primary_conninfo = 'host=10.77.0.100 port=$port password=change-me application_name=n3 keepalives=0'"
   await says 'streaming.*keepalives=0' n3 su - postgres -c "psql -p $port -Atc 'SELECT status, conninfo FROM pg_stat_wal_receiver'"
   await is_candidate n3
   set_in_postgres n3 'SET wal_receiver_timeout = 0'

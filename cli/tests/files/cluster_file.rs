@@ -80,6 +80,8 @@ fn a_refusal_names_the_line_and_the_field() {
 fn recipe(page: &str, title: &str) -> String {
     let section = page.split("\n## ").find(|section| section.starts_with(title)).unwrap();
     let section = section.split("### Switch over").next().unwrap().replace("\\\n", " ");
+    // A file has no cluster to wait for.
+    let section = section.replace(" --wait", "");
     let configures =
         |line: &&str| ["rhapsody resource ", "rhapsody constraint "].iter().any(|it| line.starts_with(it));
     // `--force` lets the test run without the agents installed.
