@@ -48,7 +48,8 @@ fn the_ban_by_a_check_is_lifted_first_and_for_any_resource() {
 fn a_retry_does_not_move_another_resource() {
     let with_db = "<rsc_colocation id='w' rsc='shop' with-rsc='db' score='INFINITY'/>";
     let cib = cluster(RETRIED, with_db, &UNIT_FAILED);
-    let node = crate::commands::resource::active_nodes(&cib, "db").pop_first().unwrap();
+    let view = crate::View::new(cib.clone(), 0);
+    let node = view.instances().find(|instance| instance.id == "db").unwrap().node;
     assert_eq!(cleared(&cib), [format!("unit on {node}")]);
 }
 
@@ -83,7 +84,7 @@ fn the_ban_by_a_check_is_lifted_before_the_last_node_has_stopped_the_service() {
 fn a_move_lifts_only_the_bans_by_checks_on_its_target() {
     let cib = cluster(RETRIED, "", &[("check#move_0", "n2"), ("unit#start_0", "n2")]);
     let has = |node, name: &str| {
-        without_bans(&cib, "shop", node).to_xml().contains(&format!("\"fail-count-{name}#"))
+        plan::cleared(&cib, &bans(&cib, "shop", node)).to_xml().contains(&format!("\"fail-count-{name}#"))
     };
     assert!(has("n1", "check") && !has("n2", "check") && has("n2", "unit"));
 }

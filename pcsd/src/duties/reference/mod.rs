@@ -33,6 +33,7 @@ impl May {
 }
 
 /// What the manual says of one kind of unattended work.
+#[derive(Clone, Copy)]
 pub struct Entry {
     pub may: May,
     pub does: &'static str,
