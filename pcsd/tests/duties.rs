@@ -15,6 +15,7 @@ async fn status(pcsd: &Pcsd, token: &str, full: bool) -> String {
 /// The name of each duty, and whether its last step has succeeded.
 async fn results(pcsd: &Pcsd, token: &str) -> Vec<(String, bool)> {
     let text = status(pcsd, token, true).await;
+    text.lines().filter(|line| line.contains(": failed")).for_each(|line| println!("{line}"));
     let lines = text.lines().skip_while(|line| !line.starts_with("Duties")).skip(1);
     lines
         .map_while(|line| line.trim().split_once(": "))
@@ -27,8 +28,12 @@ async fn each_duty_has(fault: &str) {
     let (core, token) = (FakeCore::start(&pcsd.root), pcsd.token().await);
     until(async || results(&pcsd, &token).await.iter().filter(|(_, is_ok)| *is_ok).count() > 20).await;
     assert!(!status(&pcsd, &token, false).await.to_lowercase().contains("dut"));
+    std::fs::create_dir_all(pcsd.root.join("var/lib/pcsd")).unwrap();
+    until(async || pcsd.root.join("var/lib/pcsd/pcsd.key").exists()).await;
     for (name, _) in results(&pcsd, &token).await {
         pcsd.restart_with_fault(&format!("{name}:{fault}"));
+        println!("{name}");
+        until(async || pcsd.log().contains(&format!("the duty {name} has"))).await;
         let warning = format!("The duty {name} of rhapsody-pcsd keeps failing");
         until(async || status(&pcsd, &token, false).await.contains(&warning)).await;
         until(async || results(&pcsd, &token).await.iter().all(|(other, is_ok)| *is_ok == (*other != name)))
@@ -45,7 +50,6 @@ async fn each_duty_has(fault: &str) {
             until(async || core.state.lock().unwrap().asked.iter().any(is_start_state)).await;
         } else {
             let copy = pcsd.root.join("var/lib/pcsd/pcsd.crt");
-            std::fs::create_dir_all(copy.parent().unwrap()).unwrap();
             let ours = pcsd.root.join("var/lib/rhapsody/pcsd/pcsd.crt");
             let changed = std::fs::read_to_string(&ours).unwrap() + "\n";
             rhapsody_host::files::write_volatile(&ours, changed.as_bytes(), 0o600).unwrap();

@@ -73,6 +73,7 @@ impl Pcsd {
         let mut child = Command::new(PROGRAM)
             .env("RHAPSODY_ROOT", root)
             .env("RHAPSODY_DUTY_FAULT", fault)
+            .envs((!fault.is_empty()).then_some(("RUST_BACKTRACE", "0")))
             .stderr(Stdio::piped())
             .spawn()
             .unwrap();
