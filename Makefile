@@ -45,6 +45,7 @@ setup:
 
 test-setup:
 	@tests/setup/test
+	@tests/conformance-test
 
 quick: ## format, lints and unit tests of the changed crates and their dependents (BASE=REV)
 	@tests/quick
