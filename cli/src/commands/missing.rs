@@ -24,11 +24,7 @@ const PCS_COMMANDS: &[(&str, &str)] = &[
     ("constraint", "location order colocation ticket remove delete ref rule config list"),
     ("dr", "config status set-recovery-site destroy"),
     ("host", "auth deauth"),
-    (
-        "node",
-        "attribute utilization standby unstandby maintenance unmaintenance add-remote delete-remote \
-         add-guest delete-guest remove-remote remove-guest",
-    ),
+    ("node", "attribute utilization standby unstandby maintenance unmaintenance"),
     ("pcsd", "certkey sync-certificates deauth accept_token status"),
     ("property", "set unset config list defaults describe"),
     ("qdevice", "status setup destroy start stop kill enable disable"),
@@ -80,12 +76,18 @@ pub fn error(words: &[String]) -> Failure {
         Some(verb) => {
             let near = noun.and_then(|noun| nearest_verb(noun, verb));
             let near = near.or_else(|| suggest::nearest(verb, pcs_verbs.split_whitespace()));
-            let suggestion = near.map(|near| format!("{name} {near}"));
+            let suggestion = with_missing_noun(name, verb).or(near.map(|near| format!("{name} {near}")));
             unknown(&command, suggestion.as_deref(), &format!("rhapsody {name} --help"))
         }
         None if noun.is_some() => Failure::Usage { problem: None, usage: crate::help::text::help(&[name]) },
         None => not_implemented(words),
     }
+}
+
+/// Finds the command that has these two words after its noun, as `cluster node add-remote` has.
+fn with_missing_noun(first: &str, second: &str) -> Option<String> {
+    let noun = NOUNS.iter().find(|noun| spellings(noun).any(|spelling| spelling == [first, second]))?;
+    Some(format!("{} {first} {second}", noun.name))
 }
 
 fn unknown_noun(word: &str) -> Failure {
@@ -145,6 +147,14 @@ fn next_words(noun: &Noun, prefix: &[String]) -> Vec<&'static str> {
 pub fn suggest_longer_command(noun: &Noun, verb: &Verb, words: &[String]) -> Option<String> {
     let word = words.first()?;
     let spelling = verb.spellings().next().unwrap_or_default();
+    let typed: Vec<String> =
+        spelling.iter().map(|word| (*word).to_owned()).chain(words.iter().cloned()).collect();
+    // The first argument is right, so the mistake is after it.
+    if !next_words(noun, &typed[..=spelling.len()]).is_empty()
+        && let Some(Failure::Message(problem)) = partial_match(noun, &typed)
+    {
+        return Some(problem);
+    }
     let candidates =
         spellings(noun).filter_map(|longer| longer.strip_prefix(&spelling[..])?.first().copied());
     let near = suggest::nearest(word, candidates)?;

@@ -107,7 +107,8 @@ impl Report {
         let mut report = Report::default();
         let mut tracker = Tracker::new(gap);
         let mut delays = Vec::new();
-        for line in text.lines() {
+        // A line without its end may be cut within a number.
+        for line in text[..text.rfind('\n').unwrap_or(0)].lines() {
             let words: Vec<&str> = line.split(' ').collect();
             match words[..] {
                 ["#", "begin", at_us] => report.began_us = at_us.parse().unwrap_or(0),
@@ -131,8 +132,11 @@ impl Report {
         }
         report.outages.extend(tracker.unfinished_outage(report.began_us, report.ended_us));
         for outage in &mut report.outages {
-            outage.late_us =
-                delays.iter().filter(|delay| outage.contains(delay.at_us)).map(|delay| delay.by_us).sum();
+            outage.late_us = delays
+                .iter()
+                .filter(|delay| outage.contains(delay.at_us))
+                .map(|delay| delay.by_us)
+                .fold(0, u64::saturating_add);
         }
         report
     }
@@ -149,7 +153,7 @@ impl Report {
         format!(
             "{} answers in {:.1} s, {} outage{}\nlongest outage {:.0} ms",
             self.answers,
-            seconds(self.ended_us - self.began_us),
+            seconds(self.ended_us.saturating_sub(self.began_us)),
             self.outages.len(),
             if self.outages.len() == 1 { "" } else { "s" },
             self.longest_ms(),
@@ -178,11 +182,12 @@ pub struct Reply {
 }
 
 impl Reply {
-    /// Returns `None` for a comment, or for a line with too few fields.
+    /// Returns `None` for a comment, or for a line that is incomplete.
     pub fn parse(line: &str) -> Option<Reply> {
         let mut words = line.split(' ');
         let (_sequence, sent_us, received_us) = (words.next()?, words.next()?, words.next()?);
         Some(Reply { sent_us: sent_us.parse().ok()?, received_us: received_us.parse().ok()? })
+            .filter(|reply| reply.sent_us <= reply.received_us)
     }
 }
 
@@ -244,5 +249,15 @@ mod tests {
     fn a_truncated_line_is_not_a_reply() {
         let report = Report::parse(&raw_log(&[5_000], "1 99"), GAP, None);
         assert_eq!(report.answers, 1);
+    }
+
+    #[test]
+    fn a_log_that_is_cut_anywhere_has_no_outage() {
+        let text = raw_log(&[5_000, 10_000, 15_000], "# end 16000\n");
+        for length in 0..=text.len() {
+            let report = Report::parse(&text[..length], GAP, None);
+            assert!(report.ended_us >= report.began_us, "{length}");
+            assert!(report.summary().contains("in 0.0 s, 0 outages"), "{length}: {report}");
+        }
     }
 }

@@ -125,5 +125,12 @@ fn import(
         let causes = indented_list(&omissions.refused);
         return Err(format!("the files have no vrrp_instance with an address{causes}"));
     }
+    // Such a file is more often a failed copy than a node that is to serve nothing.
+    for node in nodes.iter().filter(|node| node.groups.iter().all(|group| group.addresses.is_empty())) {
+        let (name, path) = (&node.name, node_files[&node.name].path.display());
+        omissions
+            .warnings
+            .insert(format!("{path} has no vrrp_instance with an address, so no address may run on {name}."));
+    }
     Ok((omissions.to_comment() + &rhapsody_ops::plan::to_toml(content), omissions))
 }

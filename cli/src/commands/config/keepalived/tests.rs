@@ -269,3 +269,10 @@ fn a_master_without_a_priority_has_the_highest() {
     let scores = ["node = \"n1\"\nscore = 100", "node = \"n2\"\nscore = 255"];
     assert_has(&imported(&[&file("BACKUP"), &file("MASTER")]).unwrap(), &scores);
 }
+
+#[test]
+fn a_node_without_an_instance_is_named() {
+    for text in ["", "global_defs {\n}\n"] {
+        assert_has(&imported(&[PRIMARY, text]).unwrap(), &["no address may run on n2"]);
+    }
+}
