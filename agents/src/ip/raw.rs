@@ -23,8 +23,15 @@ const NO_PROTOCOL: u16 = 0;
 /// descriptor.
 pub fn close_inherited() {
     // SAFETY: a plain system call; by the contract above no live object owns these descriptors.
-    unsafe {
-        libc::syscall(libc::SYS_close_range, FIRST_NON_STANDARD_FD, u32::MAX, 0_u32);
+    if unsafe { libc::syscall(libc::SYS_close_range, FIRST_NON_STANDARD_FD, u32::MAX, 0_u32) } == 0 {
+        return;
+    }
+    // Linux before 5.9. The listing has its own descriptor, so it must be over before the first one is closed.
+    let entries = std::fs::read_dir("/proc/self/fd").into_iter().flatten().flatten();
+    let listed: Vec<u32> = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect();
+    for fd in listed.into_iter().filter(|fd| *fd >= FIRST_NON_STANDARD_FD) {
+        // SAFETY: as above.
+        unsafe { libc::close(fd as i32) };
     }
 }
 
@@ -124,5 +131,19 @@ impl PacketSocket {
         address.sll_halen = mac.len() as u8;
         address.sll_addr[..mac.len()].copy_from_slice(&mac);
         address
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::fd::IntoRawFd;
+
+    #[test]
+    fn inherited_descriptors_are_closed_without_close_range() {
+        rhapsody_needs::old_kernel::run_alone(&[], || {
+            let fd = std::fs::File::open("/dev/null").unwrap().into_raw_fd();
+            super::close_inherited();
+            assert!(std::fs::read_link(format!("/proc/self/fd/{fd}")).is_err());
+        });
     }
 }

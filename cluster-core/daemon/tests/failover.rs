@@ -217,3 +217,15 @@ fn a_node_that_shuts_down_moves_its_resources_first() {
     println!("n{node} left, n{next} took over after {:.0} ms", gap * 1000.0);
     until(|| (online(&cluster, next) == 2).then_some(()));
 }
+
+#[test]
+fn a_resource_starts_on_the_oldest_kernel_and_in_a_container() {
+    let also = [libc::SYS_mlockall, libc::SYS_sched_setscheduler, libc::SYS_setpriority];
+    rhapsody_needs::old_kernel::run(&also, || {
+        let mut cluster = Cluster::new(40, 1, 1000);
+        let log = install(&cluster, 1);
+        start_all(&mut cluster, 1);
+        create(&cluster, &log, "0", "10s");
+        assert_eq!(until(|| started_on(&log)), 1);
+    });
+}

@@ -225,4 +225,27 @@ mod tests {
         assert_eq!(source.check(&report), None);
         assert_eq!(reports.try_iter().collect::<Vec<_>>(), ["a"]);
     }
+
+    #[test]
+    fn without_the_status_of_a_reaped_process_its_pid_file_decides() {
+        rhapsody_needs::old_kernel::run(&[libc::SYS_ioctl], || {
+            for is_file_left in [false, true] {
+                let temp = tempfile::tempdir().unwrap();
+                let file = temp.path().join("service.pid");
+                let mut child = start_service(&file);
+                let (sender, reports) = mpsc::channel();
+                let report: Report = Arc::new(move |_, reason| sender.send(reason).unwrap());
+                let mut source = Processes::default();
+                source.watch("a".into(), service_with(&file));
+                source.check(&report);
+                if !is_file_left {
+                    std::fs::remove_file(file).unwrap();
+                }
+                child.kill().unwrap();
+                child.wait().unwrap();
+                source.check(&report);
+                assert_eq!(reports.try_iter().count(), usize::from(is_file_left));
+            }
+        });
+    }
 }

@@ -78,3 +78,25 @@ fn readable_mappings() -> Vec<Mapping> {
     let maps = std::fs::read_to_string("/proc/self/maps").unwrap_or_default();
     maps.lines().filter_map(Mapping::parse).collect()
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn without_mlockall_memory_is_locked_within_the_limit() {
+        rhapsody_needs::old_kernel::run_alone(&[libc::SYS_mlockall], || {
+            assert!(!lock_memory());
+            let limit = getrlimit(Resource::Memlock).current.unwrap_or(u64::MAX).min(2 * STACK_RESERVE_BYTES);
+            setrlimit(Resource::Memlock, Rlimit { current: Some(limit), maximum: Some(limit) }).unwrap();
+            assert!(!lock_within_limit());
+            let status = std::fs::read_to_string("/proc/self/status").unwrap();
+            let locked = status.split_whitespace().skip_while(|word| *word != "VmLck:").nth(1).unwrap();
+            let locked = locked.parse::<u64>().unwrap() << 10;
+            assert!(
+                locked <= STACK_RESERVE_BYTES && (locked > 0) == (limit > STACK_RESERVE_BYTES),
+                "{locked}"
+            );
+        });
+    }
+}

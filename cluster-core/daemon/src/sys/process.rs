@@ -150,17 +150,12 @@ mod tests {
     /// It runs in a process of its own, because it would close the descriptors of other tests.
     #[test]
     fn descriptors_are_closed_without_close_range() {
-        const IS_ALONE: &str = "RHAPSODY_TEST_IS_ALONE";
-        if std::env::var_os(IS_ALONE).is_none() {
-            let mut alone = std::process::Command::new(std::env::current_exe().unwrap());
-            let output =
-                alone.arg("descriptors_are_closed_without_close_range").env(IS_ALONE, "1").output().unwrap();
-            return assert!(String::from_utf8_lossy(&output.stdout).contains(" 1 passed"), "{output:?}");
-        }
-        let [kept, other] = [(); 2].map(|()| std::fs::File::open("/dev/null").unwrap().into_raw_fd());
-        // SAFETY: this process uses only its standard descriptors from here on.
-        unsafe { close_listed_except([kept; 3]) };
-        let is_open = |fd| std::fs::read_link(format!("/proc/self/fd/{fd}")).is_ok();
-        assert!(is_open(kept) && !is_open(other));
+        rhapsody_needs::old_kernel::run_alone(&[], || {
+            let [kept, other] = [(); 2].map(|()| std::fs::File::open("/dev/null").unwrap().into_raw_fd());
+            // SAFETY: this process uses only its standard descriptors from here on.
+            unsafe { close_all_except([kept; 3]) };
+            let is_open = |fd| std::fs::read_link(format!("/proc/self/fd/{fd}")).is_ok();
+            assert!(is_open(kept) && !is_open(other));
+        });
     }
 }

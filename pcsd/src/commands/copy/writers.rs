@@ -2,6 +2,7 @@
 
 use rhapsody_text::printable;
 use rustix::fs::{AtFlags, CWD, StatxFlags};
+use rustix::io::Errno;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::os::unix::fs::MetadataExt;
@@ -33,8 +34,12 @@ pub fn find(files: &BTreeSet<FileId>) -> Result<BTreeMap<FileId, String>, String
 
 /// It asks no file server, which may hang.
 fn identify(path: &Path) -> Option<FileId> {
-    let status = rustix::fs::statx(CWD, path, AtFlags::STATX_DONT_SYNC, StatxFlags::INO).ok()?;
-    Some((rustix::fs::makedev(status.stx_dev_major, status.stx_dev_minor), status.stx_ino))
+    match rustix::fs::statx(CWD, path, AtFlags::STATX_DONT_SYNC, StatxFlags::INO) {
+        Ok(status) => Some((rustix::fs::makedev(status.stx_dev_major, status.stx_dev_minor), status.stx_ino)),
+        // A container may refuse the call, which must not look as if no process had the file open.
+        Err(Errno::NOSYS | Errno::PERM) => path.metadata().ok().map(|file| (file.dev(), file.ino())),
+        Err(_) => None,
+    }
 }
 
 /// The mode of a descriptor's link shows how it was opened.
@@ -57,4 +62,20 @@ fn mappings(process: &Path, inodes: &BTreeSet<u64>) -> Vec<PathBuf> {
         .lines()
         .filter_map(written)
         .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use rhapsody_needs::old_kernel;
+
+    /// It runs in a process of its own, because `std` remembers whether the call has worked.
+    #[test]
+    fn a_writer_is_found_without_statx() {
+        old_kernel::run_alone(&[old_kernel::SYS_statx], || {
+            let open = tempfile::NamedTempFile::new().unwrap();
+            let file = open.path().metadata().unwrap();
+            assert_eq!(find(&[(file.dev(), file.ino())].into()).unwrap().len(), 1);
+        });
+    }
 }

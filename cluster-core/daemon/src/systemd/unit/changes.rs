@@ -33,11 +33,8 @@ impl Systemd {
         // A generator writes its units during a reload.
         paths.retain(|path| !path.starts_with("/run/systemd") || path.starts_with("/run/systemd/system"));
         paths.extend(with_entries(Path::new(LOCAL_UNITS)).iter().flat_map(|path| with_entries(path)));
-        let mut read_at = reload_marker().metadata().and_then(|marker| marker.modified()).ok();
-        for name in ["UnitsLoadTimestamp", "UnitsLoadStartTimestamp"] {
-            read_at = read_at.max(self.manager_time(name)?);
-        }
-        Ok(paths.iter().any(|path| has_changed_since(path, read_at.unwrap_or(UNIX_EPOCH))))
+        let read_at = last_reload(&reload_marker(), |name| self.manager_time(name))?;
+        Ok(paths.iter().any(|path| has_changed_since(path, read_at)))
     }
 
     /// If systemd refuses the reload, the unit is started all the same.
@@ -48,6 +45,18 @@ impl Systemd {
         }
         Ok(())
     }
+}
+
+/// `property` returns `None` for a time that this systemd does not have.
+fn last_reload<E>(
+    marker: &Path,
+    mut property: impl FnMut(&str) -> Result<Option<SystemTime>, E>,
+) -> Result<SystemTime, E> {
+    let ours = marker.metadata().and_then(|marker| marker.modified()).ok();
+    Ok(ours
+        .max(property("UnitsLoadTimestamp")?)
+        .max(property("UnitsLoadStartTimestamp")?)
+        .unwrap_or(UNIX_EPOCH))
 }
 
 fn with_entries(path: &Path) -> Vec<PathBuf> {
@@ -79,5 +88,17 @@ mod tests {
         file.as_file().set_modified(UNIX_EPOCH).unwrap();
         assert!(has_changed_since(file.path(), before));
         assert!(!has_changed_since(file.path(), SystemTime::now()));
+    }
+
+    #[test]
+    fn a_systemd_without_the_time_of_its_reload_is_reloaded_once_for_a_change() {
+        let directory = tempfile::tempdir().unwrap();
+        let [unit, marker] = ["unit", "marker"].map(|name| directory.path().join(name));
+        let boot = SystemTime::now() - Duration::from_secs(60);
+        let old_systemd = |name: &str| Ok::<_, ()>((name == "UnitsLoadStartTimestamp").then_some(boot));
+        for (written, needs_reload) in [(&unit, true), (&marker, false)] {
+            std::fs::write(written, "").unwrap();
+            assert_eq!(has_changed_since(&unit, last_reload(&marker, old_systemd).unwrap()), needs_reload);
+        }
     }
 }
