@@ -71,8 +71,14 @@ pub async fn sign(ctx: &Ctx, request: SignRequest) -> Done<String> {
     Ok(BASE64_STANDARD.encode(certificate_step(ctx, "sign the certificate", signed)?))
 }
 
-/// Makes this host's client trust the server's authority.
+/// Makes this host's client trust the server's authority, for a script that goes on with corosync-qdevice's tools.
 pub async fn client_setup(ctx: &Ctx, request: SetupClient) -> Done {
+    let ca = decode(ctx, &request.ca_certificate)?;
+    certificate_step(ctx, "store the CA certificate", qdevice::initialize_for_tools(&ctx.app, &ca).await)
+}
+
+/// The same for another node, which sends the certificate next.
+pub async fn client_setup_by_peer(ctx: &Ctx, request: SetupClient) -> Done {
     let ca = decode(ctx, &request.ca_certificate)?;
     certificate_step(ctx, "store the CA certificate", qdevice::initialize(&ctx.app, &ca).await)
 }

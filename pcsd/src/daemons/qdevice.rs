@@ -56,6 +56,16 @@ pub async fn initialize(app: &App, ca_certificate: &[u8]) -> Result<()> {
     Ok(())
 }
 
+/// Like [`initialize`], but creates the database on either engine if its tools are installed. The core exports it.
+pub async fn initialize_for_tools(app: &App, ca_certificate: &[u8]) -> Result<()> {
+    if tool::find(&app.paths, DATABASE.script).is_err() {
+        return initialize(app, ca_certificate).await;
+    }
+    let database = DATABASE.lock(&app.paths).await;
+    database.create(&[INITIALIZE], Some(ca_certificate)).await?;
+    node_certificates::remove(&app.paths)
+}
+
 /// Removes the certificates in both forms.
 pub async fn destroy(paths: &Paths) -> Result<()> {
     DATABASE.lock(paths).await.remove().and_then(|()| node_certificates::remove(paths))

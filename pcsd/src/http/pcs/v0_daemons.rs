@@ -26,7 +26,7 @@ pub async fn sign(call: Call) -> Result<Reply, Reply> {
 
 pub async fn client_setup(call: Call) -> Result<Reply, Reply> {
     let (ctx, ca_certificate) = (context(&call), required(&call, "ca_certificate")?);
-    Ok(reply(&ctx, qdevice::client_setup(&ctx, SetupClient { ca_certificate }).await.map(|()| "")))
+    Ok(reply(&ctx, qdevice::client_setup_by_peer(&ctx, SetupClient { ca_certificate }).await.map(|()| "")))
 }
 
 pub async fn client_import(call: Call) -> Result<Reply, Reply> {
