@@ -48,7 +48,8 @@ pub async fn remove_all(app: &App) -> anyhow::Result<()> {
     engine.erase()?;
     app.secrets.store().remove_distributed()?;
     app.known_hosts.forget_versions()?;
-    crate::mirror::cib::remove(&app.paths)?;
+    // Automation takes that file for the sign of a cluster.
+    rhapsody_host::cib_copy::remove(&app.paths).context("cannot remove the copy of the CIB")?;
     files::remove(&seen::path(&app.paths)).context("cannot remove the state of planned work")?;
     app.readiness.runs.erase(&app.paths).context("cannot remove the record of the services' runs")?;
     app.readiness.fencings.erase(&app.paths).context("cannot remove the record of the takeovers")?;
@@ -56,7 +57,8 @@ pub async fn remove_all(app: &App) -> anyhow::Result<()> {
         files::remove(&path).with_context(|| format!("cannot remove {}", path.display()))?;
     }
     for entry in entries_of(&app.paths.state())? {
-        if entry.file_name() != "pcsd" {
+        // A setup begins with this function, and must not delete what a reset has saved.
+        if entry.file_name() != "pcsd" && entry.path() != app.paths.before_reset() {
             remove_tree(&entry.path())?;
         }
     }

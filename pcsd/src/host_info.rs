@@ -136,5 +136,5 @@ pub fn is_elsewhere(address: &str) -> bool {
 /// Whether a cluster was set up on this host, so that its corosync.conf or its CIB is on disk.
 pub fn configuration_exists(app: &App) -> bool {
     let cib_exists = std::fs::read_dir(app.paths.cib()).is_ok_and(|mut entries| entries.next().is_some());
-    app.paths.corosync_conf().exists() || cib_exists
+    app.paths.corosync_conf().exists() || (cib_exists && !rhapsody_host::reset::is_wiped(&app.paths))
 }

@@ -1,13 +1,14 @@
 //! The `cib` level: shadow CIBs, which are copies of the configuration that can be edited without affecting the
 //! cluster.
 //!
-//! A shadow CIB is a file in `$CIB_shadow_dir`, or else in `~/.cib`. While one is in use, all commands act on it.
+//! A shadow CIB is a file that `crm_shadow` finds too. While one is in use, all commands act on it.
 //! It is always copied with the status section, so crmsh's `withstatus` is accepted and ignored.
 
 use crate::levels::{Command, command};
 use crate::say;
 use crate::shell::{CommandResult, Failure, Shell, code};
 use rhapsody_cib::{Cib, patch};
+use rhapsody_host::shadow;
 use std::path::{Path, PathBuf};
 
 pub static COMMANDS: [Command; 8] = [
@@ -27,20 +28,16 @@ pub static COMMANDS: [Command; 8] = [
     command("import", (1, 2), "<file> [<name>]", "create a copy from a file, and use it", import),
 ];
 
-/// Precedes the name of a shadow CIB in the name of its file.
-const FILE_PREFIX: &str = "shadow.";
-
 fn new(shell: &mut Shell, words: &[String]) -> CommandResult {
     let name = &words[1];
     let has_flag = |flag: &str| words[2..].iter().any(|word| word.trim_start_matches("--") == flag);
-    let path = shadow_path(name)?;
-    if path.exists() && !has_flag("force") && !shell.settings.force {
+    if shadow_path(name)?.exists() && !has_flag("force") && !shell.settings.force {
         return Err(format!("A copy '{name}' already exists; 'new {name} force' replaces it").into());
     }
     let cib = if has_flag("empty") { Cib::empty() } else { shell.host.read()? };
     write(name, &cib)?;
     say::info(format!("{name} shadow CIB created"));
-    shell.host.act_on(Some(&path));
+    shell.host.act_on(Some(&shadow_path(name)?));
     Ok(())
 }
 
@@ -54,14 +51,7 @@ fn use_shadow(shell: &mut Shell, words: &[String]) -> CommandResult {
 }
 
 fn list(_: &mut Shell, _: &[String]) -> CommandResult {
-    // The directory does not exist until the first shadow CIB is created.
-    let Ok(entries) = std::fs::read_dir(directory()?) else { return Ok(()) };
-    let mut names: Vec<String> = entries
-        .flatten()
-        .filter_map(|entry| Some(entry.file_name().to_str()?.strip_prefix(FILE_PREFIX)?.to_owned()))
-        .collect();
-    names.sort();
-    names.iter().for_each(say::line);
+    shadow::names().iter().for_each(say::line);
     Ok(())
 }
 
@@ -75,9 +65,9 @@ fn delete(shell: &mut Shell, words: &[String]) -> CommandResult {
 }
 
 fn reset(shell: &mut Shell, words: &[String]) -> CommandResult {
-    existing(&words[1])?;
+    let path = existing(&words[1])?;
     let cib = without_shadow(shell, |shell| shell.host.read())?;
-    write(&words[1], &cib)
+    write_to(&path, &cib)
 }
 
 fn commit(shell: &mut Shell, words: &[String]) -> CommandResult {
@@ -139,19 +129,11 @@ fn without_shadow<T>(shell: &mut Shell, action: impl FnOnce(&mut Shell) -> T) ->
     result
 }
 
-fn directory() -> Result<PathBuf, Failure> {
-    match (std::env::var_os("CIB_shadow_dir"), std::env::var_os("HOME")) {
-        (Some(directory), _) if !directory.is_empty() => Ok(PathBuf::from(directory)),
-        (_, Some(home)) => Ok(PathBuf::from(home).join(".cib")),
-        (_, None) => Err("there is no home directory to keep copies in".into()),
-    }
-}
-
 fn shadow_path(name: &str) -> Result<PathBuf, Failure> {
     if name.is_empty() || name.contains('/') {
         return Err(format!("'{name}' is not a valid name for a copy").into());
     }
-    Ok(directory()?.join(format!("{FILE_PREFIX}{name}")))
+    Ok(shadow::path(name))
 }
 
 /// Returns the path of a shadow CIB. Fails if there is none of this name.
@@ -177,8 +159,14 @@ fn read_cib(path: &Path) -> Result<Cib, String> {
 /// Creates or overwrites a shadow CIB.
 pub fn write(name: &str, cib: &Cib) -> CommandResult {
     let path = shadow_path(name)?;
-    let write_error = |error: std::io::Error| format!("cannot write {}: {error}", path.display());
-    std::fs::create_dir_all(directory()?).map_err(write_error)?;
-    rhapsody_host::text_file::replace(&path, &cib.to_xml()).map_err(write_error)?;
-    Ok(())
+    let created = shadow::named_directory().map_or(Ok(()), std::fs::create_dir_all);
+    write_to(&created.and_then(|()| shadow::prepare(name)).map_err(|error| write_error(&path, error))?, cib)
+}
+
+fn write_to(path: &Path, cib: &Cib) -> CommandResult {
+    rhapsody_host::text_file::replace(path, &cib.to_xml()).map_err(|error| write_error(path, error))
+}
+
+fn write_error(path: &Path, error: std::io::Error) -> Failure {
+    format!("cannot write {}: {error}", path.display()).into()
 }

@@ -1,29 +1,12 @@
 //! Locates, reads and writes the files that `CIB_file` and `CIB_shadow` name.
 
-use rhapsody_host::{Paths, text_file};
+pub use rhapsody_host::shadow::path as shadow_path;
+use rhapsody_host::text_file;
 use rustix::fs::{FlockOperation, flock};
 use std::fs::File;
 use std::io;
 use std::os::unix::fs::FileExt;
-use std::path::{Path, PathBuf};
-
-/// Returns the path of the shadow copy `name`: in `CIB_shadow_dir` if that is set, and otherwise in `~/.cib`, or
-/// without `HOME` in the current directory.
-pub fn shadow_path(name: &str) -> PathBuf {
-    let file_name = format!("shadow.{name}");
-    if let Some(directory) = std::env::var_os("CIB_shadow_dir").filter(|directory| !directory.is_empty()) {
-        return Path::new(&directory).join(file_name);
-    }
-    let user_directory =
-        std::env::var_os("HOME").map(|home| Path::new(&home).join(".cib")).unwrap_or_default();
-    let user_path = user_directory.join(&file_name);
-    // The original crmsh looks for root's copies in Pacemaker's directory, so they go there unless one already exists.
-    let paths = Paths::from_env();
-    if super::install::serves_original(&paths, "crm") && crate::live::is_root() && !user_path.exists() {
-        return paths.at("/var/lib/pacemaker/cib").join(file_name);
-    }
-    user_path
-}
+use std::path::Path;
 
 /// Replaces the contents and keeps the inode: pcs reads the result through the descriptor that it created the file with.
 pub fn overwrite(path: &Path, text: &str) -> io::Result<()> {

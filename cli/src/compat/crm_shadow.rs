@@ -272,13 +272,9 @@ fn read_shadow(name: &str) -> Result<String, Problem> {
 }
 
 fn write_shadow(name: &str, text: &str) -> Result<(), Problem> {
-    let path = shadow_path(name);
-    // Only the default directory is created. One that the user has named may be mistyped.
-    let default_directory = path.parent().filter(|directory| directory.file_name() == Some(".cib".as_ref()));
-    default_directory
-        .map_or(Ok(()), rhapsody_host::files::private_folder)
-        .and_then(|()| cib_file::overwrite(&path, text))
-        .map_err(|error| Problem::cannot_write(path.display(), error))
+    rhapsody_host::shadow::prepare(name)
+        .and_then(|path| cib_file::overwrite(&path, text))
+        .map_err(|error| Problem::cannot_write(shadow_path(name).display(), error))
 }
 
 /// Opens the copy in the program that `EDITOR` names.

@@ -48,7 +48,15 @@ fn the_first_shadow_copy_creates_its_directory() {
     let temp = tempfile::tempdir().unwrap();
     let root = temp.path();
     call(root, "crm_shadow", &["--batch", "--create-empty", "draft"]);
-    assert!(root.join(".cib/shadow.draft").is_file());
+    let (new, of_0_4_0) = (root.join("var/lib/pacemaker/cib/shadow.draft"), root.join(".cib/shadow.draft"));
+    assert!(new.is_file());
+
+    std::fs::create_dir(root.join(".cib")).unwrap();
+    std::fs::rename(&new, &of_0_4_0).unwrap();
+    assert_eq!(call(root, "crm", &["cib", "list"]), "draft\n");
+    call(root, "crm", &["-c", "draft", "configure", "show"]);
+    call(root, "crm", &["cib", "new", "draft", "empty", "--force"]);
+    assert!(new.is_file() && !of_0_4_0.exists());
 }
 
 #[test]

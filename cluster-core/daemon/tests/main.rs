@@ -1,5 +1,6 @@
 //! The crate's integration tests as one program, so that they are linked once and run in parallel.
 
+mod cib_file;
 mod cluster;
 mod executor;
 mod failover;

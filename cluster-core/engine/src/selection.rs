@@ -5,7 +5,7 @@ use crate::pacemaker::{self, Pacemaker};
 use crate::{Engine, EngineKind};
 use anyhow::Context;
 use rhapsody_host::state::StateFile;
-use rhapsody_host::{Paths, files};
+use rhapsody_host::{Paths, cib_copy, files};
 
 /// The engines of this host. They connect to nothing until they are used.
 pub struct Engines {
@@ -91,10 +91,9 @@ fn uses_pacemaker(paths: &Paths) -> bool {
 /// Whether this host has a cluster that the embedded core has never run, and that Pacemaker has run or pcs's own
 /// daemon has set up.
 fn has_foreign_cluster(paths: &Paths) -> bool {
-    let traces = [pacemaker::cib_path(paths), paths.at("/var/lib/pcsd/pcs_users.conf")];
     paths.corosync_conf().exists()
-        && traces.iter().any(|path| path.exists())
         && crate::files::names_in(&paths.cib()).is_empty()
+        && (cib_copy::is_foreign(paths) || paths.at("/var/lib/pcsd/pcs_users.conf").exists())
 }
 
 fn recorded_engine(paths: &Paths) -> anyhow::Result<Option<EngineKind>> {
@@ -121,7 +120,7 @@ mod tests {
 
         create(paths.corosync_conf());
         assert!(!has_foreign_cluster(&paths), "no engine has run the cluster");
-        create(pacemaker::cib_path(&paths));
+        create(cib_copy::path(&paths));
         assert!(has_foreign_cluster(&paths), "only Pacemaker has run it");
         create(paths.cib().join("1.xml"));
         assert!(!has_foreign_cluster(&paths), "the embedded core has run it too");

@@ -8,6 +8,8 @@
 
 #[doc(hidden)]
 pub mod addresses;
+#[doc(hidden)]
+pub mod cib_copy;
 mod distribution;
 pub mod fence_marks;
 pub mod files;
@@ -16,6 +18,10 @@ mod identity;
 pub mod known_hosts;
 mod paths;
 mod process;
+#[doc(hidden)]
+pub mod reset;
+#[doc(hidden)]
+pub mod shadow;
 pub mod state;
 pub mod system;
 pub mod text_file;

@@ -157,6 +157,8 @@ table! {
     witness_socket = "/run/rhapsody-witness/status.sock";
     /// Contains `PID START_TIME` of the witness.
     witness_pid = "/run/rhapsody-witness/witness.pid";
+    /// The copy of the configuration for other programs, and root's shadow CIBs.
+    pacemaker_cib = "/var/lib/pacemaker/cib", hidden;
     /// Values of parameters that are `lrm://` in the CIB, as `RESOURCE/PARAMETER`.
     local_secrets = "/var/lib/pacemaker/lrm/secrets";
     /// The directory of the state that survives a reboot.
@@ -167,6 +169,8 @@ table! {
     unconfirmed_revocations = "/var/lib/rhapsody/api-token-revocations.json", hidden;
     /// The hashes of the API tokens.
     api_tokens = "/var/lib/rhapsody/api-tokens.json", hidden;
+    /// The configurations that each reset of this node has set aside.
+    before_reset = "/var/lib/rhapsody/before-reset", hidden;
     /// The last 100 configurations as `N.xml`, with checksums. `loser-N.xml` has lost against that of another partition.
     cib = "/var/lib/rhapsody/cib";
     /// An empty file that exists if this host was added to a cluster, and has not received its configuration yet.
@@ -175,6 +179,8 @@ table! {
     imported_fencings = "/var/lib/rhapsody/cib/fence-history.json", hidden;
     /// Names the newest configuration, so that its loss is noticed.
     newest_checkpoint = "/var/lib/rhapsody/cib/newest", hidden;
+    /// The record that `cib.xml` was on the disk when the cluster stopped on this node.
+    stop_record = "/var/lib/rhapsody/cib/stopped", hidden;
     /// The files that `cluster copy` has replaced, with their index.
     copies = "/var/lib/rhapsody/copies", hidden;
     /// The nodes that a `cluster copy` has not reached.

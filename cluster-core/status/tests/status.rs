@@ -127,6 +127,16 @@ fn a_partition_that_waits_for_all_nodes_suggests_unblock() {
 }
 
 #[test]
+fn a_reset_is_reported_with_the_command_that_undoes_it() {
+    let reset = format!(
+        r##"{ONLINE}><transient_attributes id="2"><instance_attributes id="t"><nvpair id="l" name="#before-reset"
+           value="/saved/3.xml"/></instance_attributes></transient_attributes></node_state><node_state id="9" uname="n9""##
+    );
+    let text = text(&status(OFF, VIP, "", &reset));
+    assert!(text.contains("n2 was reset") && text.contains("cib-push /saved/3.xml --config"), "{text}");
+}
+
+#[test]
 fn a_lost_configuration_is_reported_with_its_file() {
     let lost = format!(
         r##"{ONLINE}><transient_attributes id="2"><instance_attributes id="t"><nvpair id="l" name="#lost-configuration"

@@ -106,7 +106,7 @@ fn watched_files(paths: &Paths) -> Vec<PathBuf> {
     let theirs = paths.at(PCS_DIRECTORY);
     let mut files: Vec<PathBuf> =
         pcs::names().flat_map(|name| [paths.pcsd(name), theirs.join(name)]).collect();
-    files.extend([theirs, paths.cib(), paths.at("/var/lib/pacemaker/cib"), paths.corosync_conf()]);
+    files.extend([theirs, paths.cib(), paths.pacemaker_cib(), paths.corosync_conf()]);
     files.extend(paths.original_pcsd());
     files
 }

@@ -11,11 +11,15 @@ const OTHERS: [&str; 2] = ["n1", "n3"];
 const TIMEOUT: Duration = Duration::from_secs(90);
 
 /// Beginnings of paths that are not damaged, because they hold no state of a node.
-const NO_STATE: [&str; 14] = [
+const NO_STATE: [&str; 17] = [
     // Sockets, locks and logs.
     "/run/",
     "/var/log/",
     "/var/lib/rhapsody/transitions",
+    // A running node reads none of these.
+    "/var/lib/rhapsody/before-reset",
+    "/var/lib/rhapsody/cib/stopped",
+    "/var/lib/pacemaker/cib",
     // Their formats belong to other programs.
     "/etc/booth",
     "/etc/corosync/qdevice/net/nssdb",

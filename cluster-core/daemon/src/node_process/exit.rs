@@ -5,7 +5,7 @@ use crate::{log, stand_in};
 use rhapsody_node::driver::StandIn;
 use std::time::Duration;
 
-/// How long a process that exits cleanly waits for the write of a new corosync.conf.
+/// How long a process that exits cleanly waits for each of its last writes.
 const LAST_WRITE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Why this process exits.
@@ -70,6 +70,9 @@ impl Shell {
             self.deliver_last_alerts();
             if self.driver.is_storing_corosync_conf() {
                 self.workers.await_corosync_conf(LAST_WRITE_TIMEOUT);
+            }
+            if exit == Exit::Shutdown {
+                self.workers.record_stop(LAST_WRITE_TIMEOUT);
             }
             self.executor.leave(exit == Exit::Detach);
         }

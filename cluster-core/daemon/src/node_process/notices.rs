@@ -12,6 +12,9 @@ use rhapsody_protocol::{EventData, Request};
 
 /// Names the file of a configuration that lost in a merge. The status shows it until this node restarts.
 const LOST_CONFIGURATION_ATTRIBUTE: &str = "#lost-configuration";
+/// Names the file of the configuration that a reset has set aside, as long as that exists.
+const RESET_ATTRIBUTE: &str = "#before-reset";
+const UNUSABLE_CIB_FILE_ATTRIBUTE: &str = "#unusable-cib-file";
 /// A mismatch of authkeys is published after this time. Peers that have a new key change to it much sooner.
 const KEY_TIMEOUT_MS: u64 = 5000;
 
@@ -19,6 +22,8 @@ const KEY_TIMEOUT_MS: u64 = 5000;
 pub struct Notices {
     /// The value of [`DISKS_ATTRIBUTE`].
     pub sbd_disks: Option<String>,
+    /// Why this process has started without the prepared `cib.xml`.
+    pub unusable_cib_file: Option<String>,
     /// The authkey on this disk is not the one in use.
     pub has_other_key_on_disk: bool,
     /// The time since which this node's disk or a connected peer has had another key than the one in use.
@@ -73,6 +78,8 @@ impl Shell {
             (MISFIT_ATTRIBUTE, node.watchdog_misfit()),
             (AUTHKEY_ATTRIBUTE, flag_value(self.setup.has_former_key || has_key_mismatch)),
             (DISKS_ATTRIBUTE, self.notices.sbd_disks.clone()),
+            (RESET_ATTRIBUTE, self.workers.before_reset()),
+            (UNUSABLE_CIB_FILE_ATTRIBUTE, self.notices.unusable_cib_file.clone()),
         ];
         for (name, value) in alert_attributes {
             self.set_attribute_if_changed(&name, value);

@@ -22,11 +22,11 @@ use crate::service_events::ServiceEvents;
 use crate::stand_in::handover::StandIn;
 use crate::store::cib::Store;
 use crate::store::journal::RecentEvents;
-use crate::store::{fence_history, incarnation};
+use crate::store::{fence_history, incarnation, prepared};
 use crate::{clock, links, log, sys, systemd, threads, witness};
 use anyhow::Context;
 use base64::prelude::{BASE64_STANDARD, Engine};
-use rhapsody_host::{Paths, Process, files};
+use rhapsody_host::{Paths, Process, files, reset};
 use rhapsody_node::driver::{Driver, OWN_KEYS, Resumed};
 use rhapsody_node::links::PeerLinks;
 use rhapsody_node::{Config, Document, Start};
@@ -63,6 +63,8 @@ impl Shell {
         let Options { paths, node_name, args } = options;
         let stand_in = StandIn::find(&paths);
         create_directories(&paths)?;
+        reset::set_aside_if_wiped(&paths).context("cannot set the configuration of this wiped node aside")?;
+        prepared::refuse_ambiguous_start(&paths)?;
         let mut setup = Setup::read_at_start(&paths, node_name.as_deref())?;
         // This is checked before connecting to the executor, which would afterwards treat the failure as a crash and
         // retry.
@@ -76,7 +78,9 @@ impl Shell {
         let (to_loop, inbox) = sync_channel(QUEUED_EVENTS_MAX);
         let (executor, greeting) = ExecutorLink::connect(&paths.executor_socket(), &args, to_loop.clone())?;
         let discovery = discovery::search(&paths, &mut setup, &to_loop)?;
-        let (store, recovered) = Store::open(&paths.cib())?;
+        let (mut store, mut recovered) = Store::open(&paths.cib())?;
+        let is_store_empty = recovered.document.is_none();
+        let unusable_cib_file = prepared::take(&paths, &mut store, &mut recovered)?;
         let last_quorate = recovered.document.as_ref().and_then(Document::last_quorate_corosync_conf);
         let conf_store = ConfStore::open(&paths, &mut setup, last_quorate.as_ref());
         let stored = Start { lost: recovered.lost, ..read_stored_state(&paths, &setup, recovered.document)? };
@@ -103,6 +107,14 @@ impl Shell {
         log::info(format!("node {name} of cluster '{cluster_name}', incarnation {incarnation}"));
         for file_name in recovered.set_aside {
             let text = format!("stored configuration was damaged: set aside as {file_name}");
+            shell.publish_warning(text, EventData::ConfigDamaged);
+        }
+        shell.notices.unusable_cib_file = unusable_cib_file;
+        if is_store_empty && let Some(file) = shell.workers.before_reset() {
+            let text = format!(
+                "this node was reset, because /var/lib/pacemaker/cib/cib.xml was deleted; \
+                 'rhapsody cluster cib-push {file} --config --force' restores its former configuration"
+            );
             shell.publish_warning(text, EventData::ConfigDamaged);
         }
         if let Some(code) = shell.start_driver(stored, recovered.missed, greeting) {
@@ -266,8 +278,10 @@ fn read_stored_state(paths: &Paths, setup: &Setup, document: Option<Document>) -
 /// Chooses the incarnation of this process, and stores it for the next one.
 fn begin_incarnation(paths: &Paths, greeting: &Greeting) -> Resumed {
     let remembered = |key: &str| greeting.remembered.get(key).cloned();
-    let resumed = Resumed::new(clock::wall_ms(), incarnation::read(&paths.state()), remembered);
-    incarnation::write(&paths.state(), resumed.incarnation());
+    let resumed = Resumed::new(clock::wall_ms(), incarnation::read(paths), remembered);
+    incarnation::write(paths, resumed.incarnation());
+    // The new incarnation alone makes the record void.
+    let _ = files::remove(&paths.stop_record());
     resumed
 }
 

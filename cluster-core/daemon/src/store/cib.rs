@@ -109,6 +109,10 @@ impl Store {
         Ok(())
     }
 
+    pub fn current_xml(&self) -> Option<String> {
+        self.current.as_ref().map(|current| current.document.xml.clone())
+    }
+
     /// Saves a configuration that lost in a merge. Returns the file name.
     pub fn keep_loser(&mut self, origin: &str, document: &Document) -> anyhow::Result<String> {
         let number = numbers(&self.directory, Series::Loser)?.last().map_or(1, |last| last + 1);

@@ -8,4 +8,5 @@ pub mod incarnation;
 pub mod journal;
 pub mod log_file;
 mod old_events;
+pub mod prepared;
 pub mod transitions;

@@ -4,7 +4,7 @@ use anyhow::{Context, bail};
 use rhapsody_api::engine::Checkpoint;
 use rhapsody_cib::Cib;
 use rhapsody_cib::stored::{RESTORED_META, Stored, StoredError};
-use rhapsody_host::{Paths, files};
+use rhapsody_host::{Paths, cib_copy, files, reset};
 use std::fs::DirEntry;
 use std::path::PathBuf;
 use std::time::UNIX_EPOCH;
@@ -47,8 +47,11 @@ fn read_stored(paths: &Paths, number: u64) -> anyhow::Result<Option<Stored>> {
     Stored::parse(&String::from_utf8_lossy(&bytes)).with_context(context).map(Some)
 }
 
-/// The CIB of the newest readable checkpoint.
+/// The CIB of the newest readable checkpoint. A wiped node has none.
 pub fn newest(paths: &Paths) -> anyhow::Result<Option<String>> {
+    if reset::is_wiped(paths) {
+        return Ok(None);
+    }
     Ok(newest_stored(paths)?.map(|stored| stored.xml))
 }
 
@@ -65,14 +68,23 @@ fn newest_stored(paths: &Paths) -> anyhow::Result<Option<Stored>> {
     Ok(None)
 }
 
+/// Resets a wiped node before its store is changed. Its next start would otherwise set the new content aside too.
+pub fn complete_wipe(paths: &Paths) -> anyhow::Result<()> {
+    reset::set_aside_if_wiped(paths)
+        .map(drop)
+        .context("cannot set the configuration of this wiped node aside")
+}
+
 /// Makes a configuration the newest one; the core must not be running.
 pub fn add(paths: &Paths, xml: &str) -> anyhow::Result<()> {
+    complete_wipe(paths)?;
     add_after(paths, xml, newest_stored(paths)?)
 }
 
 /// Adds a configuration from a backup. It is marked as restored, so it never outranks another node's copy, and this
 /// node has no vote until it has caught up.
 pub fn add_restored(paths: &Paths, xml: &str) -> anyhow::Result<()> {
+    complete_wipe(paths)?;
     add_after(paths, xml, Some(Stored { meta: RESTORED_META.into(), ..Stored::default() }))
 }
 
@@ -102,7 +114,15 @@ fn add_after(paths: &Paths, xml: &str, previous: Option<Stored>) -> anyhow::Resu
     let next = existing.last().map_or(1, |last| last.number + 1);
     let path = path(paths, next);
     files::write_whole(&path, stored.render().as_bytes(), 0o600)
-        .with_context(|| format!("cannot write {}", path.display()))
+        .with_context(|| format!("cannot write {}", path.display()))?;
+    if let Err(error) = cib_copy::write(paths, &stored.xml) {
+        tracing::warn!("cannot write {}: {error}", cib_copy::path(paths).display());
+    }
+    // The record of the stop is about the former copy, and the new one is not synced.
+    if reset::StopRecord::read(paths).is_some() && reset::StopRecord::write(paths).is_err() {
+        files::remove(&paths.stop_record())?;
+    }
+    Ok(())
 }
 
 #[cfg(test)]

@@ -30,6 +30,7 @@ impl Storage for Embedded {
 
     fn erase(&self) -> anyhow::Result<()> {
         let paths = &self.paths;
+        checkpoints::complete_wipe(paths)?;
         let state = [
             paths.cib(),
             leftovers::executor_directory(paths),

@@ -30,7 +30,6 @@ mod storage;
 mod tools;
 
 pub use installation::{check_installed, is_remote_node, is_replaced, is_running};
-pub use storage::cib_path;
 
 use crate::{
     AttributeUpdate, Capabilities, Change, Engine, EngineError, EngineKind, LinkState, LinkStatistics,

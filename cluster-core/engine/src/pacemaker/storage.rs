@@ -6,23 +6,17 @@ use crate::{Checkpoint, Storage};
 use anyhow::Context;
 use rhapsody_api::core::Event;
 use rhapsody_cib::{Cib, Version};
-use rhapsody_host::{Paths, files};
+use rhapsody_host::{Paths, cib_copy, files};
 use std::ops::RangeInclusive;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-const CIB_DIRECTORY: &str = "/var/lib/pacemaker/cib";
 const SCHEDULER_INPUT_DIRECTORY: &str = "/var/lib/pacemaker/pengine";
 const LOG_DIRECTORY: &str = "/var/log/pacemaker";
 
-/// The file from which Pacemaker loads its configuration.
-pub fn cib_path(paths: &Paths) -> PathBuf {
-    paths.at(CIB_DIRECTORY).join("cib.xml")
-}
-
 impl Storage for Pacemaker {
     fn checkpoints(&self) -> anyhow::Result<Vec<Checkpoint>> {
-        let directory = self.paths.at(CIB_DIRECTORY);
+        let directory = self.paths.pacemaker_cib();
         let checkpoint = |name: String| {
             let number = name.strip_prefix("cib-")?.strip_suffix(".raw")?.parse().ok()?;
             Some(Checkpoint { number, written: modified(&directory.join(name))? })
@@ -35,11 +29,11 @@ impl Storage for Pacemaker {
     }
 
     fn checkpoint(&self, number: u64) -> anyhow::Result<Option<String>> {
-        read_optional_text(&self.paths.at(CIB_DIRECTORY).join(format!("cib-{number}.raw")))
+        read_optional_text(&self.paths.pacemaker_cib().join(format!("cib-{number}.raw")))
     }
 
     fn stored_cib(&self) -> anyhow::Result<Option<String>> {
-        read_optional_text(&cib_path(&self.paths))
+        read_optional_text(&cib_copy::path(&self.paths))
     }
 
     fn store_cib(&self, xml: &str) -> anyhow::Result<()> {
@@ -57,10 +51,10 @@ impl Storage for Pacemaker {
 
     fn store_old_cib(&self, xml: &str) -> anyhow::Result<()> {
         let cib = import::prepare(Cib::parse(xml).context("the CIB cannot be read")?);
-        let path = cib_path(&self.paths);
+        let path = cib_copy::path(&self.paths);
         let write = || {
             // The CIB manager does not run as root, so the file gets the owner of its directory.
-            let owner = self.paths.at(CIB_DIRECTORY).metadata()?;
+            let owner = self.paths.pacemaker_cib().metadata()?;
             // Pacemaker accepts a file without a signature, but none with a wrong one.
             files::remove(&path.with_extension("xml.sig"))?;
             files::write_whole(&path, cib.to_xml().as_bytes(), 0o600)?;
@@ -70,7 +64,7 @@ impl Storage for Pacemaker {
     }
 
     fn erase(&self) -> anyhow::Result<()> {
-        remove_by_prefix(&self.paths.at(CIB_DIRECTORY), "cib")?;
+        remove_by_prefix(&self.paths.pacemaker_cib(), "cib")?;
         remove_by_prefix(&self.transitions_directory(), "pe-")?;
         remove_tree(&self.paths.node_name())
     }

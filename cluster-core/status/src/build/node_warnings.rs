@@ -11,6 +11,10 @@ use std::collections::BTreeMap;
 const LOST_CONFIGURATION: &str = "#lost-configuration";
 /// The configuration version that was damaged on the node's disk, and that no other member had.
 const MISSED_CONFIGURATION: &str = "#missed-configuration";
+/// The file of the configuration that the node had before it was wiped.
+const BEFORE_RESET: &str = "#before-reset";
+/// Why the node has started without the `cib.xml` that was prepared for it.
+const UNUSABLE_CIB_FILE: &str = "#unusable-cib-file";
 /// The node's corosync.conf differs from the one in force.
 const OTHER_CONF: &str = "#other-corosync-conf";
 /// The node's corosync.conf was edited manually, and has not taken effect yet.
@@ -25,6 +29,8 @@ const DETACHED: &str = "#away";
 pub fn node_warnings(cluster: &Cluster) -> Vec<Warning> {
     let mut warnings = lost_configurations(cluster);
     warnings.extend(damaged_configuration(cluster));
+    warnings.extend(reset_nodes(cluster));
+    warnings.extend(unusable_cib_files(cluster));
     warnings.extend(differing_corosync_conf(cluster));
     warnings.extend(edited_corosync_conf(cluster));
     warnings.extend(failed_links(cluster));
@@ -70,6 +76,27 @@ fn damaged_configuration(cluster: &Cluster) -> Option<Warning> {
          continued from an older one: check that the last changes are present"
     );
     Some(Warning::new("CONFIGURATION_DAMAGED", text))
+}
+
+fn reset_nodes(cluster: &Cluster) -> impl Iterator<Item = Warning> {
+    nodes_with_states(cluster).filter_map(|(node, state)| {
+        let (name, file) = (&node.name, state.attr(BEFORE_RESET)?);
+        let text = format!(
+            "{name} was reset, because its /var/lib/pacemaker/cib/cib.xml was deleted. To give the cluster that \
+             node's former configuration, run 'rhapsody cluster cib-push {file} --config --force' there. Deleting \
+             /var/lib/rhapsody/before-reset ends this warning"
+        );
+        Some(Warning::new("NODE_WAS_RESET", text))
+    })
+}
+
+/// The warning ends once the cluster has resources from elsewhere.
+fn unusable_cib_files(cluster: &Cluster) -> impl Iterator<Item = Warning> {
+    nodes_with_states(cluster).filter(|_| cluster.config.resources.is_empty()).filter_map(|(node, state)| {
+        let (name, reason) = (&node.name, state.attr(UNUSABLE_CIB_FILE)?);
+        let text = format!("{name} has started without its /var/lib/pacemaker/cib/cib.xml: {reason}");
+        Some(Warning::new("CIB_FILE_UNUSABLE", text))
+    })
 }
 
 fn differing_corosync_conf(cluster: &Cluster) -> Option<Warning> {

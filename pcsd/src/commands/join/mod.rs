@@ -49,7 +49,7 @@ fn has_cluster(ctx: &Ctx) -> bool {
     let paths = &ctx.app.paths;
     host_info::configuration_exists(&ctx.app)
         || ctx.app.engine().is_running()
-        || paths.at("/var/lib/pacemaker/cib/cib.xml").exists()
+        || rhapsody_host::cib_copy::is_foreign(paths)
 }
 
 /// Refuses a host that has anything of a cluster, because both commands begin by erasing it.

@@ -1,6 +1,7 @@
 //! The threads for slow work: writing the configuration, scheduling, and writing the journal. Each has its own
 //! thread, so that a hung disk delays neither membership nor the next transition.
 
+mod cib_copy;
 mod journal;
 mod persist;
 mod scheduler;
@@ -24,6 +25,7 @@ const STACK_BYTES: usize = 512 << 10;
 
 /// The queues of the threads. Results arrive as a [`LoopEvent`].
 pub struct Workers {
+    cib_copy: Arc<cib_copy::CibCopy>,
     persist: Sender<persist::Job>,
     scheduler: Sender<scheduler::Job>,
     journal: SyncSender<Arc<Event>>,
@@ -38,8 +40,10 @@ impl Workers {
         locations: &AgentLocations,
         to_loop: &SyncSender<LoopEvent>,
     ) -> std::io::Result<Workers> {
+        let cib_copy = cib_copy::CibCopy::start(paths.clone(), store.current_xml())?;
         Ok(Workers {
-            persist: persist::start(paths.clone(), store, conf_store, to_loop.clone())?,
+            persist: persist::start(paths.clone(), store, conf_store, cib_copy.clone(), to_loop.clone())?,
+            cib_copy,
             scheduler: scheduler::start(paths, to_loop.clone())?,
             journal: journal::start(paths, node_name, locations.surroundings.log_file.clone())?,
         })
@@ -65,6 +69,18 @@ impl Workers {
         let (barrier, reached) = channel();
         let _ = self.persist.send(persist::Job::Barrier(barrier));
         let _ = reached.recv_timeout(timeout);
+    }
+
+    /// Blocks until the clean stop is [recorded](rhapsody_host::reset), or until the timeout.
+    pub fn record_stop(&self, timeout: Duration) {
+        let (done, recorded) = channel();
+        let _ = self.persist.send(persist::Job::Stop(done));
+        let _ = recorded.recv_timeout(timeout);
+    }
+
+    /// The file of the configuration that a reset has set aside.
+    pub fn before_reset(&self) -> Option<String> {
+        self.cib_copy.before_reset()
     }
 
     /// Writes a cache file, without sync and without reporting errors.

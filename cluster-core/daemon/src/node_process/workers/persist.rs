@@ -1,6 +1,7 @@
 //! The thread that writes the CIB, corosync.conf and caches.
 
 use super::STACK_BYTES;
+use super::cib_copy::CibCopy;
 use crate::node_process::conf_file::{self, ConfStore};
 use crate::node_process::{LoopEvent, authkey};
 use crate::store::cib::Store;
@@ -11,6 +12,7 @@ use rhapsody_node::Document;
 use rhapsody_node::config::CorosyncConf;
 use std::ops::ControlFlow;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, SyncSender, channel};
 
 pub(super) enum Job {
@@ -31,16 +33,19 @@ pub(super) enum Job {
     CorosyncConf(CorosyncConf),
     /// The sender is dropped when the thread has reached this job. An earlier `Write` may still be pending then.
     Barrier(Sender<()>),
+    /// Has the stop recorded, after all earlier jobs.
+    Stop(Sender<()>),
 }
 
 pub(super) fn start(
     paths: Paths,
     store: Store,
     conf_store: ConfStore,
+    cib_copy: Arc<CibCopy>,
     to_loop: SyncSender<LoopEvent>,
 ) -> std::io::Result<Sender<Job>> {
     let (queue, jobs) = channel();
-    let mut worker = Worker { paths, store, conf_store, to_loop };
+    let mut worker = Worker { paths, store, conf_store, cib_copy, to_loop };
     threads::spawn("persist", STACK_BYTES, move || {
         let _ = worker.run(&jobs);
     })?;
@@ -52,6 +57,7 @@ struct Worker {
     paths: Paths,
     store: Store,
     conf_store: ConfStore,
+    cib_copy: Arc<CibCopy>,
     to_loop: SyncSender<LoopEvent>,
 }
 
@@ -59,7 +65,7 @@ impl Worker {
     fn run(&mut self, jobs: &Receiver<Job>) -> ControlFlow<()> {
         while let Ok(first) = jobs.recv() {
             // Of the configurations that have queued up during the last write, only the newest is written.
-            let mut newest = None;
+            let (mut newest, mut stop) = (None, None);
             let mut seqs = Vec::new();
             for job in std::iter::once(first).chain(jobs.try_iter()) {
                 match job {
@@ -71,20 +77,25 @@ impl Worker {
                     Job::Cache { path, bytes } => drop(files::write_volatile(&path, &bytes, 0o600)),
                     Job::CorosyncConf(corosync) => self.store_corosync_conf(&corosync),
                     Job::Barrier(barrier) => drop(barrier),
+                    Job::Stop(done) => stop = Some(done),
                 }
             }
             if let Some(document) = newest {
-                self.write_configuration(&document, &seqs)?;
+                self.write_configuration(document, &seqs)?;
+            }
+            if let Some(done) = stop {
+                self.cib_copy.record_stop(done);
             }
         }
         ControlFlow::Continue(())
     }
 
     /// Reports the result for each of the `seqs`, whose configurations this one includes.
-    fn write_configuration(&mut self, document: &Document, seqs: &[u64]) -> ControlFlow<()> {
-        let result = self.store.write(document).map_err(|error| format!("{error:#}"));
-        if let Err(error) = &result {
-            log::error(format!("the configuration is not on disk: {error}"));
+    fn write_configuration(&mut self, document: Document, seqs: &[u64]) -> ControlFlow<()> {
+        let result = self.store.write(&document).map_err(|error| format!("{error:#}"));
+        match &result {
+            Ok(()) => self.cib_copy.update(document.xml),
+            Err(error) => log::error(format!("the configuration is not on disk: {error}")),
         }
         seqs.iter().try_for_each(|&seq| self.report(LoopEvent::Persisted { seq, result: result.clone() }))
     }

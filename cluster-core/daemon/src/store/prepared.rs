@@ -1,0 +1,123 @@
+//! Deals with the `cib.xml` that a start finds. A node without a stored configuration begins with one that another
+//! program has prepared; any other node ignores it.
+
+use super::cib::{Recovered, Store};
+use crate::log;
+use anyhow::{Context, bail};
+use rhapsody_cib::{Cib, VALIDATE_WITH, Version, unsupported};
+use rhapsody_host::reset::StopRecord;
+use rhapsody_host::{Paths, cib_copy, text_file};
+use rhapsody_node::Document;
+use rhapsody_node::membership::view::ViewId;
+use rhapsody_node::replica::config::{Configuration, PersistentState};
+
+/// The name under which the last ignored file is kept.
+const IGNORED: &str = "cib.xml.ignored";
+/// No real view lacks a proposer.
+const BEFORE_FIRST_VIEW: ViewId = ViewId { counter: 1, proposer: 0 };
+
+/// Fails if the node looks wiped and then prepared for another cluster. That is too little evidence for a reset, and
+/// too much to start the old services.
+pub fn refuse_ambiguous_start(paths: &Paths) -> anyhow::Result<()> {
+    if StopRecord::read(paths).is_some_and(|record| record.has_other_conf(paths))
+        && !cib_copy::is_signed_by_pacemaker(paths)
+        && cib_copy::is_foreign(paths)
+        && read(paths).is_ok()
+    {
+        bail!(
+            "corosync.conf and {0} were both replaced, but this node still has its last cluster's configuration; \
+             delete {0} to start without that configuration, or {1} to start with it",
+            cib_copy::path(paths).display(),
+            paths.stop_record().display()
+        );
+    }
+    Ok(())
+}
+
+/// Stores a prepared file as the first configuration. Returns the reason, for the status, if it cannot be used.
+pub fn take(paths: &Paths, store: &mut Store, recovered: &mut Recovered) -> anyhow::Result<Option<String>> {
+    let path = cib_copy::path(paths);
+    if paths.switch_state().exists() || !path.exists() {
+        return Ok(None);
+    }
+    let is_new = recovered.document.is_none() && !recovered.lost && !paths.added().exists();
+    if !is_new || !cib_copy::is_foreign(paths) {
+        keep_ignored(paths, recovered.document.as_ref());
+        return Ok(None);
+    }
+    let problem = match read(paths).and_then(first_configuration) {
+        Ok(document) => {
+            store.write(&document)?;
+            recovered.document = Some(document);
+            log::info(format!("this node has no stored configuration, and begins with {}", path.display()));
+            None
+        }
+        Err(error) => {
+            log::error(format!("this node starts without {}: {error:#}", path.display()));
+            Some(format!("{error:#}"))
+        }
+    };
+    if let Err(error) = cib_copy::save_foreign_files(paths) {
+        log::warning(format!("cannot save {}: {error}", path.display()));
+    }
+    Ok(problem)
+}
+
+fn read(paths: &Paths) -> anyhow::Result<Cib> {
+    Ok(Cib::parse(&text_file::read(&cib_copy::path(paths)).context("it cannot be read")?)?)
+}
+
+/// Saves a file that has something which the store lacks, because the next copy overwrites it.
+fn keep_ignored(paths: &Paths, stored: Option<&Document>) {
+    let Ok(Some(text)) = cib_copy::read(paths) else { return };
+    let is_known = stored.is_some_and(|stored| match StopRecord::read(paths) {
+        Some(_) => text == cib_copy::render(&stored.xml),
+        // After a crash, the copy may lag behind.
+        None => cib_copy::is_own(&text),
+    });
+    if is_known || text.is_empty() || cib_copy::is_signed_by_pacemaker(paths) {
+        return;
+    }
+    let kept = match cib_copy::write_beside(paths, IGNORED, &text) {
+        Ok(()) => format!("it is kept as {IGNORED}"),
+        Err(error) => format!("it cannot be kept: {error}"),
+    };
+    let path = cib_copy::path(paths);
+    log::warning(format!(
+        "{} differs from the stored configuration, and is not used; {kept}",
+        path.display()
+    ));
+}
+
+/// Gives the file the rank of a change that a new node has made without quorum. It then wins over an empty node, and
+/// loses to every configuration that a quorum has used, whatever the versions are.
+fn first_configuration(mut cib: Cib) -> anyhow::Result<Document> {
+    let empty = Configuration::new(Cib::empty(), ViewId::default(), None);
+    let root = cib.root();
+    for name in ["have-quorum", "dc-uuid", "execution-date"] {
+        cib.remove_attr(root, name);
+    }
+    // `pcs -f` creates a file with an old schema. The later ones of a major version only add to it.
+    let schemas = cib.schema_number().zip(empty.cib.schema_number());
+    if schemas.is_some_and(|(theirs, ours)| theirs.0 == ours.0 && theirs < ours) {
+        cib.set_attr(root, "validate-with", VALIDATE_WITH);
+    }
+    cib.set_attr(root, "crm_feature_set", rhapsody_cib::CRM_FEATURE_SET);
+    if cib.status().is_none() {
+        cib.append(root, "status");
+    }
+    if let Some(error) = cib.errors().first() {
+        bail!("{error}");
+    }
+    if let Some(setting) = unsupported::unsafe_since(&cib, &empty.cib) {
+        bail!("{setting}");
+    }
+    let has_resources = cib.resources().is_some_and(|section| cib.children(section).next().is_some());
+    if !has_resources {
+        // With this version, the node joins an existing cluster without a conflict.
+        cib.set_version(Version::new(0, 0, 0));
+    }
+    // An absent node may have a cluster that has run, or a newer file. So resources wait until all nodes have met.
+    let persistent = PersistentState { lost: has_resources, ..PersistentState::default() };
+    Ok(Configuration::new(cib, BEFORE_FIRST_VIEW, Some(&empty.lineage)).document(&persistent))
+}
