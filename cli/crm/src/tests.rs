@@ -1,5 +1,6 @@
 //! Tests of crm's commands against a mock of a running cluster.
 
+mod grammar;
 mod mock;
 
 use crate::host::Input;

@@ -81,6 +81,6 @@ fn check_object(cib: &Cib, agents: &dyn Agents, object: Object, id: &str, findin
             relations::check_constraint(cib, object, id, findings);
         }
         Kind::Topology => relations::check_topology(cib, object.element, findings),
-        Kind::Node | Kind::Tag | Kind::Role | Kind::Target | Kind::Alert => {}
+        Kind::Node | Kind::Tag | Kind::Role | Kind::Target | Kind::AclGroup | Kind::User | Kind::Alert => {}
     }
 }

@@ -5,25 +5,31 @@ use crate::check::configured_agent;
 use crate::language::{Kind, normalize, split_at_colon};
 use crate::nvpairs;
 use crate::shell::{CommandResult, Shell};
-use crate::work::{Object, fill_ids};
+use crate::work::{Object, WorkingCopy, fill_ids};
 use rhapsody_agents_catalog::Metadata;
 use rhapsody_cib::Cib;
 use rhapsody_xml::Element;
 
 /// `monitor ID[:ROLE] INTERVAL[:TIMEOUT]`: adds a monitor operation.
 pub fn monitor(shell: &mut Shell, words: &[String]) -> CommandResult {
-    let (id, role) = split_at_colon(&words[1]);
-    let (interval, timeout) = split_at_colon(&words[2]);
+    Ok(add_monitor(shell.work()?, words)?)
+}
+
+pub fn add_monitor(work: &mut WorkingCopy, words: &[String]) -> Result<(), String> {
+    let [_, resource, times] = words else {
+        return Err("syntax in monitor: Expected <rsc>[:<role>] <interval>[:<timeout>]".to_owned());
+    };
+    let (id, role) = split_at_colon(resource);
+    let (interval, timeout) = split_at_colon(times);
     let interval = normalize::interval_with_unit(interval)?;
-    let work = shell.work()?;
-    let Some(object) = work.find(id) else { return Err(format!("object {id} does not exist").into()) };
+    let Some(object) = work.find(id) else { return Err(format!("object {id} does not exist")) };
     if !matches!(object.kind, Kind::Primitive | Kind::Template) {
-        return Err(format!("{id} is not a primitive").into());
+        return Err(format!("{id} is not a primitive"));
     }
     let cib = &mut work.cib;
     let operations = operations_mut(cib, object.element);
     if !find_operations(cib, operations, "monitor", Some(&interval)).is_empty() {
-        return Err(format!("{id} already has a monitor operation with interval {interval}").into());
+        return Err(format!("{id} already has a monitor operation with interval {interval}"));
     }
     let op = cib.append(operations, "op");
     cib.set_attr(op, "name", "monitor");

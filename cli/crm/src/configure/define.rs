@@ -17,21 +17,21 @@ pub fn run(shell: &mut Shell, words: &[String]) -> CommandResult {
         property::list(shell);
         return Ok(());
     }
-    let fragment = parse(shell, words)?;
+    let nodes = node_names(&shell.work()?.cib);
+    let fragment = parse(shell, words, &nodes)?;
     shell.work()?.attempt(|work| work.define(fragment))?;
     Ok(())
 }
 
-/// Parses a definition, using this cluster's nodes, agents and schema version.
-pub fn parse(shell: &mut Shell, words: &[String]) -> Result<Fragment, Failure> {
+/// Parses a definition, using this cluster's agents and schema version.
+pub fn parse(shell: &mut Shell, words: &[String], nodes: &[String]) -> Result<Fragment, Failure> {
     let cib = &shell.work()?.cib;
-    let nodes = node_names(cib);
     let role_names = match cib.schema_number() {
         Some(schema) if schema < SCHEMA_WITH_CURRENT_ROLES => RoleNames::Keep,
         _ => RoleNames::Modernize,
     };
     let agents = shell.host.agents();
-    let context = ParseContext { nodes: &nodes, agent: &|text| find_agent(agents, text) };
+    let context = ParseContext { nodes, agent: &|text| find_agent(agents, text) };
     let mut fragment = language::read(words, &context).map_err(Failure::Syntax)?;
     normalize::apply(&mut fragment, role_names)?;
     Ok(fragment)

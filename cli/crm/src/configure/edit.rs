@@ -1,13 +1,13 @@
 //! `edit` and `filter`: changing objects as text, in an editor or through a program.
 
-use super::load::{parse_definitions, split_commands};
 use super::select::{Selection, select, sort};
 use super::show::render_loadable;
+use super::statements::{Statements, split_commands};
 use super::{Format, xml};
-use crate::language::Fragment;
+use crate::language::{Fragment, Kind};
 use crate::scratch::Scratch;
 use crate::shell::{CommandResult, Failure, Shell};
-use crate::work::{Existing, name_in, name_of};
+use crate::work::{Existing, name_in};
 use crate::{say, script};
 use std::io::{self, Write};
 use std::path::Path;
@@ -108,30 +108,25 @@ fn apply_xml(shell: &mut Shell, original: &str, edited: &str) -> CommandResult {
     let (before, mut after) = (xml::parse_cib(original)?, xml::parse_cib(edited)?);
     let identity = |fragment: &Fragment| (fragment.kind, name_in(fragment));
     let remaining: Vec<_> = after.iter().map(identity).collect();
-    let removed: Vec<String> = before
-        .iter()
-        .map(identity)
-        .filter(|object| !remaining.contains(object))
-        .map(|(_, name)| name)
-        .collect();
+    let removed = before.iter().map(identity).filter(|object| !remaining.contains(object)).collect();
 
     let content = |fragment: &Fragment| (fragment.kind, fragment.doc.compact(fragment.doc.root()));
     let old_contents: Vec<_> = before.iter().map(content).collect();
     after.retain(|fragment| !old_contents.contains(&content(fragment)));
-    delete_and_update(shell, &removed, after)
+    delete_and_update(shell, removed, after.into())
 }
 
 fn apply_commands(shell: &mut Shell, original: &str, edited: &str) -> CommandResult {
     let (before, after) = (split_commands(original)?, split_commands(edited)?);
-    let changed = parse_definitions(shell, &without_unchanged_commands(edited, &before, &after))?;
+    let changed = Statements::parse(shell, &without_unchanged_commands(edited, &before, &after))?;
     let remaining: Vec<_> = after.iter().filter_map(keyword_and_name).collect();
-    let removed: Vec<String> = before
+    let removed = before
         .iter()
         .filter_map(keyword_and_name)
         .filter(|object| !remaining.contains(object))
-        .map(|(_, name)| name.to_owned())
+        .filter_map(|(keyword, name)| Some((Kind::of_command(keyword)?, name.to_owned())))
         .collect();
-    delete_and_update(shell, &removed, changed)
+    delete_and_update(shell, removed, changed)
 }
 
 /// Identifies the object that a command defines by the command's first two words.
@@ -160,15 +155,10 @@ fn without_unchanged_commands(edited: &str, before: &[script::Command], after: &
 }
 
 /// Deletes the objects named in `removed`, and adds or replaces those in `changed`. On an error nothing changes.
-fn delete_and_update(shell: &mut Shell, removed: &[String], changed: Vec<Fragment>) -> CommandResult {
+fn delete_and_update(shell: &mut Shell, removed: Vec<(Kind, String)>, changed: Statements) -> CommandResult {
     shell.work()?.attempt(|work| {
-        let existing: Vec<String> = removed
-            .iter()
-            .filter_map(|name| work.find(name))
-            .map(|object| name_of(&work.cib, object).to_owned())
-            .collect();
-        work.delete(&existing.iter().map(String::as_str).collect::<Vec<_>>());
-        work.update(changed, Existing::Replace)
+        work.delete_objects(removed);
+        changed.apply(work, Existing::Replace)
     })?;
     Ok(())
 }

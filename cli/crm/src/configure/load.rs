@@ -1,9 +1,10 @@
 //! `configure load`: reads objects from a file of commands or XML.
 
-use super::{Format, define, xml};
+use super::statements::Statements;
+use super::{Format, xml};
 use crate::language::{Fragment, Kind};
-use crate::script;
-use crate::shell::{CommandResult, Failure, Shell};
+use crate::say;
+use crate::shell::{CommandResult, Shell};
 use crate::work::{Existing, Object, WorkingCopy, name_of, objects};
 use rhapsody_cib::{Cib, Document};
 use rhapsody_text::input;
@@ -32,32 +33,36 @@ pub fn run(shell: &mut Shell, words: &[String]) -> CommandResult {
     let read_file = |kind: input::Kind| {
         input::file_or_stdin(file, kind).map_err(|error| format!("could not open {file}: {error}"))
     };
-    let fragments = match format {
-        Format::Commands => parse_definitions(shell, &read_file(input::Kind::Commands)?)?,
-        Format::Xml => xml::parse_cib(&read_file(input::Kind::Cib)?)?,
+    let statements = match format {
+        Format::Commands => Statements::parse(shell, &read_file(input::Kind::Commands)?)?,
+        Format::Xml => xml::parse_cib(&read_file(input::Kind::Cib)?)?.into(),
     };
     let is_live = shell.host.file().is_none();
-    shell.work()?.attempt(|work| match method {
-        Method::Replace => replace(work, fragments),
-        Method::Update => work.update(fragments, Existing::Extend),
-        Method::Push => push(work, fragments, is_live),
+    shell.work()?.attempt(|work| {
+        let has_groups = statements.objects.iter().any(|object| object.kind == Kind::AclGroup);
+        let keeps_groups = !has_groups && !matches!(method, Method::Update);
+        let old_acls = work.cib.acls().filter(|_| keeps_groups).map(|section| work.cib.extract(section));
+        match method {
+            Method::Replace => work.erase(),
+            Method::Update => {}
+            Method::Push => delete_others(work, &statements.objects, is_live),
+        }
+        statements.apply(work, Existing::Extend)?;
+        if let Some(old_acls) = &old_acls {
+            restore_acl_groups(&mut work.cib, old_acls);
+        }
+        Ok(())
     })?;
     Ok(())
 }
 
-fn replace(work: &mut WorkingCopy, fragments: Vec<Fragment>) -> Result<(), String> {
-    let old_acls = work.cib.section("acls").map(|section| work.cib.extract(section));
-    work.erase();
-    work.update(fragments, Existing::Extend)?;
-    if let Some(old_acls) = &old_acls {
-        restore_acl_groups(&mut work.cib, old_acls);
-    }
-    Ok(())
-}
-
-/// The language cannot express ACL groups, so `load replace` restores them, with those of their roles that still exist.
+/// The dumps of 0.4.0 lack ACL groups. So a file without any keeps them, with those of their roles that still exist.
 fn restore_acl_groups(cib: &mut Cib, old_acls: &Document) {
     for old_group in old_acls.children_named(old_acls.root(), "acl_group") {
+        let name = old_acls.attr(old_group, "id").unwrap_or_default();
+        say::warning(format!(
+            "acl_group {name} is kept, because the file has no acl_group; 'delete' removes it"
+        ));
         let acls = cib.section_mut("acls");
         let group = cib.copy_before(acls, None, old_acls, old_group);
         for reference in cib.children(group).collect::<Vec<_>>() {
@@ -71,14 +76,13 @@ fn restore_acl_groups(cib: &mut Cib, old_acls: &Document) {
 }
 
 /// A live cluster keeps its nodes even if the file does not list them.
-fn push(work: &mut WorkingCopy, fragments: Vec<Fragment>, is_live: bool) -> Result<(), String> {
-    let obsolete: Vec<String> = objects_not_in(&work.cib, &fragments)
+fn delete_others(work: &mut WorkingCopy, fragments: &[Fragment], is_live: bool) {
+    let obsolete = objects_not_in(&work.cib, fragments)
         .into_iter()
         .filter(|object| !(is_live && object.kind == Kind::Node))
-        .map(|object| name_of(&work.cib, object).to_owned())
+        .map(|object| (object.kind, name_of(&work.cib, object).to_owned()))
         .collect();
-    work.delete(&obsolete.iter().map(String::as_str).collect::<Vec<_>>());
-    work.update(fragments, Existing::Extend)
+    work.delete_objects(obsolete);
 }
 
 /// Returns the objects that none of the fragments defines.
@@ -95,30 +99,4 @@ fn objects_not_in(cib: &Cib, fragments: &[Fragment]) -> Vec<Object> {
         defined.contains(&(object.kind, None)) || defined.contains(&(object.kind, Some(name_of(cib, object))))
     };
     objects(cib).into_iter().filter(|object| !is_defined(*object)).collect()
-}
-
-/// Parses a text of object definitions. Fails at the first error.
-pub fn parse_definitions(shell: &mut Shell, text: &str) -> Result<Vec<Fragment>, Failure> {
-    let mut fragments = Vec::new();
-    for command in split_commands(text)? {
-        let line = command.line;
-        if command.words[0].eq_ignore_ascii_case("xml") {
-            let parsed = xml::parse_objects(&command.words[1..].join(" "));
-            fragments.extend(parsed.map_err(|problem| format!("line {line}: syntax in xml: {problem}"))?);
-            continue;
-        }
-        match define::parse(shell, &command.words) {
-            Ok(fragment) => fragments.push(fragment),
-            Err(Failure::Text(problem)) => return Err(format!("{problem} (line {line})").into()),
-            // In a file of definitions, no level names precede a command.
-            Err(other) => return Err(other.with_position(&command, 0)),
-        }
-    }
-    Ok(fragments)
-}
-
-/// Splits a text into commands. An error begins with its line and column.
-pub fn split_commands(text: &str) -> Result<Vec<script::Command>, String> {
-    script::commands(text)
-        .map_err(|((line, column), problem)| format!("line {line}, column {column}: {problem}"))
 }

@@ -12,11 +12,12 @@ mod schema;
 mod select;
 mod show;
 mod simulate;
+mod statements;
 mod verify;
 mod xml;
 
 pub use commit::leave;
-pub use show::{render_configuration, show_all, warn_about_stray_comments};
+pub use show::{render_configuration, show_all, warn_about_strays};
 pub use verify::verify_live;
 
 use crate::host::Host;
@@ -32,7 +33,7 @@ pub static LEVEL: Level = Level {
     levels: &[&delegated::ASSIST, &delegated::CIB, &history::LEVEL, &ra::LEVEL],
 };
 
-static COMMANDS: [Command; 43] = [
+static COMMANDS: [Command; 44] = [
     command(
         "node",
         (0, MANY),
@@ -75,7 +76,8 @@ static COMMANDS: [Command; 43] = [
         "<id> <primitive or group> [params ...] [meta ...]",
         "as clone with meta promotable=true",
         define::run,
-    ),
+    )
+    .old_names(&["master"]),
     command(
         "bundle",
         (0, MANY),
@@ -159,6 +161,7 @@ static COMMANDS: [Command; 43] = [
         define::run,
     ),
     command("acl_target", (0, MANY), "<user> <role> ...", "the roles of a user", define::run),
+    command("acl_group", (0, MANY), "<group> <role> ...", "the roles of a group of users", define::run),
     command("user", (0, MANY), "", "obsolete; see acl_target", define::user),
     command("xml", (1, MANY), "<xml>", "an object as XML", define::xml),
     command(

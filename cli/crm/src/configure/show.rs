@@ -2,6 +2,7 @@
 
 use super::select::{Selection, select, sort};
 use super::{Format, xml};
+use crate::language::Kind;
 use crate::settings::SECRETS;
 use crate::shell::{CommandResult, Failure, Shell};
 use crate::work::{Object, WorkingCopy, did_you_mean, objects};
@@ -128,12 +129,20 @@ fn report_unparsable_objects(work: &WorkingCopy, objects: &[Object]) {
     }
 }
 
-/// Warns about comments that belong to no object, because only `show xml` displays them.
-pub fn warn_about_stray_comments(shell: &Shell) {
+/// Warns about comments and invalid elements that belong to no object, because a dump lacks them.
+pub fn warn_about_strays(shell: &Shell) {
     let Some(work) = &shell.work else { return };
     let cib = &work.cib;
     let Some(configuration) = cib.configuration() else { return };
     for section in cib.children(configuration) {
+        let section_name = cib.name(section);
+        for tag in cib.children(section).map(|element| cib.name(element)) {
+            if tag != "fencing-level" && Kind::of_tag(tag, section_name).is_none() {
+                say::warning(format!(
+                    "<{tag}> is not valid in {section_name}; only 'cibadmin --query' shows it"
+                ));
+            }
+        }
         for comment in cib.document().nodes(section).filter_map(|node| cib.comment(node)) {
             let text = comment.split_whitespace().collect::<Vec<_>>().join(" ");
             say::warning(format!("a comment in {} is only seen by 'show xml': {text}", cib.name(section)));

@@ -88,7 +88,7 @@ pub fn parse_objects(text: &str) -> Result<Vec<Fragment>, String> {
         return Ok(doc.children(root).map(|set| Fragment { kind, doc: doc.extract(set) }).collect());
     }
     let kind = if tag == "meta_attributes" {
-        kind_of_defaults(doc.attr(root, "id").unwrap_or_default())
+        Kind::of_defaults(doc.attr(root, "id").unwrap_or_default())
             .ok_or("put <meta_attributes> into <rsc_defaults> or <op_defaults>, to say which it is")?
     } else {
         Kind::all()
@@ -96,15 +96,4 @@ pub fn parse_objects(text: &str) -> Result<Vec<Fragment>, String> {
             .ok_or_else(|| format!("<{tag}> is not a configuration object"))?
     };
     Ok(vec![Fragment { kind, doc }])
-}
-
-/// Infers the section of a set of defaults from the usual ids, because crmsh shows such a set without its section.
-fn kind_of_defaults(id: &str) -> Option<Kind> {
-    let is_for_resources = id.contains("rsc_defaults") || id.contains("rsc-options");
-    let is_for_operations = id.contains("op_defaults") || id.contains("op-options");
-    match (is_for_resources, is_for_operations) {
-        (true, false) => Some(Kind::RscDefaults),
-        (false, true) => Some(Kind::OpDefaults),
-        _ => None,
-    }
 }

@@ -139,5 +139,9 @@ fn remove(shell: &mut Shell, words: &[String]) -> CommandResult {
             node => arguments.push(node.trim_start_matches("--cluster-node=").to_owned()),
         }
     }
+    // In crmsh it only skips a question there.
+    if subcommand[0] == "quorum" {
+        arguments.retain(|word| word != "--force");
+    }
     run(shell, &subcommand, &arguments)
 }

@@ -1,4 +1,4 @@
-//! Parses and renders `role` and `acl_target`. A role is `ID read|write|deny SCOPE ...`.
+//! Parses and renders `role`, `acl_target` and `acl_group`. A role is `ID read|write|deny SCOPE ...`.
 //!
 //! SCOPE is `xpath:PATH`, `ref:ID`, `type:ELEMENT [attribute:NAME]`, or the short name of a common path.
 
@@ -92,7 +92,7 @@ fn parse_scope(word: &str) -> Result<(&'static str, String), String> {
     }
 }
 
-/// `acl_target USER ROLE ...`.
+/// `acl_target USER ROLE ...`, and `acl_group` likewise.
 pub fn read_target(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> {
     words.at_least(2)?;
     let root = doc.root();

@@ -43,15 +43,23 @@ fn read_select(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> {
         }
         // `attributes` may also begin a list of the alert.
         let mut ahead = words.clone();
-        if !(ahead.take("attributes") && ahead.take("{")) {
+        let has_keyword = ahead.take("attributes");
+        let Some(mut word) = ahead.next().filter(|_| has_keyword).and_then(|word| word.strip_prefix('{'))
+        else {
             return Ok(());
-        }
+        };
         *words = ahead;
         let selection = doc.append(select, "select_attributes");
-        while !words.take("}") {
-            let name = words.expect("the name of an attribute, or }")?;
-            let attribute = doc.append(selection, "attribute");
-            doc.set_attr(attribute, "name", name);
+        loop {
+            let name = word.strip_suffix('}').unwrap_or(word);
+            if !name.is_empty() {
+                let attribute = doc.append(selection, "attribute");
+                doc.set_attr(attribute, "name", name);
+            }
+            if name != word {
+                break;
+            }
+            word = words.expect("the name of an attribute, or }")?;
         }
     }
 }

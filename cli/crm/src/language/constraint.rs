@@ -72,12 +72,8 @@ pub fn read_location(words: &mut Words, doc: &mut Document) -> Result<(), Syntax
 /// `RSC|/PATTERN/|{ SET }`.
 fn read_location_resources(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> {
     let root = doc.root();
-    if words.take("{") {
-        let resources = sets::read(words, QualifierKind::Role, &[], Some("}"))?;
-        if !words.take("}") {
-            return Err(words.fail_before("Unmatched opening bracket"));
-        }
-        resources.append_to(doc, root);
+    if words.peek().is_some_and(|word| word.starts_with('{')) {
+        sets::read(words, QualifierKind::Role, &[], true)?.append_to(doc, root);
         return Ok(());
     }
     let word = words.peek().unwrap_or_default();
@@ -158,7 +154,7 @@ pub fn read_ticket(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> 
 
 /// Reads the resources and options up to the end of the line.
 fn read_resources(words: &mut Words, layout: &Layout) -> Result<Sets, Syntax> {
-    sets::read(words, layout.qualifier_kind, layout.options, None)
+    sets::read(words, layout.qualifier_kind, layout.options, false)
 }
 
 /// Adds the options and resources to the constraint. Resources that do not fit the slots become sets.

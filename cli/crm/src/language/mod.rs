@@ -59,6 +59,10 @@ pub enum Kind {
     Role,
     /// A user to whom ACL roles are assigned.
     Target,
+    /// A system group to which ACL roles are assigned.
+    AclGroup,
+    /// A user in the ACLs of obsolete schemas. It has no statement but `xml`.
+    User,
     Alert,
 }
 
@@ -75,7 +79,7 @@ const fn row(kind: Kind, command: &'static str, tag: &'static str, section: &'st
 }
 
 /// Indexed by `Kind`, so the rows must be in the order of the variants.
-static KINDS: [KindRow; 19] = [
+static KINDS: [KindRow; 21] = [
     row(Kind::Node, "node", "node", "nodes"),
     row(Kind::Template, "rsc_template", "template", "resources"),
     row(Kind::Primitive, "primitive", "primitive", "resources"),
@@ -94,6 +98,8 @@ static KINDS: [KindRow; 19] = [
     row(Kind::OpDefaults, "op_defaults", "meta_attributes", "op_defaults"),
     row(Kind::Role, "role", "acl_role", "acls"),
     row(Kind::Target, "acl_target", "acl_target", "acls"),
+    row(Kind::AclGroup, "acl_group", "acl_group", "acls"),
+    row(Kind::User, "user", "acl_user", "acls"),
     row(Kind::Alert, "alert", "alert", "alerts"),
 ];
 
@@ -128,6 +134,17 @@ impl Kind {
         Kind::all().find(|kind| kind.tag() == tag && (kind.section() == section || *kind == Kind::Topology))
     }
 
+    /// Infers the section of a set of defaults from the usual ids, because crmsh shows such a set without its section.
+    pub fn of_defaults(id: &str) -> Option<Kind> {
+        let is_for_resources = id.contains("rsc_defaults") || id.contains("rsc-options");
+        let is_for_operations = id.contains("op_defaults") || id.contains("op-options");
+        match (is_for_resources, is_for_operations) {
+            (true, false) => Some(Kind::RscDefaults),
+            (false, true) => Some(Kind::OpDefaults),
+            _ => None,
+        }
+    }
+
     /// Whether objects of this kind have other resources as members.
     pub fn is_container(self) -> bool {
         matches!(self, Kind::Bundle | Kind::Group | Kind::Ms | Kind::Clone)
@@ -144,6 +161,11 @@ impl Kind {
     /// Whether this is a set of options. Defining one that exists adds to it.
     pub fn is_options(self) -> bool {
         matches!(self, Kind::Property | Kind::RscDefaults | Kind::OpDefaults)
+    }
+
+    /// Whether the id is the name of an account, which any other kind of object may have too.
+    pub fn is_account(self) -> bool {
+        matches!(self, Kind::Target | Kind::AclGroup)
     }
 
     pub fn is_defaults(self) -> bool {
@@ -212,7 +234,8 @@ pub fn read(words: &[String], context: &ParseContext) -> Result<Fragment, Syntax
         Kind::Topology => topology::read(&mut words, &mut doc, context),
         Kind::Property | Kind::RscDefaults | Kind::OpDefaults => options::read(&mut words, &mut doc),
         Kind::Role => access::read_role(&mut words, &mut doc),
-        Kind::Target => access::read_target(&mut words, &mut doc),
+        Kind::User => Err(words.fail_before("Use 'role' for permissions and 'acl_target' for users")),
+        Kind::Target | Kind::AclGroup => access::read_target(&mut words, &mut doc),
         Kind::Alert => alert::read(&mut words, &mut doc),
     }?;
     Ok(Fragment { kind, doc })

@@ -18,20 +18,28 @@ pub struct Shown {
 pub fn show(context: &RenderContext, kind: Kind, object: Element) -> Shown {
     let doc = context.doc;
     let lines = command_lines(context, kind, object);
-    if !line::is_readable(&lines) || (kind.is_options() && has_selecting_rule(doc, object)) {
+    let as_xml = |with_section: bool| {
         let (xml, section) = (continued_xml(doc, object), kind.section());
         // Both kinds of defaults hold the same elements, so only the section distinguishes them.
-        let text = if kind.is_defaults() {
+        if with_section && kind.is_defaults() {
             format!("xml <{section}>{xml}</{section}>")
         } else {
             format!("xml {xml}")
-        };
-        return Shown { text, problem: None };
+        }
+    };
+    if kind == Kind::User
+        || !line::is_readable(&lines)
+        || (kind.is_options() && has_selecting_rule(doc, object))
+    {
+        return Shown { text: as_xml(true), problem: None };
     }
     match round_trip::is_lossless(context, kind, object, &lines) {
         Ok(true) => Shown { text: comments(doc, object) + &line::join(&lines), problem: None },
         // The command would lose information, or does not parse.
-        result => Shown { text: format!("xml {}", continued_xml(doc, object)), problem: result.err() },
+        result => {
+            let is_known_by_id = doc.attr(object, "id").and_then(Kind::of_defaults) == Some(kind);
+            Shown { text: as_xml(!is_known_by_id), problem: result.err() }
+        }
     }
 }
 
@@ -56,7 +64,8 @@ fn command_lines(context: &RenderContext, kind: Kind, object: Element) -> Vec<Li
         Kind::Topology => topology::write(context, object, &mut lines),
         Kind::Property | Kind::RscDefaults | Kind::OpDefaults => options::write(context, object, &mut lines),
         Kind::Role => access::write_role(context, object, &mut lines),
-        Kind::Target => access::write_target(context, object, &mut lines),
+        Kind::User => {}
+        Kind::Target | Kind::AclGroup => access::write_target(context, object, &mut lines),
         Kind::Alert => alert::write(context, object, &mut lines),
     }
     lines

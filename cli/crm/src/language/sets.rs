@@ -67,27 +67,32 @@ pub struct Sets {
     pub attributes: Vec<(String, String)>,
 }
 
-/// Reads members up to the end of the line, or to the word `until`. `constraint_attributes` are the names of the
-/// `NAME=VALUE` words that belong to the constraint rather than to a set.
+/// Reads members up to the end of the line or, if they are `in_braces`, from `{` to `}`. `constraint_attributes` are the
+/// names of the `NAME=VALUE` words that belong to the constraint rather than to a set.
 pub fn read(
     words: &mut Words,
     qualifier_kind: QualifierKind,
     constraint_attributes: &[&str],
-    until: Option<&str>,
+    in_braces: bool,
 ) -> Result<Sets, Syntax> {
     let mut parser = Parser {
         output: Sets { sets: Vec::new(), qualifier_kind, attributes: Vec::new() },
         current: Set::default(),
         constraint_attributes,
     };
-    while let Some(word) = words.peek() {
-        if Some(word) == until && !parser.is_in_brackets() {
-            break;
+    let (mut is_first, mut is_closed) = (true, false);
+    while let Some(mut word) = words.peek().filter(|_| !is_closed) {
+        if in_braces {
+            word = word.strip_prefix('{').filter(|_| is_first).unwrap_or(word);
+            (is_first, is_closed) = (false, word.ends_with('}'));
+            word = word.strip_suffix('}').unwrap_or(word);
         }
-        parser.add_word(word).map_err(|problem| words.fail(problem))?;
+        if !(in_braces && word.is_empty()) {
+            parser.add_word(word).map_err(|problem| words.fail(problem))?;
+        }
         words.next();
     }
-    if parser.is_in_brackets() {
+    if parser.is_in_brackets() || in_braces != is_closed {
         return Err(words.fail_before("Unmatched opening bracket"));
     }
     parser.finish_set();
@@ -106,7 +111,24 @@ impl Parser<'_> {
         self.current.brackets.is_some()
     }
 
+    /// Brackets need no blanks around them. Only the value of a constraint's attribute can contain one.
     fn add_word(&mut self, word: &str) -> Result<(), String> {
+        if word.is_empty()
+            || word.split_once('=').is_some_and(|(name, _)| self.constraint_attributes.contains(&name))
+        {
+            return self.add_token(word);
+        }
+        const BRACKETS: [char; 4] = ['(', ')', '[', ']'];
+        let pieces = word
+            .split_inclusive(BRACKETS)
+            .map(|piece| piece.split_at(piece.trim_end_matches(BRACKETS).len()));
+        pieces
+            .flat_map(<[&str; 2]>::from)
+            .filter(|token| !token.is_empty())
+            .try_for_each(|token| self.add_token(token))
+    }
+
+    fn add_token(&mut self, word: &str) -> Result<(), String> {
         match word {
             "(" => self.open(Brackets::Round),
             "[" => self.open(Brackets::Square),

@@ -117,6 +117,12 @@ impl Shell<'_> {
     }
 }
 
+/// The name at `level` for which `word` stands.
+pub fn full_name(level: &Level, word: &str) -> Option<&'static str> {
+    let renamed = level.commands().find(|command| command.old_names.contains(&word));
+    renamed.map(|command| command.name).or_else(|| expand_abbreviation(level, word))
+}
+
 fn is_help_option(word: &str) -> bool {
     word == "--help" || word == "-h"
 }

@@ -3,7 +3,7 @@
 mod dispatch;
 mod failure;
 
-pub use dispatch::Meaning;
+pub use dispatch::{Meaning, full_name};
 pub use failure::{CommandResult, Failure, code, report_failure};
 
 use crate::configure;
@@ -89,7 +89,7 @@ impl<'h> Shell<'h> {
         if self.work.is_none() {
             let cib = self.host.read()?;
             self.work = Some(WorkingCopy::new(cib));
-            configure::warn_about_stray_comments(self);
+            configure::warn_about_strays(self);
         }
         Ok(self.work.as_mut().expect("the working copy was loaded above"))
     }

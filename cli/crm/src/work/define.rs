@@ -3,7 +3,8 @@
 use super::container::{adopt_members, missing_member_errors};
 use super::extend::{extend, is_extensible};
 use super::fragment::{complete, matching_node};
-use super::{Object, WorkingCopy, find, ids, name_in, references};
+use super::object::find_of_kind;
+use super::{Object, WorkingCopy, find, ids, name_in, name_of, references};
 use crate::language::{Fragment, Kind};
 use crate::{nvpairs, say};
 use rhapsody_cib::Cib;
@@ -12,19 +13,30 @@ use rhapsody_xml::Element;
 
 impl WorkingCopy {
     /// Adds a newly defined object. An existing node or set of options is extended instead.
-    pub fn define(&mut self, mut fragment: Fragment) -> Result<(), String> {
+    pub fn define(&mut self, fragment: Fragment) -> Result<(), String> {
+        let object = self.add(fragment)?;
+        default_to_interleave(&mut self.cib, object);
+        ids::complete(&mut self.cib, &[object])
+    }
+
+    /// Like `define`, but adds no default, and leaves the ids to [`ids::complete`].
+    pub(super) fn add(&mut self, mut fragment: Fragment) -> Result<Object, String> {
         complete(&self.cib, &mut fragment)?;
         let (kind, name) = (fragment.kind, name_in(&fragment));
         check_id(&fragment, &name)?;
-        // A node may have the same name as another object.
+        // A node or an account may have the same name as another object.
         let existing = match kind {
             Kind::Node => matching_node(&self.cib, &fragment),
-            _ => find(&self.cib, &name).filter(|object| object.kind != Kind::Node),
+            _ if kind.is_account() => find_of_kind(&self.cib, kind, &name),
+            _ => {
+                find(&self.cib, &name).filter(|object| object.kind != Kind::Node && !object.kind.is_account())
+            }
         };
-        match existing {
+        let element = match existing {
             None => insert(&mut self.cib, &fragment, &name)?,
             Some(existing) if existing.kind == kind && is_extensible(kind) => {
                 extend(&mut self.cib, existing, &fragment.doc)?;
+                existing.element
             }
             Some(existing) => {
                 let mut errors = missing_member_errors(&self.cib, &fragment, &name);
@@ -35,15 +47,18 @@ impl WorkingCopy {
                 ));
                 return Err(errors.join("\n"));
             }
-        }
+        };
         self.touch(kind, &name);
-        Ok(())
+        Ok(Object { kind, element })
     }
 }
 
-/// Fails if `name` is not a valid id. Nodes and the fencing topology are not named by an id.
+/// Fails if `name` is not a valid id. Nodes, accounts and the fencing topology are not named by an id.
 fn check_id(fragment: &Fragment, name: &str) -> Result<(), String> {
-    if matches!(fragment.kind, Kind::Node | Kind::Topology) || invalid_character(name).is_none() {
+    if matches!(fragment.kind, Kind::Node | Kind::Topology)
+        || fragment.kind.is_account()
+        || invalid_character(name).is_none()
+    {
         return Ok(());
     }
     Err(format!(
@@ -61,32 +76,28 @@ fn opening_tag(fragment: &Fragment) -> String {
 }
 
 /// Appends an object to its section. A container takes over the constraints of its members.
-fn insert(cib: &mut Cib, fragment: &Fragment, name: &str) -> Result<(), String> {
+fn insert(cib: &mut Cib, fragment: &Fragment, name: &str) -> Result<Element, String> {
     let kind = fragment.kind;
     let section =
         if kind == Kind::Topology { cib.configuration_mut() } else { cib.section_mut(kind.section()) };
     let element = cib.copy_before(section, None, &fragment.doc, fragment.doc.root());
     let members = adopt_members(cib, Object { kind, element }, name)?;
-    ids::resolve_id_refs(cib, element)?;
-    ids::fill(cib, element, name);
     for member in members {
         references::redirect_constraints(cib, &member, name);
     }
-    if kind == Kind::Clone {
-        default_to_interleave(cib, element, name);
-    }
-    Ok(())
+    Ok(element)
 }
 
 /// Defaults a clone of a primitive to `interleave=true`. An instance then waits only for the instance of
 /// another clone on its own node, and not for those on all nodes, which is what most users want.
-fn default_to_interleave(cib: &mut Cib, clone: Element, name: &str) {
+pub(super) fn default_to_interleave(cib: &mut Cib, object: Object) {
+    let clone = object.element;
     let is_set = !nvpairs::find_all(cib, clone, "meta_attributes", "interleave").is_empty();
-    if is_set || cib.child(clone, "primitive").is_none() {
+    if object.kind != Kind::Clone || is_set || cib.child(clone, "primitive").is_none() {
         return;
     }
     let list = cib.child(clone, "meta_attributes").unwrap_or_else(|| cib.append(clone, "meta_attributes"));
     nvpairs::append(cib, list, "interleave", "true");
-    ids::fill(cib, clone, name);
+    let name = name_of(cib, object);
     say::info(format!("{name}: interleave=true is set, as nothing else was said"));
 }

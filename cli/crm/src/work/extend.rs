@@ -1,7 +1,7 @@
 //! Merges a definition into an existing node or set of options: new pairs are added, and existing ones are updated in
 //! place.
 
-use super::{Object, ids, name_of};
+use super::{Object, name_of};
 use crate::language::Kind;
 use crate::nvpairs;
 use rhapsody_cib::Cib;
@@ -25,7 +25,6 @@ pub fn extend(cib: &mut Cib, existing: Object, definition: &Document) -> Result<
     } else {
         merge_list(cib, existing.element, definition, definition.root());
     }
-    ids::fill(cib, existing.element, &name);
     Ok(())
 }
 
@@ -36,16 +35,18 @@ fn would_restrict_existing_options(cib: &Cib, set: Element, definition: &Documen
         && cib.children(set).next().is_some()
 }
 
-/// Merges each attribute list into the node's list of the same type and, if one is given, of the same id.
+/// Merges each attribute list into the node's next list of the same type and, if one is given, of the same id.
 fn extend_node(cib: &mut Cib, node: Element, definition: &Document) {
     let root = definition.root();
+    let mut unmatched: Vec<Element> = cib.children(node).collect();
     for list in definition.children(root) {
-        let id = definition.attr(list, "id");
-        let target = cib
-            .children_named(node, definition.name(list))
-            .find(|candidate| id.is_none() || cib.attr(*candidate, "id") == id);
-        match target {
-            Some(target) => merge_list(cib, target, definition, list),
+        let is_match = |candidate: &Element| {
+            cib.name(*candidate) == definition.name(list)
+                && cib.attr(*candidate, "id-ref") == definition.attr(list, "id-ref")
+                && definition.attr(list, "id").is_none_or(|id| cib.attr(*candidate, "id") == Some(id))
+        };
+        match unmatched.iter().position(is_match) {
+            Some(index) => merge_list(cib, unmatched.remove(index), definition, list),
             None => _ = cib.copy_before(node, None, definition, list),
         }
     }
@@ -55,13 +56,24 @@ fn extend_node(cib: &mut Cib, node: Element, definition: &Document) {
 }
 
 /// For each entry of `list` in `definition`, updates the pair of the same name in `target`, or else appends the entry.
+/// A list has one rule, so a new one replaces it.
 fn merge_list(cib: &mut Cib, target: Element, definition: &Document, list: Element) {
     for entry in definition.children(list) {
-        let name = definition.attr(entry, "name").filter(|_| definition.name(entry) == "nvpair");
-        let existing = name.and_then(|name| nvpairs::find(cib, target, name));
+        let tag = definition.name(entry);
+        let reference = definition.attr(entry, "id-ref");
+        let existing = match definition.attr(entry, "name") {
+            _ if tag == "rule" => cib.child(target, tag),
+            Some(name) => nvpairs::find(cib, target, name),
+            None => cib.children_named(target, tag).find(|pair| cib.attr(*pair, "id-ref") == reference),
+        };
         match (existing, definition.attr(entry, "value")) {
             (Some(pair), Some(value)) => cib.set_attr(pair, "value", value),
-            _ => _ = cib.copy_before(target, None, definition, entry),
+            // A name alone must not erase a value.
+            (Some(_), None) if tag == "nvpair" && reference.is_none() => {}
+            _ => {
+                cib.copy_before(target, existing, definition, entry);
+                existing.into_iter().for_each(|old| cib.remove(old));
+            }
         }
     }
 }

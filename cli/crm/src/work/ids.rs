@@ -1,6 +1,7 @@
 //! The ids of the elements within an object: generates them, carries them over to a new version of the object, and
 //! resolves references to them.
 
+use super::{Object, name_of};
 use rhapsody_cib::{Cib, ids};
 use rhapsody_xml::{Document, Element};
 use std::collections::{HashMap, HashSet, VecDeque};
@@ -28,9 +29,24 @@ const TAGS_WITH_GENERATED_ID: &[&str] = &[
     "fencing-level",
 ];
 
+/// Generates the missing ids of new objects, and resolves their references. All must be in the configuration by then,
+/// because one may refer to a later one, or have an id that would be generated for an earlier one.
+pub fn complete(cib: &mut Cib, objects: &[Object]) -> Result<(), String> {
+    for object in objects {
+        let name = name_of(cib, *object).to_owned();
+        fill(cib, object.element, &name);
+    }
+    objects.iter().try_for_each(|object| resolve_id_refs(cib, object.element))
+}
+
 /// Generates the missing ids of `top` and its descendants. `prefix` is used where no ancestor supplies an id.
 pub fn fill(cib: &mut Cib, top: Element, prefix: &str) {
-    let mut stack = vec![(top, prefix.to_owned())];
+    // The name of a node need not be a valid id.
+    let prefix = match ids::invalid_character(prefix) {
+        Some(_) => format!("node-{}", sanitized_id_suffix(prefix)),
+        None => prefix.to_owned(),
+    };
+    let mut stack = vec![(top, prefix)];
     let mut free_ids = FreeIds::default();
     while let Some((e, prefix)) = stack.pop() {
         let tag = cib.name(e).to_owned();
@@ -166,7 +182,7 @@ pub fn inherit(cib: &mut Cib, old: Element, new: Element) {
 }
 
 /// Checks each `id-ref` within `top`. One that names an object is changed to the list or rule within that object.
-pub fn resolve_id_refs(cib: &mut Cib, top: Element) -> Result<(), String> {
+fn resolve_id_refs(cib: &mut Cib, top: Element) -> Result<(), String> {
     for e in cib.descendants(top).collect::<Vec<_>>() {
         let Some(id) = cib.attr(e, "id-ref") else { continue };
         let target = ids::find(cib, id).ok_or_else(|| format!("Reference not found: {id}"))?;

@@ -58,14 +58,26 @@ pub fn members(cib: &Cib, container: Element) -> Vec<Element> {
     cib.children(container).filter(|child| is_child(cib.name(*child))).collect()
 }
 
-/// Finds an object by name. A node is returned only if no other object has that name.
+/// Finds an object by name. An account or a node is returned only if no other object has that name.
 pub fn find(cib: &Cib, name: &str) -> Option<Object> {
-    let configuration = cib.configuration()?;
-    let is_named_by_id = |e| object_at(cib, e).is_some_and(|object| object.kind != Kind::Node);
-    let by_id = cib.with_attr(configuration, "id", name, is_named_by_id).next();
-    let element = by_id
-        .or_else(|| cib.fencing_topology().filter(|_| name == TOPOLOGY_NAME))
-        .or_else(|| cib.children_named(cib.nodes()?, "node").find(|e| cib.attr(*e, "uname") == Some(name)))?;
+    find_by_id(cib, name, |kind| kind != Kind::Node && !kind.is_account())
+        .or_else(|| find_by_id(cib, name, Kind::is_account))
+        .or_else(|| find_of_kind(cib, Kind::Topology, name))
+        .or_else(|| find_of_kind(cib, Kind::Node, name))
+}
+
+pub fn find_of_kind(cib: &Cib, kind: Kind, name: &str) -> Option<Object> {
+    let element = match kind {
+        Kind::Topology => cib.fencing_topology().filter(|_| name == TOPOLOGY_NAME),
+        Kind::Node => cib.children_named(cib.nodes()?, "node").find(|e| cib.attr(*e, "uname") == Some(name)),
+        _ => return find_by_id(cib, name, |other| other == kind),
+    };
+    object_at(cib, element?)
+}
+
+fn find_by_id(cib: &Cib, id: &str, is_wanted: impl Fn(Kind) -> bool) -> Option<Object> {
+    let is_match = |e| object_at(cib, e).is_some_and(|object| is_wanted(object.kind));
+    let element = cib.with_attr(cib.configuration()?, "id", id, is_match).next()?;
     object_at(cib, element)
 }
 

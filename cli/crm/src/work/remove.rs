@@ -1,7 +1,7 @@
 //! Deletes objects and the references to them.
 
 use super::container::{parent_container, release_members};
-use super::object::members;
+use super::object::{find_of_kind, members};
 use super::{Object, WorkingCopy, find, name_of, references};
 use crate::language::Kind;
 use rhapsody_cib::Cib;
@@ -11,21 +11,26 @@ impl WorkingCopy {
     /// unless they are named too. A constraint is deleted with its last resource.
     pub fn delete(&mut self, names: &[&str]) -> Vec<String> {
         let mut missing = Vec::new();
-        let mut existing: Vec<(Kind, &str)> = Vec::new();
+        let mut existing = Vec::new();
         for name in names {
             match find(&self.cib, name) {
-                Some(object) => existing.push((object.kind, name)),
+                Some(object) => existing.push((object.kind, (*name).to_owned())),
                 None => missing.push((*name).to_owned()),
             }
         }
-        existing.sort_by_key(|(kind, _)| deletion_rank(*kind));
-        for (_, name) in existing {
+        self.delete_objects(existing);
+        missing
+    }
+
+    /// Like `delete`, for objects whose kind is known.
+    pub fn delete_objects(&mut self, mut objects: Vec<(Kind, String)>) {
+        objects.sort_by_key(|(kind, _)| deletion_rank(*kind));
+        for (kind, name) in objects {
             // An earlier deletion may have removed this object too.
-            if let Some(object) = find(&self.cib, name) {
+            if let Some(object) = find_of_kind(&self.cib, kind, &name) {
                 self.remove(object);
             }
         }
-        missing
     }
 
     /// Deletes everything but nodes.

@@ -1,8 +1,10 @@
 //! Applies the objects of a loaded or edited text to the working copy, replacing those that exist.
 
 use super::container::{adopt_members, release_members};
+use super::define::default_to_interleave;
 use super::extend::is_extensible;
 use super::fragment::{complete, matching_node};
+use super::object::find_of_kind;
 use super::{Object, WorkingCopy, find, ids, name_in, name_of, named_by};
 use crate::language::{CHILD, Fragment, Kind};
 use rhapsody_cib::Cib;
@@ -32,19 +34,28 @@ impl WorkingCopy {
             .filter(|fragment| fragment.kind.is_constraint())
             .map(|fragment| (fragment.kind, name_in(fragment)))
             .collect();
+        // A text with nodes is a dump, which must come back as it was.
+        let is_dump = fragments.iter().any(|fragment| fragment.kind == Kind::Node);
+        let mut objects = Vec::new();
         for fragment in fragments {
-            match old_version(&self.cib, &fragment) {
+            let old = old_version(&self.cib, &fragment);
+            let object = match old {
                 Some(old) if mode == Existing::Replace || !is_extensible(old.kind) => {
                     self.replace(old, fragment)?
                 }
-                _ => self.define(fragment)?,
+                _ => self.add(fragment)?,
+            };
+            if old.is_none() && !is_dump {
+                default_to_interleave(&mut self.cib, object);
             }
+            objects.push(object);
         }
+        ids::complete(&mut self.cib, &objects)?;
         constraints.iter().try_for_each(|(kind, name)| check_resources_exist(&self.cib, *kind, name))
     }
 
     /// Replaces an object in place. A node keeps its id, and so do the lists, pairs and operations that match.
-    fn replace(&mut self, old: Object, mut fragment: Fragment) -> Result<(), String> {
+    fn replace(&mut self, old: Object, mut fragment: Fragment) -> Result<Object, String> {
         let cib = &mut self.cib;
         let name = name_of(cib, old).to_owned();
         let root = fragment.doc.root();
@@ -56,10 +67,8 @@ impl WorkingCopy {
         ids::inherit(cib, old.element, element);
         cib.remove(old.element);
         adopt_members(cib, Object { kind: old.kind, element }, &name)?;
-        ids::resolve_id_refs(cib, element)?;
-        ids::fill(cib, element, &name);
         self.touch(old.kind, &name);
-        Ok(())
+        Ok(Object { kind: old.kind, element })
     }
 }
 
@@ -102,7 +111,7 @@ fn replace_inline_members(doc: &mut Document, defined: &FxHashSet<(Kind, String)
 fn old_version(cib: &Cib, fragment: &Fragment) -> Option<Object> {
     match fragment.kind {
         Kind::Node => matching_node(cib, fragment),
-        kind => find(cib, &name_in(fragment)).filter(|object| object.kind == kind),
+        kind => find_of_kind(cib, kind, &name_in(fragment)),
     }
 }
 

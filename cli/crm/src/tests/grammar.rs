@@ -1,0 +1,129 @@
+//! Commands and files have one grammar, and a dump restores its configuration.
+
+use super::mock::Cluster;
+use crate::configure::render_configuration;
+use crate::settings::Settings;
+use crate::shell::Shell;
+use crate::work::{WorkingCopy, objects};
+use fastrand::Rng;
+use rhapsody_cib::{Cib, Element};
+
+/// Returns the working copy after these commands of the `configure` level.
+fn configured(cib: Cib, script: &str) -> Option<Cib> {
+    let mut cluster = Cluster { cib, ..Cluster::new() };
+    let mut shell = Shell::new(&mut cluster, Settings::default());
+    for command in crate::script::commands(&format!("configure\n{script}")).ok()? {
+        shell.run(&command.words).inspect_err(|failure| eprintln!("{failure:?}")).ok()?;
+    }
+    Some(shell.work().ok()?.cib.clone())
+}
+
+fn loaded(cib: Cib, method: &str, text: &str) -> Option<Cib> {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, text).unwrap();
+    configured(cib, &format!("load {method} {}", file.path().display()))
+}
+
+/// Each object, without the ids that are generated.
+fn contents(cib: Cib) -> Vec<String> {
+    fn describe(cib: &Cib, e: Element) -> String {
+        let has_name = matches!(cib.name(e), "primitive" | "group" | "resource_ref" | "obj_ref" | "role");
+        let mut attributes: Vec<_> = cib.attrs(e).filter(|(name, _)| has_name || *name != "id").collect();
+        attributes.sort();
+        let children: String = cib.children(e).map(|child| describe(cib, child)).collect();
+        format!("<{} {attributes:?}{children}>", cib.name(e))
+    }
+    let cib = WorkingCopy::new(cib).cib;
+    let elements: Vec<Element> =
+        cib.children(cib.configuration().unwrap()).flat_map(|section| cib.children(section)).collect();
+    let mut contents: Vec<String> = elements
+        .iter()
+        .map(|e| format!("{} {}", cib.name(cib.parent(*e).unwrap()), describe(&cib, *e)))
+        .collect();
+    contents
+        .extend(objects(&cib).iter().filter_map(|object| cib.attr(object.element, "id")).map(str::to_owned));
+    contents.sort();
+    contents
+}
+
+#[test]
+fn each_spelling_means_the_same_as_a_command_and_in_a_file() {
+    let base = "primitive a ocf:x:A\nprimitive b ocf:x:A\nprimitive c ocf:x:A\nrole r read cib\n";
+    for (spelling, plain) in [
+        ("order o Mandatory: (a b) c", "order o Mandatory: ( a b ) c"),
+        ("order o Optional: [a:start b:start](c)", "order o Optional: [ a:start b:start ] ( c )"),
+        ("collocation o inf: (a b require-all=false) c", "colocation o inf: [ a b ] c"),
+        ("rsc-ticket o t: (a b) loss-policy=stop", "rsc_ticket o t: ( a b ) loss-policy=stop"),
+        ("location o {(a b) c} 5: n1", "location o { ( a b ) c } 5: n1"),
+        ("alert o /x select attributes {p q} to y", "alert o /x select attributes { p q } to y"),
+        ("prim d ocf:x:A\nmonitor d 45s:25s", "primitive d ocf:x:A op monitor interval=45s timeout=25s"),
+        ("master m a", "ms m a"),
+        ("clone m a", "clone m a meta interleave=true"),
+        ("acl_group g r", "xml <acl_group id='g'><role id='r'/></acl_group>"),
+    ] {
+        let expected = configured(Cib::empty(), &format!("{base}{plain}")).map(contents).expect(plain);
+        let text = format!("{base}{spelling}");
+        assert_eq!(configured(Cib::empty(), &text).map(contents).expect(spelling), expected);
+        assert_eq!(loaded(Cib::empty(), "update", &text).map(contents).expect(spelling), expected);
+    }
+    for wrong in
+        ["order o (a b c", "order o (a b] c", "order o ((a b)) c", "location o {a b 5: n1", "monitor a"]
+    {
+        assert!(loaded(Cib::empty(), "update", &format!("{base}{wrong}")).is_none(), "{wrong}");
+    }
+}
+
+#[test]
+fn only_a_file_with_acl_groups_removes_one() {
+    let cib = configured(Cib::empty(), "role r read cib\nacl_group old r").unwrap();
+    for method in ["replace", "push"] {
+        let is_kept =
+            |text| render_configuration(loaded(cib.clone(), method, text).unwrap()).contains("acl_group old");
+        assert!(is_kept("role r read cib") && !is_kept("role r read cib\nacl_group new r"));
+    }
+}
+
+#[test]
+fn the_quorum_device_is_removed_with_force_too() {
+    let mut cluster = Cluster::new();
+    assert!(cluster.crm("cluster remove --qdevice --force --yes"));
+    assert_eq!(cluster.last_command, "quorum device remove");
+}
+
+/// A grammar of configurations. `{NAME}` is one of the alternatives of that name, `{NAME*}` is up to two of them, and
+/// `%` is a new number.
+const PRODUCTIONS: &str = include_str!("configurations.txt");
+
+fn generate(name: &str, rng: &mut Rng) -> String {
+    let alternatives: Vec<&str> =
+        PRODUCTIONS.lines().filter_map(|line| line.strip_prefix(name)?.strip_prefix(':')).collect();
+    let mut parts = rng.choice(alternatives).expect(name).trim().split(['{', '}']);
+    let mut text = String::new();
+    while let Some(literal) = parts.next() {
+        text.extend(literal.chars().map(|c| if c == '%' { rng.u32(..).to_string() } else { c.to_string() }));
+        let Some(inner) = parts.next() else { break };
+        for _ in 0..if inner.ends_with('*') { rng.usize(..3) } else { 1 } {
+            text += &generate(inner.trim_end_matches('*'), rng);
+        }
+    }
+    text
+}
+
+#[test]
+fn any_configuration_survives_show_and_load() {
+    for seed in 0..100 {
+        let cib = Cib::parse(&generate("cib", &mut Rng::with_seed(seed))).unwrap();
+        let (dump, expected) = (render_configuration(cib.clone()), contents(cib.clone()));
+        for (start, method) in
+            [(&Cib::empty(), "update"), (&cib, "update"), (&cib, "replace"), (&cib, "push")]
+        {
+            let restored =
+                loaded(start.clone(), method, &dump).unwrap_or_else(|| panic!("{seed} {method}:\n{dump}"));
+            let errors = restored.errors_since(&cib);
+            assert!(errors.is_empty(), "{seed} {method}: {errors:?}\n{dump}");
+            let actual = contents(restored);
+            let difference = actual.iter().zip(&expected).find(|(actual, expected)| actual != expected);
+            assert!(actual == expected, "{seed} {method}: {difference:#?}\n{dump}");
+        }
+    }
+}
