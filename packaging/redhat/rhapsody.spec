@@ -29,7 +29,7 @@ Requires(post): coreutils
 # For booth, corosync-qdevice and the SAP agents. The versions are those that the tools report.
 Provides: pacemaker = 2.1.5
 Provides: corosync = 3.1.7
-Provides: pcs = 0.11.5
+Provides: pcs = 0.12.0
 Provides: crmsh = 4.4.1
 Conflicts: pcs crmsh pacemaker corosync
 

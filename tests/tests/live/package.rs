@@ -66,7 +66,8 @@ fn from_bare_machines_to_an_address_that_moves_and_back() {
     let log = c.ok("n2", "rhapsody log --all --resource nginx");
     assert_eq!(log.matches(" n1 info: Resource nginx started on n1. (rc=0").count(), 1, "{log}");
 
-    // Purging the remains of the original packages removes nothing of ours, and their unit names keep working.
+    // Purging the empty packages, which have inherited the originals' files in /etc,
+    // removes nothing of ours, and their unit names keep working.
     c.ok(
         "n2",
         "dpkg --purge corosync pcs && test -s /etc/corosync/corosync.conf && systemctl is-enabled rhapsody-pcsd",
@@ -83,7 +84,7 @@ fn from_bare_machines_to_an_address_that_moves_and_back() {
     c.give_packages(2);
     let process = || c.ok("n1", "systemctl show -P MainPID nginx");
     let before = process();
-    let ours = "$(dpkg-query -W -f '${Package} ' 'rhapsody*')";
+    let ours = "$(dpkg-query -W -f '${source:Package} ${Package}\\n' | sed -n 's/^rhapsody //p')";
     c.ok("n2", &format!("dpkg --remove {ours} && ! systemctl is-active corosync"));
     for node in ["n2", "n1"] {
         c.ok(node, "dpkg --install /root/2/*.deb && rhapsody status wait 30");
@@ -164,7 +165,7 @@ fn alias_units_wait_for_the_start_and_report_failures(c: &Cluster, node: &str) {
 fn remove_dependants(c: &Cluster, node: &str) {
     let simulate =
         "apt-get -s -o Dir::Etc::SourceList=/dev/null -o Dir::Etc::SourceParts=/dev/null purge 'rhapsody*'";
-    let others = "awk '/^(Remv|Purg) / && $2 !~ /^rhapsody/ { print $2 }'";
+    let others = "awk '/^(Remv|Purg) / && $2 !~ /^(rhapsody.*|pcs|crmsh|corosync|pacemaker(-cli-utils)?)$/ { print $2 }'";
     c.ok(node, &format!("{simulate} | {others} | xargs -r dpkg --purge"));
 }
 

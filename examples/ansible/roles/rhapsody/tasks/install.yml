@@ -15,7 +15,7 @@
 # The module apt cannot predict the installation of files that check mode has not copied.
 - name: Install the packages
   ansible.builtin.command:
-    argv: "{{ ['apt-get', 'install', '--yes'] + rhapsody_packages | map('basename') | map('regex_replace', '^', '/var/cache/apt/archives/') | list }}"
+    argv: "{{ ['apt-get', 'install', '--yes', '--allow-downgrades'] + rhapsody_packages | map('basename') | map('regex_replace', '^', '/var/cache/apt/archives/') | list }}"
     creates: /usr/bin/rhapsody
   environment:
     DEBIAN_FRONTEND: noninteractive
