@@ -95,3 +95,20 @@ async fn other_nodes_name_a_failing_duty_and_fetch_what_it_would_have_sent() {
     })
     .await;
 }
+
+#[test]
+fn files_are_mirrored_without_inotify() {
+    use rhapsody_needs::old_kernel;
+    old_kernel::run(&[old_kernel::SYS_inotify_init1], || {
+        tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
+            let pcsd = Pcsd::start();
+            pcsd.token().await;
+            let [ours, copy] =
+                ["rhapsody/pcsd", "pcsd"].map(|name| pcsd.root.join(format!("var/lib/{name}/pcsd.crt")));
+            std::fs::create_dir_all(copy.parent().unwrap()).unwrap();
+            let changed = std::fs::read_to_string(&ours).unwrap() + "\n";
+            rhapsody_host::files::write_volatile(&ours, changed.as_bytes(), 0o600).unwrap();
+            until(async || std::fs::read_to_string(&copy).is_ok_and(|text| text == changed)).await;
+        });
+    });
+}
