@@ -8,6 +8,7 @@ use crate::duties::{Next, Work};
 use crate::known_hosts::Host;
 use crate::peers::{self, PeerRequest};
 use rhapsody_api::task::CommandOptions;
+use rhapsody_procedures::runner::Process as _;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -29,17 +30,18 @@ impl Work for RenewTokens {
         if !std::mem::replace(&mut self.has_waited, true) {
             return Next::after(INITIAL_DELAY);
         }
-        renew_tokens(app).await;
-        Next::after(INTERVAL)
+        Next::after(INTERVAL).with_error(
+            renew_tokens(app).await.err().map(|error| format!("cannot renew the tokens: {error}")),
+        )
     }
 }
 
-async fn renew_tokens(app: &Arc<App>) {
+async fn renew_tokens(app: &Arc<App>) -> Result<(), String> {
     let renewed = request_tokens(app).await;
     if renewed.is_empty() {
-        return;
+        return Ok(());
     }
-    let Ok(mut file) = app.known_hosts.load() else { return };
+    let mut file = app.known_hosts.load().map_err(|damage| damage.to_string())?;
     let names = Vec::from_iter(renewed.keys().cloned()).join(", ");
     let with_token = |(name, token): (String, String)| {
         let host = file.known_hosts.remove(&name)?;
@@ -47,14 +49,9 @@ async fn renew_tokens(app: &Arc<App>) {
     };
     let changes = renewed.into_iter().filter_map(with_token).collect();
     let ctx = Ctx::new(app.clone(), User::superuser(), CommandOptions::default(), Sink::default());
-    if hosts::distribute(&ctx, &changes).await.is_ok() {
-        tracing::info!("the tokens for {names} were renewed");
-    } else {
-        ctx.reports
-            .list()
-            .iter()
-            .for_each(|report| tracing::error!("cannot renew the tokens: {}", report.message.message));
-    }
+    hosts::distribute(&ctx, &changes).await.map_err(|_| ctx.error_summary())?;
+    tracing::info!("the tokens for {names} were renewed");
+    Ok(())
 }
 
 /// Returns the new token of each host that has issued one.

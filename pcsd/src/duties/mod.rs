@@ -59,6 +59,6 @@ impl Next {
 
     /// A step fails if it cannot do its work on this node. A stopped cluster and an absent peer are no failures.
     pub fn with_error(self, error: impl Into<Option<String>>) -> Next {
-        Next { error: error.into(), ..self }
+        Next { error: self.error.or(error.into()), ..self }
     }
 }

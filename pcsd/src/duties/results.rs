@@ -75,6 +75,11 @@ pub struct LastResult {
 }
 
 impl Duties {
+    /// Records the result of a job, for a duty that takes no further steps.
+    pub fn record(&self, id: Id, error: Option<String>) {
+        self.history(id).record_step(error, Instant::now());
+    }
+
     pub fn last_result(&self, id: Id) -> LastResult {
         let history = self.history(id);
         let lasting = history.lasting_failure(Instant::now());

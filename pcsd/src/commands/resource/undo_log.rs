@@ -128,6 +128,7 @@ async fn retry_rollback(app: Arc<App>, path: PathBuf, rollback: Step) {
         if is_done || reports.list().iter().any(|report| report.message.code.ends_with("_NOT_FOUND")) {
             tracing::info!("{} completed the rollback of an interrupted command", rollback.command);
             let _ = files::remove(&path);
+            app.duties.record(Id::RollBack, None);
             return;
         }
         tokio::time::sleep(RETRY_INTERVAL).await;
@@ -136,6 +137,10 @@ async fn retry_rollback(app: Arc<App>, path: PathBuf, rollback: Step) {
         "{} {} failed; an interrupted command was not rolled back",
         rollback.command,
         rollback.params
+    );
+    app.duties.record(
+        Id::RollBack,
+        Some("a temporary constraint was not removed; see 'rhapsody constraint --full'".to_owned()),
     );
     let _ = files::remove(&path);
 }

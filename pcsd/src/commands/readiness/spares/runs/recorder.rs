@@ -49,6 +49,14 @@ pub struct RecordRuns {
 
 impl Work for RecordRuns {
     async fn step(&mut self, app: &Arc<App>) -> Next {
+        let next = self.look_if_due(app).await;
+        next.with_error(app.readiness.runs.retry(&app.paths))
+            .with_error(app.readiness.fencings.retry(&app.paths))
+    }
+}
+
+impl RecordRuns {
+    async fn look_if_due(&mut self, app: &Arc<App>) -> Next {
         let Some(version) = observer::version(app).await else {
             self.stopped_at.get_or_insert_with(Instant::now);
             return Next::WHEN_WOKEN;
