@@ -117,7 +117,7 @@ table! {
     run = "/run/rhapsody";
     /// Exists while the node uses the key that corosync.conf names. Release 0.1.0 does not write it.
     key_is_configured = "/run/rhapsody/authkey-is-configured", hidden;
-    /// The core's lock file. It contains `PID START_TIME` of the executor, which holds the lock.
+    /// Contains `PID START_TIME` of the executor, which holds the lock on `core.lock` beside it.
     core_lock = "/run/rhapsody/core.pid";
     /// The socket on which the core serves the CLI and pcsd.
     core_socket = "/run/rhapsody/core.sock";
