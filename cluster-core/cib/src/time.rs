@@ -4,14 +4,15 @@
 
 pub mod input;
 mod read;
+mod zone;
 
 pub use read::{parse, parse_with_offset};
+pub use zone::zone;
 
 use crate::duration::Duration;
 use jiff::civil::{Date, DateTime};
-use jiff::tz::{Offset, TimeZone};
+use jiff::tz::Offset;
 use jiff::{Span, Timestamp};
-use std::sync::LazyLock;
 
 /// The civil date and time of a timestamp at this UTC offset.
 pub fn civil(seconds: i64, utc_offset_s: i32) -> Option<DateTime> {
@@ -38,25 +39,6 @@ pub fn format_ctime(seconds: i64, utc_offset_s: i32) -> String {
         Some(time) => time.strftime("%a %b %e %H:%M:%S %Y").to_string(),
         None => seconds.to_string(),
     }
-}
-
-/// The local time zone, from `TZ` or else from `/etc/localtime`. It is read only once.
-pub fn zone() -> TimeZone {
-    // `TimeZone::system` first lists all installed zones, which takes a quarter of the run time of the `status`
-    // command. So it is only the fallback.
-    static ZONE: LazyLock<TimeZone> = LazyLock::new(|| {
-        let file = std::fs::read("/etc/localtime").ok().filter(|_| std::env::var_os("TZ").is_none());
-        file.and_then(|bytes| TimeZone::tzif("local", &bytes).ok())
-            .or_else(|| TimeZone::try_system().ok())
-            .or_else(|| zone_without_rule(&std::env::var("TZ").ok()?))
-            .unwrap_or_else(TimeZone::system)
-    });
-    ZONE.clone()
-}
-
-/// A `TZ` such as `CET-1CEST` does not say when the clocks change. glibc then takes the days of the United States.
-fn zone_without_rule(text: &str) -> Option<TimeZone> {
-    TimeZone::posix(&format!("{text},M3.2.0,M11.1.0")).ok()
 }
 
 /// The local time zone's UTC offset at the given time; 0 for a time outside the calendar.
@@ -130,7 +112,7 @@ fn ctime_applies_the_offset_and_pads_the_day() {
 
 #[test]
 fn a_zone_without_a_rule_has_summer_time() {
-    let zone = zone_without_rule("CET-1CEST").unwrap();
+    let zone = zone::zone_without_rule("CET-1CEST").unwrap();
     let offset = |time: &str| zone.to_offset(time.parse().unwrap()).seconds();
     assert_eq!(["2030-01-15T12:00Z", "2030-07-15T12:00Z"].map(offset), [3600, 7200]);
 }

@@ -7,15 +7,21 @@ const FRACTION_DIGITS: usize = 9;
 /// A longer result becomes an empty string.
 const TEXT_BYTES_MAX: usize = 1024;
 
+unsafe extern "C" {
+    /// Reads a changed time zone, which `localtime_r` does not do by itself.
+    fn tzset();
+}
+
 /// Accepts the specifiers of `strftime`, and fractions of a second such as `%3N`.
 pub fn format_local_time(format: &str, wall_ms: u64) -> String {
     let Ok(format) = CString::new(expand_fractions(format, wall_ms)) else { return String::new() };
     let seconds = (wall_ms / 1000) as libc::time_t;
     let mut text = [0_u8; TEXT_BYTES_MAX];
     // SAFETY: localtime_r fills `fields`, which is plain data. strftime writes at most the given length, and returns
-    // the number of bytes written.
+    // the number of bytes written. tzset takes the lock of the C library.
     let length = unsafe {
         let mut fields = std::mem::zeroed::<libc::tm>();
+        tzset();
         libc::localtime_r(&seconds, &mut fields);
         libc::strftime(text.as_mut_ptr().cast(), text.len(), format.as_ptr(), &fields)
     };

@@ -1,0 +1,77 @@
+//! The local time zone, which can change while a daemon runs.
+
+use jiff::tz::TimeZone;
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+use std::sync::{LazyLock, Mutex, PoisonError};
+
+/// The local time zone, from `TZ` or else from `/etc/localtime`. The file is read again when it has changed.
+pub fn zone() -> TimeZone {
+    static HAS_VARIABLE: LazyLock<bool> = LazyLock::new(|| std::env::var_os("TZ").is_some());
+    static FILE: Mutex<ZoneFile> = Mutex::new(ZoneFile(None));
+    // `TimeZone::system` first lists all installed zones, which takes a quarter of the run time of the `status`
+    // command. So it is only the fallback.
+    static FALLBACK: LazyLock<TimeZone> = LazyLock::new(|| {
+        let of_variable = || zone_without_rule(&std::env::var("TZ").ok()?);
+        TimeZone::try_system().ok().or_else(of_variable).unwrap_or_else(TimeZone::system)
+    });
+    if *HAS_VARIABLE {
+        return FALLBACK.clone();
+    }
+    let of_file = FILE.lock().unwrap_or_else(PoisonError::into_inner).read(Path::new("/etc/localtime"));
+    of_file.unwrap_or_else(|| FALLBACK.clone())
+}
+
+/// A `TZ` such as `CET-1CEST` does not say when the clocks change. glibc then takes the days of the United States.
+pub(super) fn zone_without_rule(text: &str) -> Option<TimeZone> {
+    TimeZone::posix(&format!("{text},M3.2.0,M11.1.0")).ok()
+}
+
+/// The inode, the length and the time of the last change, which identify one version of a file.
+type Stamp = (u64, u64, i64, i64);
+
+/// The zone that was last read.
+struct ZoneFile(Option<(Stamp, TimeZone)>);
+
+impl ZoneFile {
+    /// While the file is missing or half written, the last zone stays. A moment of UTC could stop a resource.
+    fn read(&mut self, path: &Path) -> Option<TimeZone> {
+        if let Ok(stamp) =
+            path.metadata().map(|file| (file.ino(), file.len(), file.ctime(), file.ctime_nsec()))
+            && self.0.as_ref().is_none_or(|(known, _)| *known != stamp)
+            && let Some(zone) =
+                std::fs::read(path).ok().and_then(|bytes| TimeZone::tzif("local", &bytes).ok())
+        {
+            self.0 = Some((stamp, zone));
+        }
+        self.0.as_ref().map(|(_, zone)| zone.clone())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A zone with one fixed offset, in version 1 of RFC 8536.
+    fn tzif(offset_s: i32, name: &str) -> Vec<u8> {
+        let counts = [0, 0, 0, 0, 1, name.len() as u32 + 1].map(u32::to_be_bytes).concat();
+        [b"TZif".as_slice(), &[0; 16], &counts, &offset_s.to_be_bytes(), &[0, 0], name.as_bytes(), &[0]]
+            .concat()
+    }
+
+    #[test]
+    fn a_changed_file_is_followed_and_a_broken_one_is_not() {
+        let path = std::env::temp_dir().join(format!("rhapsody-zone-{}", std::process::id()));
+        let mut file = ZoneFile(None);
+        let mut offset =
+            || file.read(&path).map(|zone| zone.to_offset(jiff::Timestamp::UNIX_EPOCH).seconds());
+        for (bytes, expected) in
+            [(tzif(3600, "CET"), 3600), (b"TZ".to_vec(), 3600), (tzif(7200, "SAST"), 7200)]
+        {
+            std::fs::write(&path, bytes).unwrap();
+            assert_eq!(offset(), Some(expected));
+        }
+        std::fs::remove_file(&path).unwrap();
+        assert_eq!(offset(), Some(7200));
+    }
+}
