@@ -161,4 +161,10 @@ fn append(line: Line) {
     let Some(log) = LOG.get() else { return };
     let Ok(mut file) = log.file.lock() else { return };
     let _ = file.append(line.to_file.as_bytes());
+    if log.stderr == Stderr::SameFile
+        && let Ok(current) = file.file()
+    {
+        // Otherwise stderr would keep a rotated file open for ever, and a panic's message would go there.
+        let _ = rustix::stdio::dup2_stderr(&*current);
+    }
 }

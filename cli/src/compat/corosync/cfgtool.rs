@@ -14,6 +14,7 @@ const OPTIONS: &[Opt] = &[
     ('i', "interface", Arg::Yes),
     ('n', "nodes", Arg::No),
     ('R', "reload", Arg::No),
+    ('L', "reopen-logs", Arg::No),
     ('a', "address", Arg::Yes),
     ('H', "shutdown", Arg::No),
     (NO_LETTER, "force", Arg::No),
@@ -43,6 +44,7 @@ const HELP: &str = "\
 Usage: corosync-cfgtool -s [-b] [-i LINK]   links of this node
        corosync-cfgtool -n                  nodes and their links
        corosync-cfgtool -R                  reload this node's corosync.conf on all nodes
+       corosync-cfgtool -L                  continue in a new logfile after a rotation
        corosync-cfgtool -a NODEID           addresses of a node
        corosync-cfgtool -H --force          stop the cluster on this node";
 
@@ -54,7 +56,10 @@ const BUSY: &str = "Could not shutdown (error = CS_ERR_BUSY): the resource manag
 pub fn run(words: &[String]) -> Outcome {
     let args = parse_args(OPTIONS, words)?;
     let Some((_, command)) = COMMANDS.into_iter().find(|(option, _)| args.has(option)) else {
-        say!("{HELP}");
+        // The core checks the path of its logfile before each line, so it needs no request, and need not run.
+        if !args.has("reopen-logs") {
+            say!("{HELP}");
+        }
         return Ok(Exit::Ok);
     };
     let mut store = Store::open("corosync-cfgtool")?;

@@ -1,4 +1,4 @@
-//! An append-only file that is rotated by size, and created again if it was deleted.
+//! An append-only file that is rotated by size, and created again if it was deleted or renamed.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read, Seek, SeekFrom, Write};
@@ -23,11 +23,14 @@ impl LogFile {
         &self.path
     }
 
-    /// Returns the open file. It is reopened if it was deleted or is too long, as after a rotation by another
-    /// process.
+    /// Returns the open file. It is reopened if it is too long, or if the path no longer leads to it, as after logrotate.
     pub fn file(&mut self) -> io::Result<&mut File> {
-        let metadata = self.file.as_ref().and_then(|file| file.metadata().ok());
-        if !metadata.is_some_and(|metadata| metadata.nlink() > 0 && metadata.len() <= self.bytes_max) {
+        let is_current = |open: fs::Metadata| {
+            let named = fs::metadata(&self.path);
+            open.len() <= self.bytes_max
+                && named.is_ok_and(|named| (named.dev(), named.ino()) == (open.dev(), open.ino()))
+        };
+        if !self.file.as_ref().is_some_and(|file| file.metadata().is_ok_and(is_current)) {
             self.file = None;
         }
         match &mut self.file {
@@ -140,5 +143,24 @@ mod tests {
         fs::write(&path, "cut").unwrap();
         small_log(&path).append(b"1\n").unwrap();
         assert_eq!(read(&path), "cut\n1\n");
+    }
+
+    #[test]
+    fn each_method_of_logrotate_is_followed() {
+        for method in ["create", "nocreate", "copytruncate"] {
+            let temp = tempfile::tempdir().unwrap();
+            let (path, old) = (temp.path().join("core.log"), temp.path().join("old"));
+            let mut log = small_log(&path);
+            log.append(b"1\n").unwrap();
+            match method {
+                "copytruncate" => _ = fs::copy(&path, &old).unwrap(),
+                _ => fs::rename(&path, &old).unwrap(),
+            }
+            if method != "nocreate" {
+                File::create(&path).unwrap();
+            }
+            log.append(b"2\n").unwrap();
+            assert_eq!([read(&old), read(&path)], ["1\n", "2\n"], "{method}");
+        }
     }
 }
