@@ -143,7 +143,8 @@ impl Bus {
 
     /// Sends a call, and returns the serial that its reply will have.
     pub fn send(&mut self, object: Object, member: &str, args: &[&str]) -> anyhow::Result<u32> {
-        self.serial += 1;
+        // Each monitor takes a serial, so they wrap. D-Bus forbids 0.
+        self.serial = self.serial % u32::MAX + 1;
         self.stream.write_all(&message::encode_call(self.serial, object, member, args)?)?;
         Ok(self.serial)
     }

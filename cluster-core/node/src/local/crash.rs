@@ -73,7 +73,7 @@ impl LocalOperations {
         {
             monitor.due = monitor.due.map(|_| cx.now.mono_ms + monitor.intent.interval_ms);
         }
-        let outcome = self.renumbered(cx, &resource, OpRecord { last_rc_change: cx.wall_s(), ..failure });
+        let outcome = Self::recording(cx, &resource, OpRecord { last_rc_change: cx.wall_s(), ..failure });
         self.publish_outcome(cx, outcome);
         self.remember_recurring(cx, key);
         self.unmark_crashed(cx, &key.resource);
@@ -88,7 +88,7 @@ impl LocalOperations {
         // The scheduler would retry a start that has failed with other parameters than the configured ones.
         let OpRecord { digest, restart, secure, .. } = last.previous.as_deref().unwrap_or(&last).clone();
         let failed =
-            self.renumbered(cx, &start.resource, OpRecord { digest, restart, secure, ..start.record });
+            Self::recording(cx, &start.resource, OpRecord { digest, restart, secure, ..start.record });
         self.publish_outcome(cx, failed);
         // An ordered operation waits in the queue, and the start has taken the place of its record.
         if last.is_pending() {
@@ -123,8 +123,10 @@ impl LocalOperations {
             [failure, start].into_iter().chain(monitors.map(|(_, op)| op.clone())).collect();
         // Saved first, so that a crash of this process counts the failure never rather than twice.
         self.remember_recurring(cx, key);
-        let outcomes: Vec<Outcome> =
-            records.into_iter().map(|record| self.renumbered(cx, &resource, record)).collect();
+        let first = self.take_call_ids(&resource.id, records.len() as u32);
+        let numbered =
+            (0..).zip(records).map(|(n, record)| OpRecord { call_id: first.saturating_add(n), ..record });
+        let outcomes: Vec<Outcome> = numbered.map(|record| Self::recording(cx, &resource, record)).collect();
         // The start was logged when it ran. Alerts see the failure, and then that the monitors succeed.
         for outcome in outcomes.iter().filter(|outcome| outcome.record.task != Task::Start) {
             cx.output(cx.operation_event(outcome));
@@ -135,15 +137,14 @@ impl LocalOperations {
         }
     }
 
-    /// The outcome that puts the record into the history, with the next `call-id`.
-    fn renumbered(&mut self, cx: &Reads, resource: &ActionResource, record: OpRecord) -> Outcome {
-        self.call_id += 1;
+    /// The outcome that puts the record into the history.
+    fn recording(cx: &Reads, resource: &ActionResource, record: OpRecord) -> Outcome {
         Outcome {
             node: cx.me(),
             incarnation: cx.config.incarnation,
             resource: resource.clone(),
             failed: record.has_failed(),
-            record: OpRecord { call_id: self.call_id, ..record },
+            record,
             recorded: true,
             answers: false,
         }

@@ -4,6 +4,7 @@
 //! the executor *before* it is acted on.
 
 pub(crate) mod agents;
+mod call_id;
 mod crash;
 mod early_monitor;
 mod failed_unfencing;

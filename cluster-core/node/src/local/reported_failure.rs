@@ -13,7 +13,6 @@ impl LocalOperations {
     /// Handles the attribute that asks this node to record a failure of `resource`.
     pub(super) fn record_reported_failure(&mut self, cx: &mut Context, resource: &str) {
         if let Some(outcome) = self.failure_outcome(cx, resource) {
-            self.call_id = outcome.record.call_id;
             self.publish_outcome(cx, outcome);
         }
         let name = format!("{REPORT_FAILURE}{resource}");
@@ -21,7 +20,7 @@ impl LocalOperations {
         self.publish_attribute(cx, &name, None);
     }
 
-    /// The outcome that records the failure, with the next `call-id`; `None` if the resource has no history on this node.
+    /// The outcome that records the failure; `None` if the resource has no history on this node.
     fn failure_outcome(&self, cx: &Reads, name: &str) -> Option<Outcome> {
         let histories = &self.state.resources;
         // The history of an anonymous clone has no instance number.
@@ -32,7 +31,6 @@ impl LocalOperations {
             key: format!("{id}_{}_0", Task::ReportedFailure),
             task: Task::ReportedFailure,
             transition_key: TRANSITION_KEY.to_owned(),
-            call_id: self.call_id + 1,
             rc: OcfCode::Error,
             last_rc_change: cx.wall_s(),
             // With other digests the failure would count as one of earlier parameters, and be cleared.

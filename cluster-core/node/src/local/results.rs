@@ -81,9 +81,8 @@ impl LocalOperations {
             && !self.is_current_monitor(job)
     }
 
-    /// Builds the outcome of a job with the next `call-id`. The caller sets `answers` if it is the result of an intent.
+    /// Builds the outcome of a job, without a `call-id`. The caller sets `answers` if it is the result of an intent.
     pub(super) fn new_outcome(&mut self, cx: &Reads, job: &Job, executed: &Executed) -> Outcome {
-        self.call_id += 1;
         let (status, rc) = status_and_code(executed);
         let intent = &job.intent;
         let failed = status != ExecStatus::Done || rc != intent.target_rc().into();
@@ -92,7 +91,6 @@ impl LocalOperations {
         let Digests { restart, secure } = self.digests(digested);
         let started_at = job.queued_wall_s + i64::try_from(executed.queue_ms / 1000).unwrap_or(0);
         let mut record = OpRecord {
-            call_id: self.call_id,
             rc,
             status,
             last_rc_change: started_at,
@@ -119,8 +117,11 @@ impl LocalOperations {
         }
     }
 
-    /// Logs the outcome, records and saves it here, and submits it.
-    pub(super) fn publish_outcome(&mut self, cx: &mut Context, outcome: Outcome) {
+    /// Numbers and logs the outcome, records and saves it here, and submits it.
+    pub(super) fn publish_outcome(&mut self, cx: &mut Context, mut outcome: Outcome) {
+        if outcome.recorded {
+            outcome.record.call_id = self.take_call_ids(&outcome.resource.id, 1);
+        }
         cx.output(cx.operation_event(&outcome));
         self.record_and_submit(cx, outcome);
     }

@@ -152,7 +152,7 @@ impl Node {
                 self.apply_log();
                 self.controller(Controller::next_change);
             }
-            Effect::TransitionStarted => self.transitions += 1,
+            Effect::TransitionStarted => self.transitions = self.transitions.wrapping_add(1),
             Effect::ScheduleWasStale => self.counters.schedules_stale += 1,
             Effect::Fence(action) => self.fencer(|f, cx| f.handle_action(cx, &action)),
             Effect::FenceRequested(origin, target, action) => {

@@ -313,11 +313,11 @@ impl Node {
     /// Gives the scheduler's result to its requester: this node's local stop, or else the DC.
     fn route_schedule(&mut self, request: u64, mut transition: Result<Box<Runner>, String>) {
         if let Ok(runner) = &mut transition {
-            runner.number = self.transitions + 1;
+            runner.number = self.transitions.wrapping_add(1);
         }
         match transition {
             Ok(runner) if self.local.awaits_schedule(request) => {
-                self.transitions += 1;
+                self.transitions = self.transitions.wrapping_add(1);
                 self.local(|l, cx| l.handle_schedule(cx, runner));
             }
             // This node is no longer the DC. The transition is only handed back to be freed.

@@ -94,7 +94,7 @@ fn interrupted_record(resource: &str, source: &str, history: &History) -> OpReco
         key: format!("{resource}_monitor_0"),
         task: Task::Monitor,
         transition_key,
-        call_id: last.call_id + 1,
+        call_id: last.call_id.saturating_add(1),
         rc: OcfCode::Error,
         last_rc_change: last.last_rc_change,
         digest: last.digest,

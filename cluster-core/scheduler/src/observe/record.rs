@@ -59,7 +59,22 @@ pub(crate) fn is_of_agent(doc: &Document, history: Element, resource: &Resource)
 pub(super) fn append(doc: &Document, history: Element, records: &mut Vec<Record>) {
     let first = records.len();
     records.extend(doc.children_named(history, "lrm_rsc_op").filter_map(|element| read(doc, element)));
+    if records[first..].iter().any(|record| record.call_id == i32::MAX) {
+        rank_call_ids(doc, &mut records[first..]);
+    }
     sort_oldest_first(doc, &mut records[first..]);
+}
+
+/// Replaces the call ids by their ranks, because a node of 0.4.0 writes numbers that [`Record::call_id`] cannot hold.
+fn rank_call_ids(doc: &Document, records: &mut [Record]) {
+    let written = |record: &Record| doc.attr(record.element, "call-id")?.parse::<u64>().ok();
+    let mut sorted: Vec<u64> = records.iter().filter_map(written).collect();
+    sorted.sort_unstable();
+    for record in records {
+        if let Some(id) = written(record) {
+            record.call_id = sorted.partition_point(|other| *other <= id) as i32;
+        }
+    }
 }
 
 /// Sorts finished entries by call id. A pending entry has no call id yet. It goes to the end, unless a finished entry is
@@ -90,7 +105,11 @@ fn read(doc: &Document, element: Element) -> Option<Record> {
             "rc-code" => rc = value.parse().ok(),
             "transition-key" => expected = expected_rc_in(value),
             "interval" => interval_ms = value.parse().unwrap_or(0),
-            "call-id" => call_id = value.parse().unwrap_or(PENDING_CALL_ID),
+            "call-id" => {
+                call_id = value
+                    .parse()
+                    .unwrap_or_else(|_| value.parse::<u64>().map_or(PENDING_CALL_ID, |_| i32::MAX));
+            }
             "last-rc-change" => time = value.parse().unwrap_or(0),
             _ => {}
         }

@@ -136,7 +136,7 @@ pub struct Record {
     pub element: Element,
     pub task: Task,
     pub interval_ms: u32,
-    /// -1 while it is pending.
+    /// -1 while it is pending. If a number of the history does not fit, all are replaced by their ranks.
     pub call_id: i32,
     /// `last-rc-change`, or 0.
     pub time: i64,

@@ -158,3 +158,13 @@ fn a_resource_found_only_in_the_status_counts_as_removed() {
         assert_eq!(describe(&cluster, id), "Started n2");
     }
 }
+
+#[test]
+fn call_ids_keep_their_order_beyond_31_bits() {
+    let entry = |id: &str| history_entry(1, "start=0").replace("call-id='1'", &format!("call-id='{id}'"));
+    let entries = ["4294967295", "2147483648", "7", "2147483647"].map(entry).concat();
+    let doc = Document::parse(&format!("<lrm_resource>{entries}</lrm_resource>")).unwrap();
+    let records = super::record::records_of(&doc, doc.root());
+    let order = Vec::from_iter(records.iter().filter_map(|record| doc.attr(record.element, "call-id")));
+    assert_eq!(order, ["7", "2147483647", "2147483648", "4294967295"]);
+}

@@ -1,5 +1,6 @@
 //! The simulated environment of a run: its state, the event queue, and the dispatch of events.
 
+mod age;
 mod agents;
 mod clients;
 pub(crate) mod corosync_conf;

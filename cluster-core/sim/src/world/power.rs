@@ -20,6 +20,7 @@ impl World {
         machine.powered = true;
         machine.boot += 1;
         machine.booted_at = self.now;
+        machine.remembered.extend(super::age::counters_at_boot(self.seed, m));
         machine.enabled = machine.starts_at_boot;
         if machine.boot > 1 {
             self.tally.count(Fault::Restart);

@@ -1,5 +1,6 @@
 //! Runs the [`Driver`] of a node process, one step at a time and by its own clock.
 
+use super::age::mono_at_boot_ms;
 use super::links::ALL_LINKS;
 use super::{Event, World};
 use crate::checks::Checks;
@@ -13,8 +14,6 @@ use std::time::Duration;
 
 /// The wall clock at the start of a run, in milliseconds since 1970.
 const WALL_START_MS: u64 = 1_790_000_000_000;
-/// The value of a machine's monotonic clock when it boots.
-const MONO_AT_BOOT_MS: u64 = 1000;
 
 /// One call of the driver.
 pub enum Step {
@@ -73,7 +72,7 @@ impl World {
     pub fn clock(&self, m: usize) -> Now {
         let machine = &self.machines[m];
         let wall_ms = (WALL_START_MS + self.now).saturating_add_signed(machine.wall_skew);
-        Now { mono_ms: self.now - machine.booted_at + MONO_AT_BOOT_MS, wall_ms }
+        Now { mono_ms: self.now - machine.booted_at + mono_at_boot_ms(self.seed), wall_ms }
     }
 
     /// Handles a wake-up, unless it is outdated. It runs the links, and runs the node's timers only if the deadline
@@ -102,7 +101,7 @@ impl World {
         if deadline == u64::MAX {
             return;
         }
-        let at = (deadline.saturating_sub(MONO_AT_BOOT_MS) + booted_at).max(self.now);
+        let at = (deadline.saturating_sub(mono_at_boot_ms(self.seed)) + booted_at).max(self.now);
         if at < process.wake_at {
             process.wake_at = at;
             self.at(at, Event::Wake { m, process_id });
