@@ -2,7 +2,7 @@
 //! size and time.
 
 use crate::app::App;
-use crate::auth::{User, api_tokens, cookies, pcs_users};
+use crate::auth::{User, api_tokens, cookies, expired, pcs_users};
 use crate::permissions::{Access, Permission};
 use crate::request_cost::{cost, is_too_costly};
 use crate::serve::{Peer, kib};
@@ -52,8 +52,9 @@ pub async fn authenticate(app: &App, peer: &Peer, headers: &HeaderMap) -> Option
     if peer.user.is_some() {
         return peer.user.clone();
     }
-    let mut owner = owner(app, token(headers)?).await?;
+    let token = token(headers)?;
     let cookies = cookies::parse(header_text(headers, header::COOKIE).unwrap_or_default());
+    let mut owner = owner(app, token).await.or_else(|| expired::admit(app, token, cookies.node_proof?))?;
     owner.origin.address = Some(peer.name.clone());
     if owner.is_superuser() {
         peer.slot.protect();

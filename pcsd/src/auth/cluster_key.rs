@@ -3,6 +3,8 @@
 //! They work when a node has a new certificate or has dropped its tokens. Any holder of the key can join the cluster,
 //! so they grant nothing new: a node reports its certificate, and the two exchange revocations. Nothing in them is
 //! secret, and a replayed request changes nothing.
+//!
+//! The key also vouches for a host's token that has expired. That proof is worth nothing without the token.
 
 use crate::app::App;
 use crate::auth::api_tokens::{self, is_revoked};
@@ -84,6 +86,23 @@ pub async fn call(
     let body = key.sign(REQUEST_CONTEXT, &request)?;
     let response = peers::post_unverified(destination, "remote/node_proof", body, timeout).await.ok()?;
     key.verify(&request.nonce, response.as_bytes())
+}
+
+fn token_context(token: &str) -> String {
+    format!("expired token {token}")
+}
+
+/// Returns the proof that this node holds both `token` and the key. Only a `recipient` in corosync.conf gets one.
+pub fn prove_holder(app: &App, recipient: &str, token: &str) -> Option<String> {
+    let key =
+        Key::load(app).filter(|_| cluster_files::node_names(app).iter().any(|name| name == recipient))?;
+    key.sign(&token_context(token), &cluster_files::own_name(app)).map(|signed| STANDARD.encode(signed))
+}
+
+/// Returns the node of corosync.conf that has made this proof for `token`.
+pub fn proven_holder(app: &App, token: &str, proof: &str) -> Option<String> {
+    let node: String = Key::load(app)?.verify(&token_context(token), &STANDARD.decode(proof).ok()?)?;
+    cluster_files::node_names(app).contains(&node).then_some(node)
 }
 
 /// Handles `/remote/node_proof`.

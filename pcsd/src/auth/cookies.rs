@@ -17,6 +17,8 @@ pub struct Cookies<'a> {
     groups: Option<&'a str>,
     /// `relayed_for`: set by our own nodes, to the address of the client that they serve, or to [`NO_ADDRESS`].
     pub relayed_for: Option<&'a str>,
+    /// `node_proof`: shows that the holder of an expired token is a node with the cluster's key.
+    pub node_proof: Option<&'a str>,
 }
 
 /// Extracts pcs's cookies. If one is repeated, the first value that is not empty counts.
@@ -30,6 +32,7 @@ pub fn parse(header: &str) -> Cookies<'_> {
             "CIB_user" => &mut cookies.user,
             "CIB_user_groups" => &mut cookies.groups,
             "relayed_for" => &mut cookies.relayed_for,
+            "node_proof" => &mut cookies.node_proof,
             _ => continue,
         };
         if field.is_none() && !value.is_empty() {

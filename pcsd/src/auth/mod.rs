@@ -7,6 +7,7 @@ pub mod api_tokens;
 pub mod changes;
 pub mod cluster_key;
 pub mod cookies;
+pub mod expired;
 pub mod limit;
 pub mod local;
 mod pam;

@@ -1,7 +1,8 @@
 //! Login tokens. Each is 32 random bytes that are handed out once; only their SHA-256 is stored.
 //!
 //! A user's token expires after a time, and when the password or the account changes. Tokens that hosts use among
-//! themselves are renewed before they expire, and depend on no password.
+//! themselves are renewed before they expire, and depend on no password. They stay in the table until they are revoked,
+//! so that a node can still renew one after months without power.
 
 mod file;
 
@@ -17,8 +18,8 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
-/// At this limit, a new token evicts the least recently used one.
-const TOKENS_MAX: usize = 10_000;
+/// At this many tokens of users, a login evicts the least recently used of them.
+const LOGINS_MAX: usize = 10_000;
 /// The longest token that pcs's `accept_token` accepts.
 const TOKEN_BYTES_MAX: usize = 256;
 const SECONDS_PER_HOUR: u64 = 3600;
@@ -117,7 +118,9 @@ impl Tokens {
         let used_day = AtomicU64::new(now / SECONDS_PER_DAY);
         {
             let mut by_hash = self.write_lock();
-            if by_hash.len() >= TOKENS_MAX {
+            by_hash.retain(|_, token| token.is_for_host() || !token.is_expired(&self.lifetimes, now));
+            let logins = by_hash.values().filter(|token| !token.is_for_host()).count();
+            if !standing.is_empty() && logins >= LOGINS_MAX {
                 evict_least_recently_used(&mut by_hash);
             }
             by_hash.insert(hash(token), Token { user: user.into(), created: now, standing, used_day });
@@ -144,6 +147,18 @@ impl Tokens {
             entry.used_day.store(today, Ordering::Relaxed);
         }
         Some(entry.user.clone())
+    }
+
+    /// Whether the token is in the table, even if it is not valid.
+    pub fn contains(&self, token: &str) -> bool {
+        self.read_lock().contains_key(&hash(token))
+    }
+
+    /// Whether this is a host's token that has not been revoked. It may have expired.
+    pub fn is_of_host(&self, token: &str) -> bool {
+        self.read_lock()
+            .get(&hash(token))
+            .is_some_and(|entry| entry.is_for_host() && &*entry.user == SUPERUSER)
     }
 
     /// Removes all tokens.
@@ -202,6 +217,7 @@ impl Tokens {
 fn evict_least_recently_used(by_hash: &mut ByHash) {
     let oldest = by_hash
         .iter()
+        .filter(|(_, token)| !token.is_for_host())
         .min_by_key(|(_, token)| (token.used_day.load(Ordering::Relaxed), token.created))
         .map(|(hash, _)| *hash);
     if let Some(hash) = oldest {
@@ -321,5 +337,23 @@ mod tests {
             .filter(|entry| entry.as_ref().unwrap().file_name().to_string_lossy().contains(".bad-"))
             .count();
         assert_eq!(set_aside, 1);
+    }
+
+    #[test]
+    fn a_full_table_loses_only_logins() {
+        let temp = tempfile::tempdir().unwrap();
+        let paths = Paths::below(temp.path());
+        local::set_password(&paths, "joe", "secret").unwrap();
+        let tokens = load(&paths);
+        let (host, expired) = (tokens.create_for_host().unwrap(), tokens.create("joe", &paths).unwrap());
+        tokens.write_lock().values_mut().for_each(|token| token.created = 0);
+        for n in 0..LOGINS_MAX {
+            let (created, used_day) = (unix_seconds(), AtomicU64::new(u64::MAX));
+            let token = Token { user: "joe".into(), created, standing: "any".to_owned(), used_day };
+            tokens.write_lock().insert(hash(&n.to_string()), token);
+        }
+        let login = tokens.create("joe", &paths).unwrap();
+        assert!(tokens.is_of_host(&host) && !tokens.is_of_host(&login) && !tokens.contains(&expired));
+        assert_eq!(tokens.read_lock().len(), LOGINS_MAX + 1);
     }
 }

@@ -19,8 +19,10 @@ const NAME_BYTES_MAX: usize = 64;
 const LIFETIME_DEFAULT: &str = "90d";
 /// Ten years, including leap days.
 const LIFETIME_DAYS_MAX: u64 = 3653;
-/// The most tokens. Revoked ones count too, since every exchange carries them.
-const RECORDS_MAX: usize = 2000;
+/// The most tokens that are valid at a time.
+const VALID_MAX: usize = 2000;
+/// What a record takes in a request beside its key and its two names, with room to spare.
+const RECORD_BYTES: usize = 256;
 
 fn records(ctx: &Ctx) -> Done<Vec<TokenRecord>> {
     or_storage_error(ctx, ctx.app.api_tokens.records())
@@ -69,15 +71,31 @@ pub async fn create(ctx: &Ctx, request: NewToken) -> Done<IssuedToken> {
     if existing.iter().any(|record| is_valid(record) && record.token.name == name) {
         return Err(ctx.stop(messages::id_already_exists_for_token(&name)));
     }
-    if existing.len() >= RECORDS_MAX {
-        let reason =
-            format!("there are {RECORDS_MAX} tokens already; each counts until a week after its expiry");
+    if let Some(reason) = lack_of_room(&existing, ctx.app.settings.limits.body_bytes) {
         return Err(ctx.stop(messages::request_refused(reason)));
     }
     let token = Token { name, scope, created_by: ctx.user.name.clone(), created_at, expires_at };
     let secret = or_storage_error(ctx, ctx.app.api_tokens.create(token.clone(), &resources))?;
     distribute(ctx).await?;
     Ok(IssuedToken::new(secret, ApiToken::new(token, resources)))
+}
+
+/// Says why there can be no further token. A revocation is never dropped to make room, and all records must fit into
+/// one request, or the next revocation would not reach the other nodes.
+fn lack_of_room(records: &[TokenRecord], body_bytes: usize) -> Option<String> {
+    if records.iter().filter(|record| is_valid(record)).count() >= VALID_MAX {
+        return Some(format!("there are {VALID_MAX} valid tokens already; revoke one"));
+    }
+    let size = |TokenRecord { sha256, token, .. }: &TokenRecord| {
+        RECORD_BYTES + sha256.len() + token.name.len() + token.created_by.len()
+    };
+    (records.iter().map(size).sum::<usize>() >= body_bytes).then(|| {
+        let advice = "give tokens a shorter lifetime, or raise limits.body_bytes in pcsd.toml on all nodes";
+        format!(
+            "the nodes cannot exchange more than these {} tokens and revocations; {advice}",
+            records.len()
+        )
+    })
 }
 
 /// Returns the resources of a limited token, sorted.
@@ -189,5 +207,18 @@ mod tests {
         for bad in ["", "30", "d", "0s", "-1d", "1.5h", "1é", "4000d", "18446744073709551615d"] {
             assert_eq!(lifetime_seconds(bad), None, "{bad}");
         }
+    }
+
+    #[test]
+    fn revoked_and_expired_tokens_count_only_against_the_size_of_a_request() {
+        let is_full = |count, revoked, expires_at| {
+            let (name, created_by) = ("job".to_owned(), "root".to_owned());
+            let token = Token { name, scope: Scope::Read, created_by, created_at: 0, expires_at };
+            lack_of_room(&vec![TokenRecord { sha256: "0".repeat(64), revoked, token }; count], 8 << 20)
+                .is_some()
+        };
+        assert!(is_full(VALID_MAX, false, u64::MAX) && !is_full(VALID_MAX - 1, false, u64::MAX));
+        assert!(!is_full(20_000, true, u64::MAX) && !is_full(20_000, false, 1));
+        assert!(is_full(30_000, true, u64::MAX));
     }
 }

@@ -17,7 +17,7 @@ pub async fn deauth(ctx: &Ctx, params: DropTokens) -> Done {
     } else {
         // Leave out the tokens that only `pcs_users.conf` lists, because the token store would refuse them as unknown.
         let mut for_store = params.tokens.clone();
-        for_store.retain(|token| !pcs_users::has(app, token) || app.tokens.user(token, &app.paths).is_some());
+        for_store.retain(|token| !pcs_users::has(app, token) || app.tokens.contains(token));
         let unknown = app
             .tokens
             .remove(&for_store)

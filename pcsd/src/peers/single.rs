@@ -69,16 +69,23 @@ async fn send_to(
         (client, Some(seen))
     };
     let url = url(destination, &request.path);
-    let builder = match &request.form {
-        None => client.get(url),
-        Some(form) => client.post(url).header("content-type", request.content_type).body(form.clone()),
+    let deadline = Instant::now() + timeout;
+    let send = |cookie: String| {
+        let builder = match &request.form {
+            None => client.get(&url),
+            Some(form) => client.post(&url).header("content-type", request.content_type).body(form.clone()),
+        };
+        builder.header("cookie", cookie).timeout(deadline.saturating_duration_since(Instant::now())).send()
     };
-    let response = builder
-        .header("cookie", cookie(app, host, &request.user))
-        .timeout(timeout)
-        .send()
-        .await
-        .map_err(|error| classify(&error, request.timeout))?;
+    let cookie = cookie(app, host, &request.user);
+    let mut response = send(cookie.clone()).await;
+    // The token may have expired. The host has done nothing, so the request may be repeated.
+    if response.as_ref().is_ok_and(|response| response.status() == 401)
+        && let Some(proof) = cluster_key::prove_holder(app, name, &host.token)
+    {
+        response = send(format!("{cookie}; node_proof={proof}")).await;
+    }
+    let response = response.map_err(|error| classify(&error, request.timeout))?;
     let status = response.status().as_u16();
     let text = read_body(response, request.timeout).await?;
     let seen = certificate_to_pin.and_then(|seen| seen.take());
