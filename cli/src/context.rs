@@ -134,7 +134,7 @@ impl Context {
     }
 
     /// Like [`Context::handle_response`], but converts the result to the operation's type.
-    fn decode_response<R, T: DeserializeOwned>(
+    pub(crate) fn decode_response<R, T: DeserializeOwned>(
         &self,
         call: Call<R, T>,
         response: Response,

@@ -16,6 +16,8 @@ use std::sync::Arc;
 const ERRORS_FILE: &str = "errors.txt";
 /// The file that names the unreadable files whose secrets may therefore remain in the logs.
 pub const UNKNOWN_SECRETS_FILE: &str = "unknown-secrets.txt";
+/// The file that says why events of the period are missing.
+pub const MISSING_EVENTS_FILE: &str = "missing-events.txt";
 
 /// The contents of files, by name.
 type Files = BTreeMap<String, Vec<u8>>;

@@ -28,7 +28,7 @@ async fn renew(pcsd: &Pcsd, pair: &Value) {
     until(async || count() > before).await;
 }
 
-async fn state(from: &Pcsd, token: &str, node: &str) -> Value {
+pub async fn state(from: &Pcsd, token: &str, node: &str) -> Value {
     let command = json!({
         "command_name": "rhapsody.pcsd.status",
         "params": {"nodes": [node]},

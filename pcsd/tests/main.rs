@@ -1,6 +1,7 @@
 //! The crate's integration tests as one program, so that they are linked once and run in parallel.
 
 mod access;
+mod age;
 mod certificates;
 mod common;
 mod config;

@@ -3,7 +3,6 @@
 //! It is a file of its own, because the journal exists only on the embedded engine and only while the cluster runs.
 //! pcsd and root's low-level tools append to it. Its lines are events, which [`merge`] puts among those of the journal.
 
-use crate::files::{modified, tail};
 use rhapsody_api::core::{ConfigVersion, Event, EventData, FenceAction, Request};
 use rhapsody_host::Paths;
 use rustix::fs::{FlockOperation, flock};
@@ -17,7 +16,7 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-/// At this size the file is rotated. It is less than [`tail`] reads.
+/// At this size the file is rotated.
 const BYTES_MAX: u64 = 3 << 20;
 /// The core may stamp its event about a command this much outside the command's own times.
 const SLACK_MS: u64 = 1000;
@@ -177,18 +176,14 @@ fn rotate(paths: &Paths, log: Log, file: &File) {
 }
 
 /// The last version of each record that began in `period`, the oldest first.
-fn read(paths: &Paths, period: &RangeInclusive<u64>) -> Vec<Event> {
+fn read(paths: &Paths, period: &RangeInclusive<u64>, gaps: &mut Vec<String>) -> Vec<Event> {
     let mut by_id = HashMap::new();
-    let files_of = |log: Log| (0..=log.rotated_files()).rev().map(move |age| log.path(paths, age));
-    let files = files_of(Log::Commands).chain(files_of(Log::Refusals));
     let mut count = 0_usize;
-    for file in files.filter(|file| modified(file).is_some_and(|modified| modified >= *period.start())) {
-        let bytes = tail(&file).unwrap_or_default();
-        let events = bytes.split(|byte| *byte == b'\n').filter_map(|line| serde_json::from_slice(line).ok());
-        for event in events.filter(|event: &Event| period.contains(&(event.wall_ms / 1000))) {
+    for log in [Log::Commands, Log::Refusals] {
+        gaps.extend(crate::journal::visit(&log.path(paths, 0), period, &mut |event| {
             count += 1;
             by_id.insert(event.fields["id"].to_string(), (count, event));
-        }
+        }));
     }
     let mut records: Vec<(usize, Event)> = by_id.into_values().collect();
     records.sort_by_key(|(position, record)| (record.wall_ms, *position));
@@ -197,8 +192,19 @@ fn read(paths: &Paths, period: &RangeInclusive<u64>) -> Vec<Event> {
 
 /// Adds the records of `period` (in seconds since 1970) to the events of the journal. A record replaces the journal's
 /// events about the same command, which say less. It takes the highest of their numbers, after which a reader resumes.
-pub fn merge(paths: &Paths, period: &RangeInclusive<u64>, mut journal: Vec<Event>) -> Vec<Event> {
-    let mut records = read(paths, period);
+pub fn merge(paths: &Paths, period: &RangeInclusive<u64>, journal: Vec<Event>) -> Vec<Event> {
+    merge_noting_gaps(paths, period, journal, &mut Vec::new())
+}
+
+/// Like [`merge`], and adds the reasons why records may be missing to `gaps`.
+#[doc(hidden)]
+pub fn merge_noting_gaps(
+    paths: &Paths,
+    period: &RangeInclusive<u64>,
+    mut journal: Vec<Event>,
+    gaps: &mut Vec<String>,
+) -> Vec<Event> {
+    let mut records = read(paths, period, gaps);
     let command_key = |fields: &Value| format!("{} {}", fields["user"], fields["command"]);
     let mut by_key: HashMap<String, Vec<usize>> = HashMap::new();
     for (index, Event { fields, .. }) in records.iter().enumerate() {

@@ -15,6 +15,8 @@ mod embedded;
 mod error;
 mod fence_history;
 pub mod files;
+#[doc(hidden)]
+pub mod journal;
 pub mod link_addresses;
 pub mod migration;
 pub mod node_state;
@@ -183,4 +185,10 @@ pub trait Storage {
     fn log_directories(&self) -> Vec<PathBuf>;
     /// The logged events of a period (in seconds since 1970) that `filter` accepts, oldest first.
     fn journal(&self, period: &RangeInclusive<u64>, filter: &dyn Fn(&Event) -> bool) -> Vec<Event>;
+    /// Passes each logged event of a period to `visit`, oldest first. Returns the reasons why some may be missing.
+    #[doc(hidden)]
+    fn visit_journal(&self, period: &RangeInclusive<u64>, visit: &mut dyn FnMut(Event)) -> Vec<String> {
+        self.journal(period, &|_| true).into_iter().for_each(visit);
+        Vec::new()
+    }
 }

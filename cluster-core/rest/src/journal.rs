@@ -79,6 +79,45 @@ pub struct OfNode {
     pub events: Vec<Event>,
 }
 
+/// The number of a node's newest events that a log has, so that frequent requests cannot fill the memory.
+#[doc(hidden)]
+pub const EVENTS_MAX: usize = 5000;
+
+/// Like [`Log`], but also asks for some of the events that are older than the newest [`EVENTS_MAX`].
+#[doc(hidden)]
+#[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Search {
+    pub from: u64,
+    pub to: u64,
+    pub all: bool,
+    /// The resources or nodes whose older events are wanted. An empty list stands for all failovers.
+    pub about: Option<Vec<String>>,
+}
+
+impl Search {
+    pub fn new(log: &Log, about: Option<Vec<String>>) -> Search {
+        Search { from: log.from, to: log.to, all: log.all, about }
+    }
+}
+
+/// One node's answer to a [`Search`].
+#[doc(hidden)]
+#[derive(Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct Found {
+    pub events: Vec<Event>,
+    /// The reasons why events are missing.
+    pub gaps: Vec<String>,
+}
+
+impl Found {
+    pub fn new(events: Vec<Event>, gaps: Vec<String>) -> Found {
+        Found { events, gaps }
+    }
+}
+
 /// The scheduler inputs that one node has stored: for each file name, the time when it was written, in milliseconds
 /// since 1970.
 pub type Kept = IndexMap<String, u64>;

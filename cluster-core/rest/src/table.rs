@@ -344,6 +344,11 @@ commands! {
 
     // The journal and the stored transitions.
     LOG "rhapsody.log" Read: journal::Log => Vec<journal::OfNode> { effect: Read };
+    #[doc(hidden)]
+    LOG_SEARCH "rhapsody.log_search" Read: journal::Search => Vec<journal::OfNode> { effect: Read, internal };
+    #[doc(hidden)]
+    LOG_SEARCH_PART "rhapsody.log_search_part" Read:
+        journal::Search => journal::Found { effect: Read, nested, internal };
     LOG_PART "rhapsody.log_part" Read: journal::Period => Vec<Event> { effect: Read, nested, internal };
     TRANSITIONS "rhapsody.transitions" Read: Nothing => IndexMap<String, journal::Kept> { effect: Read };
     TRANSITIONS_PART "rhapsody.transitions_part" Read: Nothing => journal::Kept { effect: Read, internal };

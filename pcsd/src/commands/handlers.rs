@@ -315,6 +315,8 @@ handlers! {
     UNIT_STAYS_UP_PART => units::stay_up::watch_locally;
 
     LOG => log::show;
+    LOG_SEARCH => log::search;
+    LOG_SEARCH_PART => log::search_locally;
     LOG_PART => log::local_events;
     TRANSITIONS => transitions::list;
     TRANSITIONS_PART => transitions::local_inputs;

@@ -29,6 +29,10 @@ pub async fn run(ctx: &Ctx, params: ReportOf) -> Done<String> {
         let message = messages::report_may_contain_secrets(report::UNKNOWN_SECRETS_FILE);
         ctx.report(Report::warning(message).on_node(node.clone()));
     }
+    for (node, _) in by_node.iter().filter(|(_, files)| files.contains_key(report::MISSING_EVENTS_FILE)) {
+        let message = messages::log_incomplete(&format!("see {} in the report", report::MISSING_EVENTS_FILE));
+        ctx.report(Report::warning(message).on_node(node.clone()));
+    }
     let bytes = pack(&directory, &by_node).map_err(|error| ctx.stop(messages::report_failed(error)))?;
     Ok(BASE64_STANDARD.encode(bytes))
 }

@@ -1,10 +1,9 @@
 //! The files of a report that depend on its period: logs, and the scheduler's inputs.
 
-use super::{Files, without_secrets};
-use rhapsody_api::core::Event;
+use super::{Files, MISSING_EVENTS_FILE, without_secrets};
 use rhapsody_engine::files::{modified, names_in, tail};
 use rhapsody_host::files::FILE_BYTES_MAX;
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 use std::io::{Read, Write};
 use std::ops::RangeInclusive;
 use std::path::Path;
@@ -15,39 +14,56 @@ pub type Period = RangeInclusive<u64>;
 /// The most scheduler inputs in a report. The newest of the period are taken.
 const INPUTS_MAX: usize = 200;
 
+/// The most of the journal in a report, so that a node's files fit into one response.
+const JOURNAL_BYTES_MAX: usize = 16 << 20;
+const JOURNAL: &str = "journal.jsonl";
+
 /// Collects the journal's events in the period, and the end of each other log that was written since the period began.
 pub fn logs(directory: &Path, period: &Period) -> Files {
     let mut files = Files::new();
     for name in names_in(directory) {
         let path = directory.join(&name);
-        if modified(&path).is_none_or(|modified| modified < *period.start()) {
+        if name.starts_with(JOURNAL) || modified(&path).is_none_or(|modified| modified < *period.start()) {
             continue;
         }
-        let Ok(bytes) = tail(&path) else { continue };
-        // A rotated journal has a suffix.
-        let bytes = if name.starts_with("journal.jsonl") { events(&bytes, period) } else { bytes };
+        let Ok(mut bytes) = tail(&path) else { continue };
+        // The file may have grown a little since.
+        let left_out = path.metadata().map_or(0, |file| file.len().saturating_sub(bytes.len() as u64));
+        if left_out > 0 && bytes.len() >= 1 << 20 {
+            bytes.splice(..0, format!("[the first {left_out} bytes are left out]\n").into_bytes());
+        }
         files.insert(name, bytes);
+    }
+    let journal = directory.join(JOURNAL);
+    let (lines, gaps) = events(&journal, period, JOURNAL_BYTES_MAX);
+    if !lines.is_empty() || modified(&journal).is_some_and(|modified| modified >= *period.start()) {
+        files.insert(JOURNAL.to_owned(), lines);
+    }
+    if !gaps.is_empty() {
+        files.insert(MISSING_EVENTS_FILE.to_owned(), (gaps.join("\n") + "\n").into_bytes());
     }
     files
 }
 
-/// Selects the lines of a journal that are events of the period, and masks the values of secret attributes in them.
-fn events(journal: &[u8], period: &Period) -> Vec<u8> {
-    let mut selected = Vec::new();
-    for line in journal.split_inclusive(|byte| *byte == b'\n') {
-        let Ok(mut event) = serde_json::from_slice::<Event>(line) else { continue };
-        if !period.contains(&(event.wall_ms / 1000)) {
-            continue;
+/// Returns the newest lines of the period, with the values of secret attributes masked, and why others are missing.
+fn events(journal: &Path, period: &Period, bytes_max: usize) -> (Vec<u8>, Vec<String>) {
+    let (mut lines, mut bytes, mut cut_ms) = (VecDeque::new(), 0, None);
+    let mut gaps = rhapsody_engine::journal::visit(journal, period, &mut |mut event| {
+        crate::event_filter::mask_attribute(&mut event);
+        let line = serde_json::to_string(&event).unwrap_or_default() + "\n";
+        bytes += line.len();
+        lines.push_back((event.wall_ms, line));
+        while bytes > bytes_max
+            && let Some((wall_ms, line)) = lines.pop_front()
+        {
+            (bytes, cut_ms) = (bytes - line.len(), Some(wall_ms));
         }
-        let is_masked = crate::event_filter::mask_attribute(&mut event);
-        if !is_masked {
-            selected.extend_from_slice(line);
-        } else if let Ok(masked) = serde_json::to_vec(&event) {
-            selected.extend(masked);
-            selected.push(b'\n');
-        }
-    }
-    selected
+    });
+    gaps.extend(cut_ms.map(|ms| {
+        let time = rhapsody_cib::time::format_utc((ms / 1000) as i64);
+        format!("there are too many events, so those until {time} are left out")
+    }));
+    (lines.into_iter().map(|(_, line)| line).collect::<String>().into_bytes(), gaps)
 }
 
 /// Collects the scheduler's inputs in the period, and adds the secrets that it hides in them to `known_secrets`. An
@@ -86,10 +102,17 @@ mod tests {
     #[test]
     fn only_whole_events_of_the_period_are_collected() {
         let line = |second: u64| {
-            format!("{{\"number\":1,\"wall_ms\":{second}000,\"mono_ms\":0,\"code\":\"dc\",\"text\":\"t\"}}\n")
+            format!(
+                "{{\"number\":1,\"wall_ms\":{second}000,\"mono_ms\":0,\"code\":\"dc\",\"text\":\"t\",\"fields\":{{}}}}\n"
+            )
         };
         let journal = [line(10), line(20), "half a li\n".to_owned(), line(30)].concat();
-        assert_eq!(events(journal.as_bytes(), &(15..=25)), line(20).as_bytes());
+        let temp = tempfile::tempdir().unwrap();
+        let path = temp.path().join(JOURNAL);
+        std::fs::write(&path, journal).unwrap();
+        assert_eq!(events(&path, &(15..=25), 100), (line(20).into_bytes(), Vec::new()));
+        let (newest, gaps) = events(&path, &(0..=30), 100);
+        assert!(newest == line(30).as_bytes() && gaps[0].contains("00:00:20"), "{gaps:?}");
     }
 
     #[test]

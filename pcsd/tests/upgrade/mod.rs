@@ -38,7 +38,7 @@ fn read_json(path: PathBuf) -> Value {
 }
 
 /// Makes all tokens years old.
-fn age_tokens(path: PathBuf) {
+pub fn age_tokens(path: PathBuf) {
     use sha2::Digest;
     let mut file = read_json(path.clone());
     for token in file["tokens"].as_array_mut().unwrap() {

@@ -23,6 +23,11 @@ impl Filter {
         Filter { node: options.value("--node").map(str::to_owned), resources }
     }
 
+    /// The names of which an accepted event has one; `None` if all events are accepted.
+    pub fn names(&self) -> Option<Vec<String>> {
+        self.resources.clone().or_else(|| Some(vec![self.node.clone()?]))
+    }
+
     pub fn accepts(&self, entry: &Entry<'_>) -> bool {
         let matches_resource = self
             .resources

@@ -16,7 +16,7 @@ use rhapsody_api::core::EventData;
 use rhapsody_client::ClientError;
 use rhapsody_engine::session::Session;
 use rhapsody_rest as rest;
-use rhapsody_rest::journal::{Log, OfNode};
+use rhapsody_rest::journal::{Log, OfNode, Search};
 use rhapsody_story::Story;
 use serde::Serialize;
 use std::collections::BTreeMap;
@@ -67,7 +67,7 @@ fn run(context: &mut Context, words: &[String]) -> Done {
     let filter = Filter::from_options(&context.options);
     let format = if context.format(&["text", "json"])? == "json" { Format::Json } else { Format::Text };
     let request = request_from_options(&context.options)?;
-    let journals = context.run(rest::LOG, &request)?;
+    let journals = read(context, &request, filter.names())?;
     let (mut entries, formatter) = merge::merge(&journals);
     entries.retain(|entry| filter.accepts(entry));
     if format == Format::Text && !context.options.has("--full") {
@@ -80,6 +80,20 @@ fn run(context: &mut Context, words: &[String]) -> Done {
         return follow(context, journals.first(), formatter, &filter, format);
     }
     Ok(())
+}
+
+/// Reads the newest events, and the older ones that [`Search::about`] selects.
+pub fn read(
+    context: &mut Context,
+    request: &Log,
+    about: Option<Vec<String>>,
+) -> Result<Vec<OfNode>, Failure> {
+    let response = context.run_raw(rest::LOG, request)?;
+    // A pcsd of 0.4.0 has neither this warning nor the search.
+    if about.is_some() && response.reports.iter().any(|report| report.message.code == "LOG_INCOMPLETE") {
+        return context.run(rest::LOG_SEARCH, &Search::new(request, about));
+    }
+    context.decode_response(rest::LOG, response)
 }
 
 /// Selects the nodes and the period, which by default is the last day.
@@ -130,8 +144,11 @@ fn follow(
 ) -> Done {
     context.flush()?;
     let node = journal.map_or("", |journal| journal.node.as_str());
-    let last_number =
-        journal.and_then(|journal| journal.events.iter().map(|event| event.number).max()).unwrap_or(0);
+    // The numbers begin again if the core starts after logrotate has taken all its files away.
+    let is_start = |event: &rhapsody_api::core::Event| matches!(event.data(), EventData::Started { .. });
+    let shown = journal.map_or(&[][..], |journal| &journal.events);
+    let since_start = &shown[shown.iter().rposition(is_start).unwrap_or(0)..];
+    let last_number = since_start.iter().map(|event| event.number).max().unwrap_or(0);
     let mut events =
         Session::connect("rhapsody log").and_then(|core| core.events(last_number)).map_err(cannot_follow)?;
     loop {

@@ -5,7 +5,7 @@ use crate::commands::no_arguments;
 use crate::context::Context;
 use rhapsody_api::core::{Event, EventData, Topic};
 use rhapsody_rest as rest;
-use rhapsody_rest::journal::Period;
+use rhapsody_rest::journal::{EVENTS_MAX, Log, Period};
 use rhapsody_story::failover::{Failover, FailoverCause, Tracker};
 use serde::Serialize;
 use serde_json::Value;
@@ -33,7 +33,12 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
     let format = context.format(&["text", "json"])?;
     // Read the journal on disk, because a failover may be examined hours later.
-    let events = context.run(rest::LOG_PART, &Period { from: 0, to: u64::MAX })?;
+    let mut events = context.run(rest::LOG_PART, &Period { from: 0, to: u64::MAX })?;
+    if events.len() >= EVENTS_MAX && last_failover(&events).is_none() {
+        let request = Log { from: 0, to: rhapsody_host::unix_seconds(), all: false };
+        let journals = crate::commands::log::read(context, &request, Some(Vec::new()))?;
+        events = journals.into_iter().flat_map(|journal| journal.events).collect();
+    }
     let last = last_failover(&events);
     if format == "json" {
         let steps = last.map(|(_, events)| timeline(events)).unwrap_or_default();

@@ -58,6 +58,11 @@ pub fn report_may_contain_secrets(file: &str) -> Message {
     Message::new(code::REPORT_MAY_CONTAIN_SECRETS, text)
 }
 
+#[doc(hidden)]
+pub fn log_incomplete(reason: &str) -> Message {
+    Message::new(code::LOG_INCOMPLETE, format!("events are missing: {reason}")).with("reason", reason)
+}
+
 pub fn report_failed(reason: impl Display) -> Message {
     reason_only(code::REPORT_FAILED, reason)
 }

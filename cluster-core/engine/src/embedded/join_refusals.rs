@@ -1,11 +1,13 @@
 //! Reports why this node could not join the cluster. A node without a view has no shared status that could carry the
 //! reason, so the reason is read from the journal.
 
-use super::{Embedded, storage};
+use super::Embedded;
 use crate::Engine;
+use crate::journal;
 use rhapsody_api::core::{Event, EventData};
 use rhapsody_status::Warning;
 use std::collections::BTreeSet;
+use std::path::Path;
 
 /// The view number that the core reports until it has joined or formed a membership.
 const NO_VIEW: u64 = 0;
@@ -15,13 +17,30 @@ pub async fn warnings(engine: &Embedded) -> Vec<Warning> {
     if !engine.members().await.is_ok_and(|members| members.view == NO_VIEW) {
         return Vec::new();
     }
-    let directory = engine.paths.log();
-    let is_relevant = |event: &Event| {
-        is_refusal(event)
-            || matches!(event.data(), EventData::Started { .. } | EventData::ViewInstalled { .. })
-    };
-    let read = move || storage::read_journal(&directory, &(0..=u64::MAX), is_relevant);
+    let log = engine.paths.journal();
+    let read = move || latest_events(&log);
     current_refusals(tokio::task::spawn_blocking(read).await.unwrap_or_default())
+}
+
+/// The starts, views and refusals of the newest files, as far back as the last start or view.
+fn latest_events(log: &Path) -> Vec<Event> {
+    let mut events = Vec::new();
+    for file in journal::files(log).iter().rev() {
+        let later = std::mem::take(&mut events);
+        // The status is of use without these warnings, and the log reports an unreadable file.
+        let _ = journal::visit_file(file, &(0..=u64::MAX), &mut |event| {
+            if is_refusal(&event)
+                || matches!(event.data(), EventData::Started { .. } | EventData::ViewInstalled { .. })
+            {
+                events.push(event);
+            }
+        });
+        events.extend(later);
+        if !events.iter().all(is_refusal) {
+            break;
+        }
+    }
+    events
 }
 
 fn is_refusal(event: &Event) -> bool {

@@ -4,14 +4,61 @@
 
 use super::events::{self, OCF_ERR_GENERIC, OCF_NOT_RUNNING, OCF_RUNNING_PROMOTED, OCF_SUCCESS};
 use super::log_line::{Line, capture};
-use crate::node_state;
+use crate::{files, journal, node_state};
 use rhapsody_api::core::{Event, EventData};
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
+use std::path::Path;
 
 // Texts by which lines of pacemaker-based are recognised.
 const DIFF_BEGINS: &str = "\tinfo: Diff: --- ";
 const CIB_REQUEST_ENDS: &str = ": Completed cib_";
 const CIB_REQUEST_SUCCEEDED: &str = "(rc=0,";
+
+/// Pacemaker's rule for logrotate keeps 99 files of up to 100 MB, which would take minutes to read.
+const FILES_MAX: usize = 4;
+/// A file is converted in pieces of about this size.
+const PIECE_BYTES: usize = 1 << 20;
+
+/// Like [`journal::visit`], for Pacemaker's log.
+pub fn visit(log: &Path, period: &RangeInclusive<u64>, visit: &mut dyn FnMut(Event)) -> Vec<String> {
+    let mut paths = journal::files(log);
+    paths.retain(|path| journal::is_written_since(path, *period.start()));
+    if let Some(last) =
+        paths.iter().position(|path| files::modified(path).is_some_and(|at| at > *period.end()))
+    {
+        paths.truncate((last + 1).max(FILES_MAX));
+    }
+    let (skipped, paths) = paths.split_at(paths.len().saturating_sub(FILES_MAX));
+    let mut gaps =
+        Vec::from_iter(skipped.last().map(|path| {
+            format!("{} and older files were not read; ask for a shorter period", path.display())
+        }));
+    let mut reader = Reader::default();
+    for path in paths {
+        let written_s = files::modified(path).unwrap_or_default() as i64;
+        let mut convert = |piece: String| {
+            let second = |line| Some(Line::parse(line)?.wall_ms(written_s)? / 1000);
+            let latest = piece.lines().find_map(second).max(piece.lines().rev().find_map(second));
+            if latest.is_none_or(|latest| latest >= *period.start()) {
+                let events = reader.read(&piece, written_s).into_iter();
+                events.filter(|event| period.contains(&(event.wall_ms / 1000))).for_each(&mut *visit);
+            }
+        };
+        let mut piece = String::new();
+        let read = journal::for_each_line(path, |line| {
+            let line = String::from_utf8_lossy(line);
+            // A diff and its result belong into one piece.
+            if piece.len() >= 4 * PIECE_BYTES || (piece.len() >= PIECE_BYTES && line.contains(DIFF_BEGINS)) {
+                convert(std::mem::take(&mut piece));
+            }
+            piece.push_str(&line);
+        });
+        convert(piece);
+        gaps.extend(read.err());
+    }
+    gaps
+}
 
 /// Converts log files into events. Its state carries over from one file to the next, so they must be read in order.
 #[derive(Default)]

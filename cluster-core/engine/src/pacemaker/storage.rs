@@ -1,7 +1,7 @@
 //! Implements [`Storage`] for Pacemaker: its CIB files, scheduler inputs and logs.
 
 use super::{Pacemaker, import, log};
-use crate::files::{modified, names_in, remove_tree, tail};
+use crate::files::{modified, names_in, remove_tree};
 use crate::{Checkpoint, Storage};
 use anyhow::Context;
 use rhapsody_api::core::Event;
@@ -88,18 +88,13 @@ impl Storage for Pacemaker {
     }
 
     fn journal(&self, period: &RangeInclusive<u64>, filter: &dyn Fn(&Event) -> bool) -> Vec<Event> {
-        let current = log_file(&self.paths);
-        let rotated = format!("{current}.1");
-        let mut reader = log::Reader::default();
         let mut events = Vec::new();
-        for path in [self.paths.at(&rotated), self.paths.at(&current)] {
-            if let Some(written) = modified(&path).filter(|written| written >= period.start()) {
-                let bytes = tail(&path).unwrap_or_default();
-                events.extend(reader.read(&String::from_utf8_lossy(&bytes), written as i64));
-            }
-        }
-        events.retain(|event| period.contains(&(event.wall_ms / 1000)) && filter(event));
+        self.visit_journal(period, &mut |event| events.extend(filter(&event).then_some(event)));
         events
+    }
+
+    fn visit_journal(&self, period: &RangeInclusive<u64>, visit: &mut dyn FnMut(Event)) -> Vec<String> {
+        log::visit(&self.paths.at(&log_file(&self.paths)), period, visit)
     }
 }
 

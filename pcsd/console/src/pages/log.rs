@@ -6,7 +6,7 @@ use crate::widgets::{self, base_id, count, filter, time};
 use crate::{Context, Error};
 use maud::{Markup, html};
 use rhapsody_api::core::{Event, EventData, Topic};
-use rhapsody_rest::journal::Log;
+use rhapsody_rest::journal::{EVENTS_MAX, Log};
 use rhapsody_story::{Line, Priority, Story};
 use std::cmp::Reverse;
 
@@ -82,23 +82,24 @@ impl Scope {
     const LAST_DAY: Scope = Scope { days: 1, all_nodes: false };
 }
 
-/// Reads the entries of the journals, newest first.
-fn read(context: &Context, Scope { days, all_nodes }: Scope) -> Result<Vec<Entry>, Error> {
+/// Reads the entries of the journals, newest first. Also returns whether older events of the period are left out.
+fn read(context: &Context, Scope { days, all_nodes }: Scope) -> Result<(Vec<Entry>, bool), Error> {
     let request = Log {
         from: context.now.saturating_sub(days as u64 * SECONDS_PER_DAY),
         // Includes the events of the current second.
         to: context.now + 1,
         all: all_nodes,
     };
-    let mut entries = Vec::new();
+    let (mut entries, mut is_cut) = (Vec::new(), false);
     for journal in context.query(rhapsody_rest::LOG, &request)? {
+        is_cut |= journal.events.len() >= EVENTS_MAX;
         let mut formatter = Story::default();
         entries.extend(journal.events.iter().filter_map(|event| Entry::new(event, &mut formatter)));
     }
     // The sort is stable, so this puts the later of two entries with the same time first.
     entries.reverse();
     entries.sort_by_key(|entry| Reverse(entry.time_ms));
-    Ok(entries)
+    Ok((entries, is_cut))
 }
 
 pub fn page(context: &Context) -> Result<Page, Error> {
@@ -121,7 +122,7 @@ fn filtered_page(
     scope: Scope,
     is_listed: fn(&Entry) -> bool,
 ) -> Result<Page, Error> {
-    let mut entries = read(context, scope)?;
+    let (mut entries, is_cut) = read(context, scope)?;
     entries.retain(is_listed);
     // With Pacemaker, every node records a change.
     entries.dedup_by(|entry, previous| entry.duplicates(previous));
@@ -131,6 +132,9 @@ fn filtered_page(
                 p.muted {
                     "From " @if scope.all_nodes { "all nodes that answer" } @else { (context.node) }
                     ", going back up to " (count(scope.days, "day")) "."
+                    @if is_cut {
+                        " Only the newest " (EVENTS_MAX) " events were read; " code { "rhapsody log" } " finds older ones."
+                    }
                     @if entries.len() > ENTRIES_MAX {
                         " These are the newest " (ENTRIES_MAX) " of " (entries.len()) " entries."
                     }
@@ -151,7 +155,7 @@ pub fn recent(context: &Context, resource: Option<&str>) -> Markup {
     });
     let scope = if ids.is_some() { Scope { days: HISTORY_DAYS, all_nodes: false } } else { Scope::LAST_DAY };
     match read(context, scope) {
-        Ok(mut entries) => {
+        Ok((mut entries, _)) => {
             entries.retain(|entry| !entry.is_progress && ids.as_ref().is_none_or(|ids| entry.is_about(ids)));
             render_entries(&entries, RECENT_ENTRIES)
         }

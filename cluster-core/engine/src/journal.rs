@@ -1,0 +1,179 @@
+//! Reads a log with its rotated files, whether we or logrotate have rotated them.
+//!
+//! Files that were last written before the period are skipped. In the others, only the time of each line is looked at
+//! before it is parsed. A binary search would miss events after the clock was set back.
+
+use crate::files::{modified, names_in};
+use rhapsody_api::core::Event;
+use std::cmp::Reverse;
+use std::fs::File;
+use std::io::{self, BufRead, BufReader, Read};
+use std::ops::RangeInclusive;
+use std::path::{Path, PathBuf};
+
+/// A longer line is read in pieces, of which none is an event.
+const LINE_BYTES_MAX: u64 = 4 << 20;
+/// The time of an event is within this many bytes of the start of its line.
+const HEAD_BYTES: usize = 80;
+
+/// Passes the events of `period` (in seconds since 1970) to `visit`, in the order in which they were written. Returns the
+/// reasons why some may be missing.
+pub fn visit(log: &Path, period: &RangeInclusive<u64>, visit: &mut dyn FnMut(Event)) -> Vec<String> {
+    let files = files(log);
+    let first = files.first().and_then(|oldest| serde_json::from_slice::<Event>(&first_line(oldest)?).ok());
+    let lost_until = first.filter(|event| event.number > 1).map(|event| event.wall_ms / 1000);
+    let mut gaps = Vec::from_iter(lost_until.filter(|second| second > period.start()).map(|second| {
+        format!("the journal goes back only to {}", rhapsody_cib::time::format_utc(second as i64))
+    }));
+    for path in files.iter().filter(|path| is_written_since(path, *period.start())) {
+        gaps.extend(visit_file(path, period, visit).err());
+    }
+    gaps
+}
+
+pub(crate) fn is_written_since(path: &Path, second: u64) -> bool {
+    modified(path).is_none_or(|written| written >= second)
+}
+
+/// Like [`visit`], for one file. It skips lines that are not events, such as one that a crash has cut.
+pub(crate) fn visit_file(
+    path: &Path,
+    period: &RangeInclusive<u64>,
+    visit: &mut dyn FnMut(Event),
+) -> Result<(), String> {
+    for_each_line(path, |line| {
+        if wall_ms_of(line).is_none_or(|ms| period.contains(&(ms / 1000)))
+            && let Ok(event) = serde_json::from_slice::<Event>(line)
+            && period.contains(&(event.wall_ms / 1000))
+        {
+            visit(event);
+        }
+    })
+}
+
+/// The time of a line that has its fields in our order.
+fn wall_ms_of(line: &[u8]) -> Option<u64> {
+    let second_field = line[..line.len().min(HEAD_BYTES)].split(|byte| *byte == b',').nth(1)?;
+    str::from_utf8(second_field.strip_prefix(b"\"wall_ms\":")?).ok()?.parse().ok()
+}
+
+/// Passes each line to `visit`, with its terminator.
+pub(crate) fn for_each_line(path: &Path, mut visit: impl FnMut(&[u8])) -> Result<(), String> {
+    let mut read = || {
+        let (mut reader, mut line) = (open(path)?, Vec::new());
+        while reader.by_ref().take(LINE_BYTES_MAX).read_until(b'\n', &mut line)? > 0 {
+            visit(line.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&line));
+            line.clear();
+        }
+        Ok(())
+    };
+    read().map_err(|error: io::Error| format!("{} cannot be read: {error}", path.display()))
+}
+
+fn open(path: &Path) -> io::Result<BufReader<Box<dyn Read>>> {
+    let file = File::open(path)?;
+    let reader: Box<dyn Read> = match path.extension().and_then(|extension| extension.to_str()) {
+        Some("gz") => Box::new(flate2::read::MultiGzDecoder::new(file)),
+        Some("bz2") => Box::new(bzip2::read::MultiBzDecoder::new(file)),
+        Some("xz" | "zst" | "lz4" | "lzo" | "lzma" | "zip" | "Z") => {
+            return Err(io::Error::other("decompress it first"));
+        }
+        _ => Box::new(file),
+    };
+    Ok(BufReader::with_capacity(64 << 10, reader))
+}
+
+fn first_line(path: &Path) -> Option<Vec<u8>> {
+    let mut line = Vec::new();
+    open(path).ok()?.take(LINE_BYTES_MAX).read_until(b'\n', &mut line).ok()?;
+    Some(line)
+}
+
+/// The log and its rotated files, such as `NAME.2.gz` or `NAME-20300131`, oldest first.
+pub(crate) fn files(log: &Path) -> Vec<PathBuf> {
+    let (Some(directory), Some(base)) = (log.parent(), log.file_name().and_then(|name| name.to_str())) else {
+        return Vec::new();
+    };
+    let mut names = names_in(directory);
+    names.retain(|name| name.starts_with(base) && name != base && directory.join(name).is_file());
+    let rotations = |name: &str| name[base.len()..].strip_prefix('.')?.split('.').next()?.parse::<u16>().ok();
+    names.sort_by_cached_key(|name| (Reverse(rotations(name)), name.clone()));
+    // Numbers and dates have no common order.
+    if names.iter().any(|name| rotations(name).is_none()) {
+        names
+            .sort_by_cached_key(|name| directory.join(name).metadata().and_then(|file| file.modified()).ok());
+    }
+    let current = log.try_exists().unwrap_or(true).then(|| log.to_owned());
+    let mut files: Vec<PathBuf> =
+        names.iter().map(|name| directory.join(name)).chain(current).rev().collect();
+    // With logrotate's `copy`, a file is the beginning of the next one. Its first line has a time, unlike a heading.
+    files.dedup_by(|older, newer| {
+        first_line(older).is_some_and(|line| wall_ms_of(&line).is_some() && first_line(newer) == Some(line))
+    });
+    files.reverse();
+    files
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::io::Write;
+
+    fn line(number: u64, second: u64) -> String {
+        format!(r#"{{"number":{number},"wall_ms":{},"mono_ms":0,"code":"dc","text":"t"}}"#, second * 1000)
+            + "\n"
+    }
+
+    /// Writes files with these suffixes in this order, and returns the numbers of the period's events and the gaps.
+    fn read(files: &[(&str, String)], period: RangeInclusive<u64>) -> (Vec<u64>, Vec<String>) {
+        let temp = tempfile::tempdir().unwrap();
+        for (suffix, text) in files {
+            let mut file: Box<dyn Write> =
+                Box::new(File::create(temp.path().join(format!("log{suffix}"))).unwrap());
+            if suffix.ends_with(".gz") {
+                file = Box::new(flate2::write::GzEncoder::new(file, flate2::Compression::fast()));
+            }
+            file.write_all(text.as_bytes()).unwrap();
+        }
+        let mut numbers = Vec::new();
+        let gaps = visit(&temp.path().join("log"), &period, &mut |event| numbers.push(event.number));
+        (numbers, gaps)
+    }
+
+    #[test]
+    fn every_event_of_a_period_is_found_once_whatever_the_clock_and_the_rotation() {
+        for seed in 0..100 {
+            let mut rng = fastrand::Rng::with_seed(seed);
+            let suffixes = if rng.bool() { [".10.gz", ".2", ""] } else { ["-20300130.gz", "-20300131", ""] };
+            let (copies, period) = (rng.bool(), rng.u64(..50)..=rng.u64(50..100));
+            let (mut text, mut number, mut expected) = (String::new(), 0, Vec::new());
+            let files = suffixes.map(|suffix| {
+                for _ in 0..rng.usize(1..20) {
+                    number += 1;
+                    let second = rng.u64(..100);
+                    let whole = line(number, second);
+                    text += &format!("{whole}{}\n", &whole[..rng.usize(..whole.len() - 1)]);
+                    expected.extend(period.contains(&second).then_some(number));
+                }
+                (suffix, if copies { text.clone() } else { std::mem::take(&mut text) })
+            });
+            assert_eq!(read(&files, period), (expected, Vec::new()), "seed {seed}");
+        }
+    }
+
+    #[test]
+    fn the_start_of_a_long_file_is_read() {
+        assert_eq!(read(&[("", line(1, 5) + &line(2, 9).repeat(80_000))], 0..=5).0, [1]);
+    }
+
+    #[test]
+    fn deleted_and_unreadable_files_are_reported() {
+        let files = [(".2", line(7, 20)), (".1.xz", line(8, 21)), ("", line(9, 22))];
+        let (numbers, gaps) = read(&files, 0..=30);
+        assert!(
+            numbers == [7, 9] && gaps[0].contains("goes back only") && gaps[1].contains("log.1.xz"),
+            "{gaps:?}"
+        );
+        assert_eq!(read(&files, 20..=30).1, gaps[1..]);
+    }
+}
