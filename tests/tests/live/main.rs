@@ -1,6 +1,7 @@
 //! Tests of whole clusters of real processes on this machine. They are one program, because each test mostly waits for
 //! its cluster and two can then wait at the same time. Start reading at `three_nodes`.
 
+mod age;
 mod api;
 mod awaited;
 mod bad_input;
