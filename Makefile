@@ -165,8 +165,16 @@ twin: programs
 	@tests/setup/packages --only python3 iproute2 nftables util-linux e2fsprogs pacemaker pacemaker-cli-utils corosync corosync-qdevice corosync-qnetd sbd fence-agents $(if $(filter installed,$(FAMILY)),pcs systemd dbus)
 	@python3 -m tests.twin $(SEEDS) --programs $(BIN) $(FAMILY:%=--family %) $(LABS:%=--labs %)
 
+# With the programs of `make dist`, or those in PROGRAMS=DIR.
+.PHONY: endurance
+endurance:
+	@tests/setup/packages --only python3 iproute2 nftables util-linux procps systemd dbus curl resource-agents resource-agents-paf \
+	  postgresql-15 mariadb-server redis-server $(if $(filter pacemaker,$(ENGINE)),pacemaker corosync)
+	@programs=$(or $(PROGRAMS),$$(packaging/portable-build)) && python3 -m tests.twin.endurance --programs "$$programs" \
+	  $(SEED:%=--seed %) $(MINUTES:%=--minutes %) $(FIRST:%=--first %) $(ENGINE:%=--engine %) $(KEEP_GOING:%=--keep-going) $(if $(ONLY),--only $(ONLY))
+
 test-twin:
-	@if command -v python3 > /dev/null; then python3 -m unittest -q tests.twin.test_twin; \
+	@if command -v python3 > /dev/null; then python3 -m unittest -q tests.twin.test_twin tests.twin.endurance.test_endurance; \
 	  else echo "python3 is not installed" >> "$${RHAPSODY_SKIPPED:-/dev/stderr}"; fi
 
 recipes: programs
@@ -214,7 +222,7 @@ watchdog: programs
 
 .PHONY: recovery
 recovery: setup programs
-	RHAPSODY_REQUIRE_ALL=1 $(CARGO) test -q -p rhapsody-tests --test live -- --ignored service_events:: fence_test:: guards:: permits:: readiness:: secrets::
+	RHAPSODY_REQUIRE_ALL=1 $(CARGO) test -q -p rhapsody-tests --test live -- --ignored an_old_cluster service_events:: fence_test:: guards:: permits:: readiness:: secrets::
 
 .PHONY: damaged
 damaged: setup programs
