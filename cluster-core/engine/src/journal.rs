@@ -35,20 +35,26 @@ pub(crate) fn is_written_since(path: &Path, second: u64) -> bool {
     modified(path).is_none_or(|written| written >= second)
 }
 
-/// Like [`visit`], for one file. It skips lines that are not events, such as one that a crash has cut.
+/// Like [`visit`], for one file. It skips single lines that are not events, such as one that a crash has cut.
 pub(crate) fn visit_file(
     path: &Path,
     period: &RangeInclusive<u64>,
     visit: &mut dyn FnMut(Event),
 ) -> Result<(), String> {
+    let (mut intact, mut damaged) = (0_u64, 0_u64);
     for_each_line(path, |line| {
-        if wall_ms_of(line).is_none_or(|ms| period.contains(&(ms / 1000)))
-            && let Ok(event) = serde_json::from_slice::<Event>(line)
-            && period.contains(&(event.wall_ms / 1000))
-        {
-            visit(event);
+        if wall_ms_of(line).is_some_and(|ms| !period.contains(&(ms / 1000))) {
+            intact += 1;
+        } else if let Ok(event) = serde_json::from_slice::<Event>(line) {
+            intact += 1;
+            if period.contains(&(event.wall_ms / 1000)) {
+                visit(event);
+            }
+        } else if !line.trim_ascii().is_empty() {
+            damaged += 1;
         }
-    })
+    })?;
+    if damaged > intact { Err(format!("most lines of {} are not events", path.display())) } else { Ok(()) }
 }
 
 /// The time of a line that has its fields in our order.
@@ -175,5 +181,6 @@ mod tests {
             "{gaps:?}"
         );
         assert_eq!(read(&files, 20..=30).1, gaps[1..]);
+        assert!(read(&[("", "text\n".to_owned())], 0..=30).1[0].contains("not events"));
     }
 }

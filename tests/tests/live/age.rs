@@ -49,7 +49,10 @@ fn an_old_cluster_recovers_a_service_and_finds_its_oldest_event() {
     c.ok("n1", FILL_JOURNAL);
     c.authenticate();
     c.set_up("old", &["totem token=10000 --start --wait=60"]);
-    c.ok("n1", "rhapsody stonith create power fence_rhapsody_lab pcmk_host_list=n1,n2,n3 pcmk_reboot_action=off");
+    c.ok(
+        "n1",
+        "rhapsody stonith create power fence_rhapsody_lab pcmk_host_list=n1,n2,n3 pcmk_reboot_action=off",
+    );
     c.ok("n1", "rhapsody resource create app ocf:rhapsody:Dummy state=/run/app op monitor interval=1s");
     for (node, bits) in [("n1", 30), ("n2", 31), ("n3", 32)] {
         c.ok("n1", &format!("rhapsody resource move-with-constraint app {node} --wait=60"));
