@@ -103,7 +103,11 @@ class Audit:
 
     def agreement(self) -> list[str]:
         cluster, found = self.cluster, []
-        queries = {"CIB": "cibadmin -Q -o configuration", "corosync.conf": "cat /etc/corosync/corosync.conf", "key": KEY}
+        queries = {
+            "CIB": "cibadmin -Q -o configuration",
+            "corosync.conf": "cat /etc/corosync/corosync.conf",
+            "key": KEY,
+        }
         for name, query in queries.items():
             answers = {cluster.query(node, query) for node in NODES}
             if "" in answers or len({xml.canonicalize(text) if name == "CIB" else text for text in answers}) > 1:

@@ -38,7 +38,7 @@ class Play:
 
     def steps_and_repairs(self) -> None:
         kinds = self.round.kinds
-        self.cluster.is_disturbed = len(kinds) > 1 and not kinds <= HARMLESS
+        self.cluster.is_disturbed = len(kinds - HARMLESS) > 1
         with ThreadPoolExecutor() as pool:
             list(pool.map(self.step, self.round.steps, (0, self.round.delay_s)))
         try:

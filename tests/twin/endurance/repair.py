@@ -4,7 +4,7 @@ import re
 import time
 from contextlib import suppress
 
-from ...lab import sleep, wait_until
+from ...lab import sleep
 from ..installed.cluster import SHARED
 from . import recipes
 from .clients import ADDRESSES
@@ -122,7 +122,11 @@ def clean_up(cluster: EnduringCluster) -> None:
 def detached_replicas(cluster: EnduringCluster) -> list[tuple[str, str]]:
     """A second primary is among them, since it follows none."""
     pairs = [(name, node) for name, hosts in recipes.HOSTS.items() for node in hosts]
-    return [(name, node) for name, node in pairs if node not in cluster.holders(name) and not cluster.query(node, FOLLOWS[name])]
+    return [
+        (name, node)
+        for name, node in pairs
+        if node not in cluster.holders(name) and not cluster.query(node, FOLLOWS[name])
+    ]
 
 
 def unsettled(cluster: EnduringCluster) -> list[str]:
@@ -130,4 +134,6 @@ def unsettled(cluster: EnduringCluster) -> list[str]:
     problems = [f"{name} has no address" for name in ADDRESSES if not cluster.holders(name)]
     if "Online: [ n1 n2 n3 ]" not in status:
         problems.append("the cluster is not idle with all nodes online")
-    return problems + re.findall(r".*(?:is not finished|node return|rolling reboot|rehearsal|Failed Resource).*", status)
+    return problems + re.findall(
+        r".*(?:is not finished|node return|rolling reboot|rehearsal|Failed Resource).*", status
+    )

@@ -153,7 +153,9 @@ def api_changes(cluster: EnduringCluster, node: str, step: Step) -> None:
         attribute, value = f"changed-through-{name}", f"{step.argument}-{count}"
         body = shlex.quote(json.dumps({"meta": {attribute: value}}))
         cluster.changes.pop(attribute, None)
-        status = api(cluster, name, token, "resources/shop-unit", f"-X PATCH -H 'Idempotency-Key: {value}' --json {body}")
+        status = api(
+            cluster, name, token, "resources/shop-unit", f"-X PATCH -H 'Idempotency-Key: {value}' --json {body}"
+        )
         if status == "200":
             cluster.changes[attribute] = value
         else:
@@ -167,8 +169,8 @@ def log_rotation(cluster: EnduringCluster, node: str, step: Step) -> None:
     """As the rule for logrotate does that Debian's corosync leaves behind."""
     cluster.must(node, f"mv {LOGFILE} {LOGFILE}.1; corosync-cfgtool -L")
     cluster.must(node, f"rhapsody resource meta shop-unit rotated={step.argument}")
-    exists = (cluster.disk(node) / LOGFILE[1:]).exists
-    claim(wait_until(exists, 20) or cluster.is_disturbed, f"{LOGFILE} is not written again")
+    if not wait_until((cluster.disk(node) / LOGFILE[1:]).exists, 20):
+        raise Refused(f"{LOGFILE} is not written again")
 
 
 WORK: dict[str, Event] = {
