@@ -1,5 +1,4 @@
-//! Parses a loaded or edited text. It takes the statements that define something at the `configure` level, in each
-//! spelling that the level takes.
+//! Parses a loaded or edited text. It takes the statements that define something at the `configure` level.
 
 use super::change::add_monitor;
 use super::{LEVEL, define, xml};

@@ -88,7 +88,7 @@ pub fn parse_objects(text: &str) -> Result<Vec<Fragment>, String> {
         return Ok(doc.children(root).map(|set| Fragment { kind, doc: doc.extract(set) }).collect());
     }
     let kind = if tag == "meta_attributes" {
-        Kind::of_defaults(doc.attr(root, "id").unwrap_or_default())
+        Kind::of_defaults(&doc, root)
             .ok_or("put <meta_attributes> into <rsc_defaults> or <op_defaults>, to say which it is")?
     } else {
         Kind::all()

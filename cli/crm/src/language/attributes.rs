@@ -195,6 +195,9 @@ pub fn write(context: &RenderContext, list: Element, keyword: &str, line: &mut L
         line.word(format!("$id-ref={id}"));
         return;
     }
+    if let Some(id) = doc.attr(list, "id").filter(|id| context.is_referenced(id)) {
+        line.word(format!("$id={id}"));
+    }
     if let Some(text) = doc.attr(list, "score") {
         line.word(format!("{}:", short_score(text)));
     }
@@ -217,6 +220,9 @@ pub fn write_pair(context: &RenderContext, nvpair: Element, line: &mut Line) {
         return;
     }
     let name = name.unwrap_or_default();
+    // crmsh's `show` omits this id. The texts of `save` and `edit`, which mask nothing, need it.
+    let id = doc.attr(nvpair, "id").filter(|id| context.secrets.is_empty() && context.is_referenced(id));
+    let name = &id.map_or(name.to_owned(), |id| format!("${id}:{name}"));
     match doc.attr(nvpair, "value") {
         Some(text) if context.is_secret(name) => {
             line.shown_as(format!("{name}={}", value(OBSCURED)), format!("{name}={text}"))

@@ -27,7 +27,7 @@ pub use glob::matches_glob;
 pub use render::{Shown, show};
 pub use words::{Syntax, Words};
 
-use rhapsody_xml::Document;
+use rhapsody_xml::{Document, Element};
 use rustc_hash::FxHashSet;
 
 /// The element that refers to a member of a group, clone or bundle. crmsh's `xml` command uses the same one.
@@ -134,15 +134,23 @@ impl Kind {
         Kind::all().find(|kind| kind.tag() == tag && (kind.section() == section || *kind == Kind::Topology))
     }
 
-    /// Infers the section of a set of defaults from the usual ids, because crmsh shows such a set without its section.
-    pub fn of_defaults(id: &str) -> Option<Kind> {
-        let is_for_resources = id.contains("rsc_defaults") || id.contains("rsc-options");
-        let is_for_operations = id.contains("op_defaults") || id.contains("op-options");
-        match (is_for_resources, is_for_operations) {
+    /// Infers the section of a set of defaults from the usual ids, or else from the usual attributes, because crmsh shows
+    /// such a set without its section.
+    pub fn of_defaults(doc: &Document, set: Element) -> Option<Kind> {
+        let decide = |is_for_resources, is_for_operations| match (is_for_resources, is_for_operations) {
             (true, false) => Some(Kind::RscDefaults),
             (false, true) => Some(Kind::OpDefaults),
             _ => None,
-        }
+        };
+        let id = doc.attr(set, "id").unwrap_or_default();
+        let id_has = |parts: [&str; 2]| parts.iter().any(|part| id.contains(part));
+        let sets = |names: [&str; 3]| {
+            doc.children(set).filter_map(|pair| doc.attr(pair, "name")).any(|name| names.contains(&name))
+        };
+        decide(id_has(["rsc_defaults", "rsc-options"]), id_has(["op_defaults", "op-options"])).or(decide(
+            sets(["resource-stickiness", "migration-threshold", "failure-timeout"]),
+            sets(["timeout", "on-fail", "record-pending"]),
+        ))
     }
 
     /// Whether objects of this kind have other resources as members.

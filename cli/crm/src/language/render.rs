@@ -37,8 +37,8 @@ pub fn show(context: &RenderContext, kind: Kind, object: Element) -> Shown {
         Ok(true) => Shown { text: comments(doc, object) + &line::join(&lines), problem: None },
         // The command would lose information, or does not parse.
         result => {
-            let is_known_by_id = doc.attr(object, "id").and_then(Kind::of_defaults) == Some(kind);
-            Shown { text: as_xml(!is_known_by_id), problem: result.err() }
+            let is_evident = Kind::of_defaults(doc, object) == Some(kind);
+            Shown { text: as_xml(!is_evident), problem: result.err() }
         }
     }
 }

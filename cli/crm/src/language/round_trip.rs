@@ -20,6 +20,17 @@ pub fn is_lossless(
     let parse_context = ParseContext { nodes: context.nodes, agent: &parse_rendered_agent };
     let reparsed = read(&unquoted_words(lines), &parse_context)?;
     debug_assert_eq!(reparsed.kind, kind);
+    // The members of a container, and pairs, take care of their own ids.
+    let parts = doc
+        .children(object)
+        .filter(|child| !is_child(doc.name(*child)))
+        .flat_map(|child| doc.descendants(child));
+    let mut ids = parts
+        .filter(|e| doc.name(*e) != "nvpair" && !is_reference(doc.name(*e)))
+        .filter_map(|e| doc.attr(e, "id"));
+    if ids.any(|id| context.is_referenced(id) && reparsed.doc.by_id(id).is_none()) {
+        return Ok(false);
+    }
     Ok(is_equivalent(Subtree { doc, top: object }, Subtree { doc: &reparsed.doc, top: reparsed.doc.root() }))
 }
 

@@ -117,10 +117,12 @@ impl Shell<'_> {
     }
 }
 
-/// The name at `level` for which `word` stands.
+/// The name at `level` of which `word` is a spelling. As in crmsh, a file cannot abbreviate it.
 pub fn full_name(level: &Level, word: &str) -> Option<&'static str> {
     let renamed = level.commands().find(|command| command.old_names.contains(&word));
-    renamed.map(|command| command.name).or_else(|| expand_abbreviation(level, word))
+    renamed
+        .map(|command| command.name)
+        .or_else(|| level.names().find(|name| normalized(name) == normalized(word)))
 }
 
 fn is_help_option(word: &str) -> bool {

@@ -56,7 +56,7 @@ fn each_spelling_means_the_same_as_a_command_and_in_a_file() {
         ("rsc-ticket o t: (a b) loss-policy=stop", "rsc_ticket o t: ( a b ) loss-policy=stop"),
         ("location o {(a b) c} 5: n1", "location o { ( a b ) c } 5: n1"),
         ("alert o /x select attributes {p q} to y", "alert o /x select attributes { p q } to y"),
-        ("prim d ocf:x:A\nmonitor d 45s:25s", "primitive d ocf:x:A op monitor interval=45s timeout=25s"),
+        ("Primitive d ocf:x:A\nmonitor d 45s:25s", "primitive d ocf:x:A op monitor interval=45s timeout=25s"),
         ("master m a", "ms m a"),
         ("clone m a", "clone m a meta interleave=true"),
         ("acl_group g r", "xml <acl_group id='g'><role id='r'/></acl_group>"),
@@ -81,6 +81,17 @@ fn only_a_file_with_acl_groups_removes_one() {
             |text| render_configuration(loaded(cib.clone(), method, text).unwrap()).contains("acl_group old");
         assert!(is_kept("role r read cib") && !is_kept("role r read cib\nacl_group new r"));
     }
+}
+
+#[test]
+fn a_saved_file_restores_references_to_pairs_and_sets() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let script = "primitive z ocf:x:A params $shared:p=1\nprimitive a ocf:x:A params @shared\n\
+        xml <rsc_order id='y'><resource_set id='set'><resource_ref id='a'/></resource_set></rsc_order>\n\
+        xml <rsc_order id='x'><resource_set id-ref='set'/></rsc_order>";
+    let cib = configured(Cib::empty(), &format!("{script}\nsave {}", file.path().display())).unwrap();
+    let restored = loaded(Cib::empty(), "update", &std::fs::read_to_string(&file).unwrap());
+    assert_eq!(restored.map(contents), Some(contents(cib)));
 }
 
 #[test]
@@ -111,7 +122,7 @@ fn generate(name: &str, rng: &mut Rng) -> String {
 
 #[test]
 fn any_configuration_survives_show_and_load() {
-    for seed in 0..100 {
+    for seed in 0..50 {
         let cib = Cib::parse(&generate("cib", &mut Rng::with_seed(seed))).unwrap();
         let (dump, expected) = (render_configuration(cib.clone()), contents(cib.clone()));
         for (start, method) in

@@ -14,6 +14,13 @@ use rhapsody_xml::Element;
 impl WorkingCopy {
     /// Adds a newly defined object. An existing node or set of options is extended instead.
     pub fn define(&mut self, fragment: Fragment) -> Result<(), String> {
+        // As in crmsh, a command cannot name an account like another object. A dump can, because the CIB allows that.
+        let name = name_in(&fragment);
+        if fragment.kind.is_account()
+            && let Some(other) = find(&self.cib, &name).filter(|other| other.kind != Kind::Node)
+        {
+            return Err(id_in_use(fragment.kind, &name, other));
+        }
         let object = self.add(fragment)?;
         default_to_interleave(&mut self.cib, object);
         ids::complete(&mut self.cib, &[object])
@@ -40,17 +47,18 @@ impl WorkingCopy {
             }
             Some(existing) => {
                 let mut errors = missing_member_errors(&self.cib, &fragment, &name);
-                errors.push(format!(
-                    "Cannot create {} with ID '{name}': Found existing {} with same ID.",
-                    kind.command(),
-                    existing.kind.command()
-                ));
+                errors.push(id_in_use(kind, &name, existing));
                 return Err(errors.join("\n"));
             }
         };
         self.touch(kind, &name);
         Ok(Object { kind, element })
     }
+}
+
+fn id_in_use(kind: Kind, name: &str, existing: Object) -> String {
+    let (new, existing) = (kind.command(), existing.kind.command());
+    format!("Cannot create {new} with ID '{name}': Found existing {existing} with same ID.")
 }
 
 /// Fails if `name` is not a valid id. Nodes, accounts and the fencing topology are not named by an id.
