@@ -3,7 +3,7 @@
 
 use super::cib::{Recovered, Store};
 use crate::log;
-use anyhow::{Context, bail};
+use anyhow::{Context, anyhow, bail};
 use rhapsody_cib::{Cib, VALIDATE_WITH, Version, unsupported};
 use rhapsody_host::reset::StopRecord;
 use rhapsody_host::{Paths, cib_copy, text_file};
@@ -64,7 +64,9 @@ pub fn take(paths: &Paths, store: &mut Store, recovered: &mut Recovered) -> anyh
 }
 
 fn read(paths: &Paths) -> anyhow::Result<Cib> {
-    Ok(Cib::parse(&text_file::read(&cib_copy::path(paths)).context("it cannot be read")?)?)
+    let text = text_file::read(&cib_copy::path(paths)).context("it cannot be read")?;
+    // Its message already includes its cause.
+    Cib::parse(&text).map_err(|error| anyhow!("{error}"))
 }
 
 /// Saves a file that has something which the store lacks, because the next copy overwrites it.
