@@ -136,7 +136,9 @@ mod tests {
     }
 
     fn is_report_code(literal: &str) -> bool {
-        !NOT_CODES.iter().any(|prefix| literal.starts_with(prefix))
+        // Those with this prefix are force flags.
+        !literal.starts_with("ACCEPT_")
+            && !NOT_CODES.iter().any(|prefix| literal.starts_with(prefix))
             && !SBD_VARIABLES.split(' ').any(|variable| variable == literal)
     }
 
