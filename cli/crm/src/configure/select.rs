@@ -90,11 +90,20 @@ fn refers_to(cib: &Cib, object: Object, id: &str) -> bool {
     kind == Kind::Tag && cib.children_named(element, "obj_ref").any(has_id)
 }
 
-/// Sorts objects for display: by kind, and then by id.
+/// Sorts objects for display: by kind, and then by id. Sets that compete for a name keep their order, because the first wins.
 pub fn sort(cib: &Cib, objects: &mut [Object]) {
+    let has_rivals = |kind: &Kind| {
+        let sets = objects.iter().filter(|object| object.kind == *kind);
+        let mut names = std::collections::BTreeSet::new();
+        !sets
+            .flat_map(|set| cib.children_named(set.element, "nvpair"))
+            .all(|pair| names.insert(cib.attr(pair, "name")))
+    };
+    let ordered: Vec<Kind> =
+        [Kind::Property, Kind::RscDefaults, Kind::OpDefaults].into_iter().filter(has_rivals).collect();
     objects.sort_by_cached_key(|object| {
         let id = cib.attr(object.element, "id").unwrap_or_else(|| name_of(cib, *object));
-        (sort_group(object.kind), id.to_owned())
+        (sort_group(object.kind), (!ordered.contains(&object.kind)).then(|| id.to_owned()))
     });
 }
 

@@ -66,6 +66,9 @@ fn read_select(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> {
 
 /// Reads a recipient and its lists after `to`. Recipients are numbered from 1 to form their ids.
 fn read_recipient(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> {
+    if let Some(spaced) = take_tight_braces(words) {
+        return read_recipient(&mut Words::new(words.command, &spaced), doc);
+    }
     let in_braces = words.take("{");
     let address = words.expect("a recipient")?;
     let alert = doc.root();
@@ -79,6 +82,25 @@ fn read_recipient(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> {
         return Err(words.fail("Expected }"));
     }
     Ok(())
+}
+
+/// Consumes `{RECIPIENT ... WORD}`, and returns it with separate braces, after the command's name. A single word in braces
+/// is the recipient itself.
+fn take_tight_braces(words: &mut Words) -> Option<Vec<String>> {
+    let mut ahead = words.clone();
+    let address =
+        ahead.next()?.strip_prefix('{').filter(|address| !address.is_empty() && !address.contains('}'))?;
+    let mut spaced = vec![words.command, "{", address];
+    loop {
+        let word = ahead.next().filter(|word| *word != "to")?;
+        let Some(last) = word.strip_suffix('}') else {
+            spaced.push(word);
+            continue;
+        };
+        spaced.extend([last, "}"].into_iter().filter(|word| !word.is_empty()));
+        *words = ahead;
+        return Some(spaced.into_iter().map(str::to_owned).collect());
+    }
 }
 
 // ---- rendering

@@ -57,6 +57,7 @@ fn each_spelling_means_the_same_as_a_command_and_in_a_file() {
         ("location o {(a b) c} 5: n1", "location o { ( a b ) c } 5: n1"),
         ("alert o /x select attributes {p q} to y", "alert o /x select attributes { p q } to y"),
         ("Primitive d ocf:x:A\nmonitor d 45s:25s", "primitive d ocf:x:A op monitor interval=45s timeout=25s"),
+        ("alert o /x to {y meta timeout=5s} to z", "alert o /x to { y meta timeout=5s } to { z }"),
         ("master m a", "ms m a"),
         ("clone m a", "clone m a meta interleave=true"),
         ("acl_group g r", "xml <acl_group id='g'><role id='r'/></acl_group>"),
@@ -70,6 +71,16 @@ fn each_spelling_means_the_same_as_a_command_and_in_a_file() {
         ["order o (a b c", "order o (a b] c", "order o ((a b)) c", "location o {a b 5: n1", "monitor a"]
     {
         assert!(loaded(Cib::empty(), "update", &format!("{base}{wrong}")).is_none(), "{wrong}");
+    }
+}
+
+#[test]
+fn a_dump_keeps_the_order_of_sets_that_compete() {
+    for (name, is_kept) in [("target-role", true), ("other", false)] {
+        let script = format!("rsc_defaults site: target-role=Stopped\nrsc_defaults base: {name}=Started");
+        let cib = configured(Cib::empty(), &script).unwrap();
+        let xml = loaded(cib.clone(), "replace", &render_configuration(cib)).unwrap().to_xml();
+        assert_eq!(xml.find("id=\"site\"").unwrap() < xml.find("id=\"base\"").unwrap(), is_kept, "{xml}");
     }
 }
 
