@@ -122,6 +122,8 @@ fn nothing_but_a_wipe_resets_a_node() {
         prepare(cluster, 1, 70, RESOURCE);
     });
     survives("a deletion before the stop", &|cluster| {
+        // The status names the other file, which the last start has not used.
+        until(|| cluster.cib(1).to_xml().contains("kept as cib.xml.ignored").then_some(()));
         delete_copy(cluster, 1);
         stop(cluster, 1);
     });

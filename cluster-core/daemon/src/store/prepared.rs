@@ -26,7 +26,8 @@ pub fn refuse_ambiguous_start(paths: &Paths) -> anyhow::Result<()> {
     {
         bail!(
             "corosync.conf and {0} were both replaced, but this node still has its last cluster's configuration; \
-             delete {0} to start without that configuration, or {1} to start with it",
+             move {0} away to start without that configuration, and load it with 'rhapsody cluster cib-push'; \
+             or delete {1} to start with the old configuration",
             cib_copy::path(paths).display(),
             paths.stop_record().display()
         );
@@ -42,8 +43,12 @@ pub fn take(paths: &Paths, store: &mut Store, recovered: &mut Recovered) -> anyh
     }
     let is_new = recovered.document.is_none() && !recovered.lost && !paths.added().exists();
     if !is_new || !cib_copy::is_foreign(paths) {
-        keep_ignored(paths, recovered.document.as_ref());
-        return Ok(None);
+        let is_prepared = cib_copy::is_foreign(paths) && read(paths).is_ok();
+        let kept = keep_ignored(paths, recovered.document.as_ref())
+            .filter(|_| is_prepared && StopRecord::read(paths).is_some());
+        return Ok(kept.map(|kept| {
+            format!("the node has a stored configuration, which the file does not replace; {kept}")
+        }));
     }
     let problem = match read(paths).and_then(first_configuration) {
         Ok(document) => {
@@ -69,16 +74,16 @@ fn read(paths: &Paths) -> anyhow::Result<Cib> {
     Cib::parse(&text).map_err(|error| anyhow!("{error}"))
 }
 
-/// Saves a file that has something which the store lacks, because the next copy overwrites it.
-fn keep_ignored(paths: &Paths, stored: Option<&Document>) {
-    let Ok(Some(text)) = cib_copy::read(paths) else { return };
+/// Saves a file that has something which the store lacks, because the next copy overwrites it. Returns a text on where it is.
+fn keep_ignored(paths: &Paths, stored: Option<&Document>) -> Option<String> {
+    let text = cib_copy::read(paths).ok()??;
     let is_known = stored.is_some_and(|stored| match StopRecord::read(paths) {
         Some(_) => text == cib_copy::render(&stored.xml),
         // After a crash, the copy may lag behind.
         None => cib_copy::is_own(&text),
     });
     if is_known || text.is_empty() || cib_copy::is_signed_by_pacemaker(paths) {
-        return;
+        return None;
     }
     let kept = match cib_copy::write_beside(paths, IGNORED, &text) {
         Ok(()) => format!("it is kept as {IGNORED}"),
@@ -89,6 +94,7 @@ fn keep_ignored(paths: &Paths, stored: Option<&Document>) {
         "{} differs from the stored configuration, and is not used; {kept}",
         path.display()
     ));
+    Some(kept)
 }
 
 /// Gives the file the rank of a change that a new node has made without quorum. It then wins over an empty node, and
