@@ -50,10 +50,11 @@ def judge_record(record: Sequence[Sequence[str]], played: Round, lost_nodes: Col
             found.append(f"the recovery of {subject} on {node} was ended before the timeout of its start")
         elif action == "fenced" and subject not in lost_nodes:
             found.append(f"{node} has fenced {subject} without a cause")
-    starts = sum(list(line[:2]) == ["started", "shop"] for line in record)
     kinds = played.kinds - HARMLESS - {"killed-pcsd", "new-key", "pause"}
-    if kinds <= {"backend-outage"} and not lost_nodes and starts > CHECK_BUDGET * len(kinds):
-        found.append(f"shop was started {starts} times, although no restart could help")
+    for unit in "shop", "worker":
+        starts = sum(list(line[:2]) == ["started", unit] for line in record)
+        if kinds <= {"backend-outage"} and not lost_nodes and starts > CHECK_BUDGET * len(kinds):
+            found.append(f"{unit} was started {starts} times, although no restart could help")
     return found
 
 

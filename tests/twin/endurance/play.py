@@ -60,7 +60,7 @@ class Play:
         except Violation as violation:
             self.violations.append(f"{step.event}: {violation}")
         except Refused as refusal:
-            if self.round.kinds - {step.event} <= HARMLESS:
+            if not self.round.excuses(step.event):
                 self.violations.append(f"{step.event} has failed without a cause: {refusal}")
         except LabError:
             # A node that reboots can be neither paused nor switched off.

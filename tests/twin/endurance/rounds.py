@@ -15,6 +15,8 @@ KINDS = (*FAULTS, *WORK)
 NODE_LOSSES = {"power-cut", "freeze", "split"}
 # These move nothing, so they disturb no other step.
 HARMLESS = {"tokens", "api-changes", "log-rotation"}
+# These can take away the node or the pcsd that a command needs.
+HIT_A_NODE = NODE_LOSSES | {"pause", "full-disk", "killed-pcsd", "rolling-reboot", "removal-and-join"}
 TARGETS = {
     "database-crash": list(TITLES),
     "slow-recovery": ["shop", "worker", "worker"],
@@ -34,6 +36,11 @@ class Round:
     @property
     def kinds(self) -> set[str]:
         return {step.event for step in self.steps}
+
+    def excuses(self, kind: str) -> bool:
+        """Whether the other step may make the commands of this one fail."""
+        others = self.kinds - {kind}
+        return bool(others & HIT_A_NODE if kind in HARMLESS else others - HARMLESS)
 
     def __str__(self) -> str:
         return f", and after {self.delay_s} s ".join(map(str, self.steps))

@@ -35,6 +35,7 @@ class Endurance(unittest.TestCase):
             ("slow-recovery", ["interrupted worker n1"], [], 1),
             ("backend-outage", ["started shop n1"] * 3, [], 0),
             ("backend-outage", ["started shop n1"] * 4, [], 1),
+            ("backend-outage", ["started worker n1"] * 4, [], 1),
             ("killed-pcsd", ["started shop n1"], [], 1),
         ]:
             found = judge_record([line.split() for line in lines], Round((Step(kind),), 0), lost_nodes)
