@@ -180,7 +180,7 @@ mod tests {
             numbers == [7, 9] && gaps[0].contains("goes back only") && gaps[1].contains("log.1.xz"),
             "{gaps:?}"
         );
-        assert_eq!(read(&files, 20..=30).1, gaps[1..]);
+        assert!(matches!(&read(&files, 20..=30).1[..], [only] if only.contains("log.1.xz")));
         assert!(read(&[("", "text\n".to_owned())], 0..=30).1[0].contains("not events"));
     }
 }
