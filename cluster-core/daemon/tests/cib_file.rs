@@ -143,6 +143,32 @@ fn nothing_but_a_wipe_resets_a_node() {
 }
 
 #[test]
+fn the_old_configuration_starts_neither_after_pacemaker_nor_after_a_wipe_of_a_running_node() {
+    let mut cluster = running(49, 1);
+    let paths = paths(&cluster, 1);
+    let refusal =
+        |cluster: &Cluster| String::from_utf8(core(cluster, 1, &["--node-name", "n1"]).stderr).unwrap();
+    stop(&cluster, 1);
+    prepare(&cluster, 1, 70, RESOURCE);
+    fs::write(paths.pacemaker_cib().join("cib.xml.sig"), "a digest").unwrap();
+    assert!(refusal(&cluster).contains("Pacemaker has run"));
+    assert!(cib_copy::is_signed_by_pacemaker(&paths));
+    fs::remove_file(paths.stop_record()).unwrap();
+    cluster.start(1);
+    assert_eq!(mark(&cluster, 1), "61");
+
+    let wiped =
+        [paths.corosync_conf(), paths.corosync_authkey()].map(|path| (fs::read(&path).unwrap(), path));
+    wiped.iter().for_each(|(_, path)| fs::remove_file(path).unwrap());
+    stop(&cluster, 1);
+    wiped.iter().for_each(|(bytes, path)| files::write_volatile(path, bytes, 0o600).unwrap());
+    assert!(refusal(&cluster).contains("deleted before the last stop"));
+    delete_copy(&cluster, 1);
+    cluster.start(1);
+    assert_eq!(mark(&cluster, 1), "");
+}
+
+#[test]
 fn a_wiped_node_takes_the_configuration_of_its_peers() {
     let mut cluster = running(43, 3);
     stop(&cluster, 1);

@@ -19,6 +19,7 @@ pub struct StopRecord {
     /// `None` on a file system without that time.
     directory_created: Option<SystemTime>,
     conf_modified: Option<i64>,
+    key_modified: Option<i64>,
 }
 
 impl StopRecord {
@@ -30,7 +31,8 @@ impl StopRecord {
                 .metadata()
                 .and_then(|directory| directory.created())
                 .ok(),
-            conf_modified: conf_modified(paths),
+            conf_modified: modified(&paths.corosync_conf()),
+            key_modified: modified(&paths.corosync_authkey()),
         })
     }
 
@@ -55,10 +57,20 @@ impl StopRecord {
 
     /// Whether corosync.conf was deleted or written since the stop.
     pub fn has_other_conf(&self, paths: &Paths) -> bool {
-        conf_modified(paths) != self.conf_modified
+        modified(&paths.corosync_conf()) != self.conf_modified
+    }
+
+    fn has_other_key(&self, paths: &Paths) -> bool {
+        modified(&paths.corosync_authkey()) != self.key_modified
+    }
+
+    /// Whether corosync.conf and the key were deleted while the cluster ran. Its stop has then written the copy again.
+    pub fn was_wiped_before_stop(&self) -> bool {
+        self.conf_modified.is_none() && self.key_modified.is_none()
     }
 
     /// The whole directory also goes with a purge of Pacemaker's packages or a missing mount, so that alone is no wipe.
+    /// Nor is it one with only a new corosync.conf or only a new key, which a sound cluster gets too.
     fn shows_wipe(&self, paths: &Paths) -> bool {
         let is_gone =
             cib_copy::path(paths).symlink_metadata().is_err_and(|error| error.kind() == ErrorKind::NotFound);
@@ -66,12 +78,12 @@ impl StopRecord {
             .pacemaker_cib()
             .metadata()
             .is_ok_and(|directory| directory.created().ok() == self.directory_created);
-        is_gone && (is_same_directory || self.has_other_conf(paths))
+        is_gone && (is_same_directory || (self.has_other_conf(paths) && self.has_other_key(paths)))
     }
 }
 
-fn conf_modified(paths: &Paths) -> Option<i64> {
-    paths.corosync_conf().metadata().ok().map(|file| file.mtime())
+fn modified(path: &Path) -> Option<i64> {
+    path.metadata().ok().map(|file| file.mtime())
 }
 
 pub fn is_wiped(paths: &Paths) -> bool {
@@ -161,11 +173,18 @@ mod tests {
     }
 
     #[test]
-    fn a_deleted_directory_needs_a_second_sign() {
+    fn a_deleted_directory_needs_a_new_conf_and_a_new_key() {
         let purge = |paths: &Paths| fs::remove_dir_all(paths.pacemaker_cib()).unwrap();
         assert!(!is_reset_after(purge));
+        for file in [Paths::corosync_conf, Paths::corosync_authkey] {
+            assert!(!is_reset_after(|paths| {
+                purge(paths);
+                put(file(paths), "new");
+            }));
+        }
         assert!(is_reset_after(|paths| {
             purge(paths);
+            put(paths.corosync_authkey(), "new");
             put(paths.corosync_conf(), "new");
         }));
     }

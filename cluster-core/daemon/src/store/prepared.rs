@@ -16,23 +16,36 @@ const IGNORED: &str = "cib.xml.ignored";
 /// No real view lacks a proposer.
 const BEFORE_FIRST_VIEW: ViewId = ViewId { counter: 1, proposer: 0 };
 
-/// Fails if the node looks wiped and then prepared for another cluster. That is too little evidence for a reset, and
+/// Fails if the node seems to belong to another cluster than at its last stop. That is too little evidence for a reset, and
 /// too much to start the old services.
 pub fn refuse_ambiguous_start(paths: &Paths) -> anyhow::Result<()> {
-    if StopRecord::read(paths).is_some_and(|record| record.has_other_conf(paths))
-        && !cib_copy::is_signed_by_pacemaker(paths)
-        && cib_copy::is_foreign(paths)
-        && read(paths).is_ok()
-    {
-        bail!(
-            "corosync.conf and {0} were both replaced, but this node still has its last cluster's configuration; \
-             move {0} away to start without that configuration, and load it with 'rhapsody cluster cib-push'; \
-             or delete {1} to start with the old configuration",
-            cib_copy::path(paths).display(),
-            paths.stop_record().display()
-        );
-    }
-    Ok(())
+    let Some(record) = StopRecord::read(paths).filter(|_| !paths.switch_state().exists()) else {
+        return Ok(());
+    };
+    let (file, stop_record) = (cib_copy::path(paths), paths.stop_record());
+    let doubt = if cib_copy::is_signed_by_pacemaker(paths) {
+        // Installing Pacemaker starts it too, but without resources.
+        let text =
+            "Pacemaker has run resources here since the last stop (to stay with it, disable rhapsody-core)";
+        read(paths).is_ok_and(|cib| has_resources(&cib)).then_some(text)
+    } else if record.has_other_conf(paths) && cib_copy::is_foreign(paths) && read(paths).is_ok() {
+        Some("corosync.conf and cib.xml were both replaced")
+    } else {
+        record
+            .was_wiped_before_stop()
+            .then_some("corosync.conf and its key were deleted before the last stop")
+    };
+    let Some(doubt) = doubt else { return Ok(()) };
+    bail!(
+        "{doubt}, but this node still has its last cluster's configuration; delete {} to start with that, or move {} \
+         away to start empty; 'rhapsody cluster cib-push FILE --config' can then load it",
+        stop_record.display(),
+        file.display()
+    )
+}
+
+fn has_resources(cib: &Cib) -> bool {
+    cib.resources().is_some_and(|section| cib.children(section).next().is_some())
 }
 
 /// Stores a prepared file as the first configuration. Returns the reason, for the status, if it cannot be used.
@@ -120,7 +133,7 @@ fn first_configuration(mut cib: Cib) -> anyhow::Result<Document> {
     if let Some(setting) = unsupported::unsafe_since(&cib, &empty.cib) {
         bail!("{setting}");
     }
-    let has_resources = cib.resources().is_some_and(|section| cib.children(section).next().is_some());
+    let has_resources = has_resources(&cib);
     if !has_resources {
         // With this version, the node joins an existing cluster without a conflict.
         cib.set_version(Version::new(0, 0, 0));
