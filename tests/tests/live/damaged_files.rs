@@ -11,7 +11,7 @@ const OTHERS: [&str; 2] = ["n1", "n3"];
 const TIMEOUT: Duration = Duration::from_secs(90);
 
 /// Beginnings of paths that are not damaged, because they hold no state of a node.
-const NO_STATE: [&str; 17] = [
+const NO_STATE: [&str; 26] = [
     // Sockets, locks and logs.
     "/run/",
     "/var/log/",
@@ -20,6 +20,13 @@ const NO_STATE: [&str; 17] = [
     "/var/lib/rhapsody/before-reset",
     "/var/lib/rhapsody/cib/stopped",
     "/var/lib/pacemaker/cib",
+    "/var/lib/rhapsody/engine-switch-replaced-",
+    "/var/lib/rhapsody/pcsd/certificate.tmp",
+    "/var/lib/rhapsody/pcsd/known-hosts.pcs",
+    // These exist only for a command that this cluster does not get.
+    "/var/lib/rhapsody/pcsd/owed",
+    "/var/lib/rhapsody/pcsd/requests",
+    "/var/lib/rhapsody/pcsd/start-after-reboot",
     // Their formats belong to other programs.
     "/etc/booth",
     "/etc/corosync/qdevice/net/nssdb",
@@ -34,6 +41,9 @@ const NO_STATE: [&str; 17] = [
     "/etc/rhapsody/watchdog-enabled",
     "/var/lib/rhapsody/enabled",
     "/var/lib/rhapsody/cib/added",
+    "/var/lib/rhapsody/pcsd/join-unfinished",
+    "/var/lib/rhapsody/pcsd/pcsd.crt.unused",
+    "/var/lib/rhapsody/pcsd/rehearsal.lock",
 ];
 
 /// Files that are damaged, but that need be neither named nor repaired: the node works without their content.
@@ -65,10 +75,15 @@ const FAULTS: [(&str, &str); 3] = [
 
 /// The paths in the table, outside its tests and comments.
 fn table_of_paths() -> Vec<&'static str> {
-    let code = PATHS_SOURCE.lines().filter(|line| !line.trim_start().starts_with("//"));
+    let code = PATHS_SOURCE
+        .lines()
+        .take_while(|line| *line != "#[cfg(test)]")
+        .filter(|line| !line.trim_start().starts_with("//"));
     let literals = code.flat_map(|line| line.split('"').skip(1).step_by(2));
     literals
         .filter(|text| text.starts_with('/') && !NO_STATE.iter().any(|start| text.starts_with(start)))
+        // This directory does not exist without a copy, and its name begins that of `copies.json`.
+        .filter(|text| *text != "/var/lib/rhapsody/copies")
         .collect()
 }
 
