@@ -10,7 +10,7 @@ const AGE_MAX: Duration = Duration::from_secs(300);
 /// The device, inode, length and change time. Unlike the modification time, no program can set that back.
 type Stamp = (u64, u64, u64, i64, i64);
 
-fn stamp(path: &Path) -> Option<Stamp> {
+pub fn stamp(path: &Path) -> Option<Stamp> {
     path.metadata().ok().map(|file| (file.dev(), file.ino(), file.len(), file.ctime(), file.ctime_nsec()))
 }
 

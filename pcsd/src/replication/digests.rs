@@ -99,8 +99,8 @@ pub fn publish(app: &App, file_report: impl Hash) {
     let (key, nodes) = (&app.digests.key, cluster_files::other_names(app));
     let mut set = [key.hash_one((&nodes, file_report)); OF_FILES + 1];
     for kind in Kind::ALL {
-        let present = (kind == Kind::Secrets).then(|| serde_json::json!(app.secrets.store().names()));
-        set[kind as usize] = key.hash_one((&nodes, kind.offer(app).ok(), present));
+        let stamps: Vec<_> = kind.files(&app.paths).iter().map(|path| crate::stamps::stamp(path)).collect();
+        set[kind as usize] = key.hash_one((&nodes, kind.offer(app).ok(), stamps));
     }
     let own = app.paths.corosync_conf().exists().then(|| (set, Instant::now()));
     let has_changed = app.digests.state.send_if_modified(|state| {
@@ -209,6 +209,25 @@ mod tests {
             assert_eq!(decode(&text[..random.usize(..=text.rfind('-').unwrap())]), None);
         }
         assert_eq!(decode("<html>a-b-c-d-e</html>"), None);
+    }
+
+    #[tokio::test]
+    async fn a_changed_checksum_file_changes_only_the_digest_of_the_secrets() {
+        let root = tempfile::tempdir().unwrap();
+        let paths = rhapsody_host::Paths::below(root.path());
+        let app = App::new(paths.clone(), crate::settings::Settings::load(&paths).unwrap()).unwrap();
+        rhapsody_host::files::write_volatile(&paths.corosync_conf(), b"", 0o600).unwrap();
+        let [before, after] = ["a checksum", ""].map(|text| {
+            rhapsody_host::files::write_volatile(
+                &paths.local_secrets().join("db/password.sign"),
+                text.as_bytes(),
+                0o600,
+            )
+            .unwrap();
+            publish(&app, 0);
+            app.digests.state.borrow().own().unwrap()
+        });
+        assert!(before[Kind::Secrets as usize] != after[Kind::Secrets as usize] && before[1..] == after[1..]);
     }
 
     #[test]

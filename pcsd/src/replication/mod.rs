@@ -21,6 +21,9 @@ use crate::auth::token_sync;
 use crate::peers::{self, Responses};
 use crate::{cluster_files, permissions, secrets};
 use merge::Tie;
+use rhapsody_engine::files::names_in;
+use rhapsody_host::Paths;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -70,6 +73,25 @@ impl Kind {
             Kind::Tokens => app.api_tokens.offer(),
             Kind::Permissions => permissions::offer(&app.paths),
             Kind::Hosts => app.known_hosts.offer(),
+        }
+    }
+
+    /// The files of the records, with the checksums and copies that an exchange repairs too.
+    pub fn files(self, paths: &Paths) -> Vec<PathBuf> {
+        let with_entries = |path: PathBuf| {
+            let mut all = Vec::from_iter(names_in(&path).into_iter().map(|name| path.join(name)));
+            all.push(path);
+            all
+        };
+        match self {
+            Kind::Secrets => with_entries(paths.local_secrets())
+                .into_iter()
+                .flat_map(with_entries)
+                .chain([paths.secrets_index()])
+                .collect(),
+            Kind::Tokens => vec![paths.api_tokens(), paths.unconfirmed_revocations()],
+            Kind::Permissions => vec![paths.permissions(), paths.last_permissions()],
+            Kind::Hosts => vec![paths.known_hosts()],
         }
     }
 

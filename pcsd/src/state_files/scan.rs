@@ -122,11 +122,11 @@ pub(super) fn inputs(app: &App) -> Vec<PathBuf> {
     let entries = |directory: &PathBuf| {
         Vec::from_iter(names_in(directory).into_iter().map(|name| directory.join(name)))
     };
-    let mut directories = vec![paths.state(), paths.pcsd(""), paths.local_secrets()];
-    directories.extend(entries(&paths.local_secrets()));
+    let directories = [paths.state(), paths.pcsd("")];
     let mut files: Vec<PathBuf> =
         directories.iter().flat_map(entries).filter(|path| !path.is_dir()).collect();
     files.extend(directories);
+    files.extend(crate::replication::Kind::Secrets.files(paths));
     files.extend([
         paths.corosync_conf(),
         paths.corosync_conf_in_force(),
