@@ -193,7 +193,8 @@ duties! {
         without_pcsd: "The node catches up when pcsd starts.",
     }
     RenewTokens "renew-tokens": renewal::RenewTokens, wakes [], limit SLOW, may WriteOwnFiles {
-        does: "It renews this host's tokens for the other hosts.",
+        does: "It renews this host's tokens for the other hosts. \
+            pcsd also replaces an [expired token](growth.md#tokens-and-keys) when a node proves the cluster's key.",
         cause: "Half of a token's lifetime has passed, which is checked each hour.",
         runs_on: "Each host.",
         off: "It has no switch.",
