@@ -203,12 +203,13 @@ async fn no_password_is_sent_to_a_host_with_a_changed_certificate() {
         one.run_command(&token, "auth.auth_hosts", json!({"hosts": {"two": host}, "force_flags": flags}))
     };
     assert_eq!(auth(json!([])).await["task_finish_type"], "SUCCESS");
-    let key = rcgen::KeyPair::generate().unwrap();
-    let certificate =
-        rcgen::CertificateParams::new(vec!["two".to_owned()]).unwrap().self_signed(&key).unwrap();
-    let pair =
-        json!({"certificate": certificate.pem(), "key": key.serialize_pem(), "force_flags": ["FORCE"]});
-    two.run_command(&two.token().await, "rhapsody.pcsd.certkey", pair).await;
+    let new_pair = || {
+        let key = rcgen::KeyPair::generate().unwrap();
+        let certificate =
+            rcgen::CertificateParams::new(vec!["two".to_owned()]).unwrap().self_signed(&key).unwrap();
+        json!({"certificate": certificate.pem(), "key": key.serialize_pem(), "force_flags": ["FORCE"]})
+    };
+    two.run_command(&two.token().await, "rhapsody.pcsd.certkey", new_pair()).await;
     let logins = || two.log().matches("logged in").count();
     let before = logins();
     let refused = auth(json!([])).await;
@@ -222,6 +223,13 @@ async fn no_password_is_sent_to_a_host_with_a_changed_certificate() {
     assert_eq!(codes(&one.run_command(&token, "auth.auth_hosts", alias).await), ["HOST_CERTIFICATE_CHANGED"]);
     assert_eq!((fingerprints.len(), logins()), (2, before), "{text}");
     assert_eq!(auth(json!(["FORCE"])).await["task_finish_type"], "SUCCESS");
+
+    // Configuration management gives all nodes one new certificate.
+    let pair = new_pair();
+    two.run_command(&two.token().await, "rhapsody.pcsd.certkey", pair.clone()).await;
+    assert_eq!(codes(&auth(json!([])).await), ["HOST_CERTIFICATE_CHANGED"]);
+    one.run_command(&token, "rhapsody.pcsd.certkey", pair).await;
+    assert_eq!(auth(json!([])).await["task_finish_type"], "SUCCESS");
 }
 
 /// VmHWM of the daemon, in MB.

@@ -187,9 +187,14 @@ async fn log_in(
     let Credentials { username, password, dest_list } = credentials;
     let host = Host { dest_list, token: String::new(), cert_sha256: None };
     let mut last_error = PeerError::TimedOut(timeout);
+    let own_certificate = app.tls.fingerprint();
     for destination in host.destinations(&name) {
-        let result =
-            peers::log_in(&app, &name, &destination, pin.as_deref(), &username, &password, timeout).await;
+        let log_in = |pin| peers::log_in(&app, &name, &destination, pin, &username, &password, timeout);
+        let mut result = log_in(pin.as_deref()).await;
+        // The handshake then proves that the host has this node's own private key, which an administrator gave to both.
+        if matches!(&result, Err(PeerError::Changed { shown, .. }) if *shown == own_certificate) {
+            result = log_in(Some(own_certificate.as_str())).await;
+        }
         match result {
             Ok(None) => return Ok(None),
             Ok(Some(peers::Grant { token, fingerprint })) => {
