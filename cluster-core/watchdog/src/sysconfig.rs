@@ -39,6 +39,32 @@ pub fn path(paths: &Paths) -> PathBuf {
     if !sysconfig.exists() && is_debian { default } else { sysconfig }
 }
 
+/// The packages with the originals' names keep the sbd daemon from starting without a disk.
+const UNIT_DROP_IN: &str = "/usr/lib/systemd/system/sbd.service.d/rhapsody.conf";
+/// What `systemctl enable sbd` creates.
+const UNIT_LINK: &str = "/etc/systemd/system/corosync.service.requires/sbd.service";
+
+/// Whether the core is to arm the watchdog.
+#[doc(hidden)]
+pub fn is_enabled(paths: &Paths) -> bool {
+    paths.watchdog_enabled().exists() || is_enabled_by_unit(paths)
+}
+
+/// Whether automation has set up a diskless `sbd.service`, whose daemon cannot run without Corosync.
+///
+/// Debian enables the unit on installation, so that alone is no consent to resets. pcs and Ansible's role also write the
+/// node's name into the file.
+#[doc(hidden)]
+pub fn is_enabled_by_unit(paths: &Paths) -> bool {
+    let is_set_up = |text: String| {
+        let file = Variables(variables(&text));
+        file.get("SBD_DEVICE").is_none() && file.get("SBD_OPTS").and_then(slot_name).is_some()
+    };
+    [UNIT_DROP_IN, UNIT_LINK].iter().all(|file| paths.at(file).exists())
+        // An unreadable file must fail the start, and not leave the node without its watchdog.
+        && input::optional_file(path(paths), Kind::Settings).map_or(true, |text| text.is_some_and(is_set_up))
+}
+
 impl Settings {
     /// Reads the file at [`path()`]. The error names that file.
     pub fn read(paths: &Paths) -> Result<Settings, String> {
@@ -94,7 +120,7 @@ pub fn load(paths: &Paths) -> StateFile<String> {
         if Cut::of(paths, &text).is_some() {
             return Err(CUT_SHORT.to_owned());
         }
-        if paths.watchdog_enabled().exists() {
+        if is_enabled(paths) {
             Settings::parse(&text)?;
         }
         Ok(text)
@@ -202,6 +228,25 @@ pub fn readable_disks(paths: &str, lost: &str, count: usize) -> Vec<Vec<String>>
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_enabled_unit_arms_the_watchdog_only_if_it_is_set_up_without_a_disk() {
+        let named = "SBD_DEVICE=\"\"\nSBD_OPTS=\"-n n1\"\n";
+        for (units, text, arms) in [
+            (&[UNIT_DROP_IN, UNIT_LINK][..], named, true),
+            (&[UNIT_DROP_IN, UNIT_LINK], "SBD_WATCHDOG_DEV=/dev/watchdog\nSBD_OPTS=\n", false),
+            (&[UNIT_DROP_IN, UNIT_LINK], "SBD_DEVICE=/dev/a\nSBD_OPTS=\"-n n1\"\n", false),
+            (&[UNIT_DROP_IN], named, false),
+            (&[UNIT_LINK], named, false),
+        ] {
+            let temp = tempfile::tempdir().unwrap();
+            let paths = Paths::below(temp.path());
+            for file in units.iter().map(|unit| paths.at(unit)).chain([path(&paths)]) {
+                files::write_volatile(&file, text.as_bytes(), 0o644).unwrap();
+            }
+            assert_eq!(is_enabled(&paths), arms, "{units:?} {text}");
+        }
+    }
 
     #[test]
     fn the_spellings_of_shells_and_systemd_are_read() {

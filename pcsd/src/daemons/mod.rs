@@ -179,6 +179,9 @@ pub async fn leave_cluster(app: &App) -> Result<()> {
         Daemon::Qdevice.control(app, ServiceAction::Stop).await?;
     }
     sbd::enable_built_in(&app.paths, false)?;
+    if rhapsody_watchdog::sysconfig::is_enabled_by_unit(&app.paths) {
+        Daemon::Sbd.control(app, ServiceAction::Disable).await?;
+    }
     for daemon in [Daemon::Qdevice, Daemon::Sbd] {
         if app.engine().capabilities().external_daemons && daemon.state(app).await.enabled {
             daemon.control(app, ServiceAction::Disable).await?;

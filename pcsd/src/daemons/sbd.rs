@@ -24,7 +24,7 @@ pub fn built_in_state(paths: &Paths, unit: ServiceState) -> ServiceState {
     let feeder = std::fs::read_to_string(paths.watchdog("pid")).ok().and_then(|text| text.parse().ok());
     ServiceState {
         installed: true,
-        enabled: paths.watchdog_enabled().exists() || (unit.enabled && has_disks),
+        enabled: sysconfig::is_enabled(paths) || (unit.enabled && has_disks),
         running: feeder.is_some_and(Process::is_alive) || unit.running,
     }
 }

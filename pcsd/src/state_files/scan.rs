@@ -73,7 +73,7 @@ impl Scanner {
         let _ = corosync_conf::keep_intact_copy(paths);
         let sbd_fix = format!("correct it; {} is its last intact version", paths.sbd_intact().display());
         let sbd = sbd.damage();
-        problems.add(sbd.clone().filter(|_| paths.watchdog_enabled().exists()), &sbd_fix);
+        problems.add(sbd.clone().filter(|_| sysconfig::is_enabled(paths)), &sbd_fix);
         problems.0.iter_mut().for_each(|problem| problem.prevents_start = true);
 
         problems.add(sbd, &sbd_fix);

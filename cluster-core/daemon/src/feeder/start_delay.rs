@@ -16,7 +16,7 @@ const START_TIMEOUT_US: u32 = 90_000_000;
 pub fn wait(paths: &Paths) {
     // A corosync.conf that is still in force means that the core has crashed or is being upgraded. Resources are then
     // running, and the other nodes expect this one back at once.
-    if !paths.watchdog_enabled().exists() || paths.corosync_conf_in_force().exists() {
+    if !rhapsody_watchdog::sysconfig::is_enabled(paths) || paths.corosync_conf_in_force().exists() {
         return;
     }
     let seconds = match Policy::read(paths).start_delay {

@@ -43,7 +43,7 @@ impl FeederLink {
     /// A watchdog that is already armed is always taken over, even if it has been disabled since. Otherwise the result
     /// is `None` if the watchdog is not enabled, or if the sbd daemon has the device.
     pub fn attach(paths: &Paths, node: &str, node_id: u32) -> anyhow::Result<Option<FeederLink>> {
-        let is_enabled = paths.watchdog_enabled().exists();
+        let is_enabled = rhapsody_watchdog::sysconfig::is_enabled(paths);
         if !is_enabled && !paths.watchdog("state").exists() {
             return Ok(None);
         }

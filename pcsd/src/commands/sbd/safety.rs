@@ -44,7 +44,7 @@ pub(super) fn local_variables(ctx: &Ctx) -> Done<BTreeMap<String, String>> {
 /// This node's variables, if sbd is enabled.
 pub async fn variables_if_enabled(ctx: &Ctx) -> Done<Option<BTreeMap<String, String>>> {
     let is_enabled = if sbd::is_built_in(&ctx.app) {
-        ctx.app.paths.watchdog_enabled().exists()
+        rhapsody_watchdog::sysconfig::is_enabled(&ctx.app.paths)
     } else {
         Daemon::Sbd.state(&ctx.app).await.enabled
     };
@@ -129,7 +129,7 @@ pub async fn with_tie_breaker(ctx: &Ctx, conf: Conf, may_change: bool) -> Done<C
 pub async fn guard_conf_change(ctx: &Ctx, before: &Conf, after: Conf, running: &[String]) -> Done<Conf> {
     let paths = &ctx.app.paths;
     if sbd::is_built_in(&ctx.app) && timeout_min_s(&after) > timeout_min_s(before) {
-        if paths.watchdog_enabled().exists() {
+        if rhapsody_watchdog::sysconfig::is_enabled(paths) {
             check_settings(ctx, Settings::read(paths), &after)?;
         }
         check_armed(ctx, &after).await?;
