@@ -2,6 +2,7 @@
 
 use crate::failure::Failure;
 use indexmap::IndexMap;
+use rhapsody_cib::time;
 
 /// Names and values, in the order of the command line.
 pub type Pairs = IndexMap<String, String>;
@@ -124,8 +125,10 @@ pub fn operation(name: &str, options: Pairs) -> Pairs {
 }
 
 /// Prepares an end, such as `18:00`, for pcsd, which may be in another time zone than the caller.
-pub fn end_time(text: &str) -> Result<String, Failure> {
-    rhapsody_cib::time::input::for_any_zone(text, crate::target_file::now()).map_err(Failure::Message)
+pub fn end_time(text: &str, force: bool) -> Result<String, Failure> {
+    let now = crate::target_file::now();
+    let text = if force { time::input::forced(text, now, false) } else { text.to_owned() };
+    time::input::for_any_zone(&text, now).map_err(Failure::Message)
 }
 
 #[cfg(test)]

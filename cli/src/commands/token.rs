@@ -40,7 +40,7 @@ fn create_request(name: &str, options: &[String]) -> Result<NewToken, Failure> {
                 })?);
             }
             "resources" => request.resources = Some(value.split_terminator(',').map(str::to_owned).collect()),
-            "expires" => request.expires = Some(grammar::end_time(&value)?),
+            "expires" => request.expires = Some(grammar::end_time(&value, false)?),
             _ => {
                 let text = format!("invalid option '{option}', use 'scope', 'resources' or 'expires'");
                 return Err(Failure::Message(text));

@@ -34,6 +34,7 @@ pub const NOUN: Noun = Noun {
             "--resource",
             "--all",
             "--follow",
+            "--force",
             "--full",
             "--output-format",
             "--request-timeout",

@@ -14,7 +14,9 @@ pub fn to_timestamp(seconds: i64) -> u64 {
 
 /// Parses the value of `option` as a time or as a duration before now.
 pub fn from_option(options: &Options, option: &str) -> Result<Option<i64>, Failure> {
-    let parse =
-        |text| input::past(text, now()).map_err(|reason| Failure::Message(format!("{option}: {reason}")));
+    let parse = |text: &str| {
+        let text = if options.has("--force") { input::forced(text, now(), true) } else { text.to_owned() };
+        input::past(&text, now()).map_err(|reason| Failure::Message(format!("{option}: {reason}")))
+    };
     options.value(option).map(parse).transpose()
 }

@@ -13,7 +13,7 @@ use rhapsody_rest::{self as rest, Nothing};
 use standby::Mode;
 
 const LEAVE_MODE: &[&str] = &["-f", "--all", "--dry-run", "--wait"];
-const ENTER_MODE: &[&str] = &["-f", "--all", "--dry-run", "--reason", "--until", "--wait"];
+const ENTER_MODE: &[&str] = &["-f", "--all", "--dry-run", "--force", "--reason", "--until", "--wait"];
 
 pub const NOUN: Noun = Noun {
     name: "node",

@@ -82,7 +82,9 @@ fn enter_with_reason(context: &mut Context, words: &[String], mode: Mode) -> Don
     request.nodes = words.to_vec();
     request.all = context.options.has("--all");
     request.reason = context.options.value("--reason").map(str::to_owned);
-    request.until = context.options.value("--until").map(grammar::end_time).transpose()?;
+    let force = context.options.has("--force");
+    request.until =
+        context.options.value("--until").map(|text| grammar::end_time(text, force)).transpose()?;
     let call = match mode {
         Mode::Standby => rest::NODE_STANDBY,
         Mode::Maintenance => rest::NODE_MAINTENANCE,

@@ -88,7 +88,7 @@ fn constraint_request(context: &Context, words: &[String], verb: &str) -> Result
         resource_id: resource.clone(),
         node: nodes.first().cloned(),
         master: promoted_option(context),
-        lifetime: options.get("lifetime").map(|text| grammar::end_time(text)).transpose()?,
+        lifetime: options.get("lifetime").map(|text| grammar::end_time(text, false)).transpose()?,
     })
 }
 

@@ -50,7 +50,7 @@ fn sum_of_parts(mut text: &str) -> Option<u64> {
 /// Parses the end of something, in seconds since 1970. A duration counts from `now`, and `18:00` is the next time that
 /// the clock shows it. The caller checks that the end is in the future.
 pub fn end(text: &str, now: i64) -> Result<i64, String> {
-    Reader { now, zone: zone(), is_past: false }.moment(text)
+    Reader::local(now, false).moment(text)
 }
 
 /// As [`end`], for a lifetime. A plain number is refused, because it could mean days as well as seconds.
@@ -63,16 +63,23 @@ pub fn end_of_lifetime(text: &str, now: i64) -> Result<i64, String> {
 
 /// Parses a bound of a past period, in seconds since 1970. A duration counts back from `now`, and `18:00` is today.
 pub fn past(text: &str, now: i64) -> Result<i64, String> {
-    Reader { now, zone: zone(), is_past: true }.moment(text)
+    Reader::local(now, true).moment(text)
 }
 
 /// Rewrites the input of [`end`] for a machine in another time zone. A duration stays, so that the two clocks need not
 /// agree, and so does an invalid text, which that machine refuses.
 pub fn for_any_zone(text: &str, now: i64) -> Result<String, String> {
-    match (Reader { now, zone: zone(), is_past: false }).civil(text.trim()) {
+    match Reader::local(now, false).civil(text.trim()) {
         Some(time) => time.map(format_utc),
         None => Ok(text.to_owned()),
     }
+}
+
+/// Rewrites an ambiguous text for a forced request: `1800` means seconds, `5M` minutes, and a time at which the clocks
+/// change has the earlier offset. Any other text stays.
+#[doc(hidden)]
+pub fn forced(text: &str, now: i64, is_past: bool) -> String {
+    Reader::local(now, is_past).forced(text)
 }
 
 fn is_number(text: &str) -> bool {
@@ -84,9 +91,27 @@ struct Reader {
     /// The zone of a time that names none.
     zone: TimeZone,
     is_past: bool,
+    accepts_clock_change: bool,
 }
 
 impl Reader {
+    fn local(now: i64, is_past: bool) -> Self {
+        Self { now, zone: zone(), is_past, accepts_clock_change: false }
+    }
+
+    fn forced(self, text: &str) -> String {
+        let trimmed = text.trim();
+        match trimmed.strip_suffix('M').map(str::trim_end) {
+            _ if self.moment(text).is_ok() => text.to_owned(),
+            Some(number) if is_number(number) => format!("{number}min"),
+            _ if is_number(trimmed) => format!("{trimmed}s"),
+            _ => match (Self { accepts_clock_change: true, ..self }).civil(trimmed) {
+                Some(Ok(moment)) => format_utc(moment),
+                _ => text.to_owned(),
+            },
+        }
+    }
+
     fn moment(&self, text: &str) -> Result<i64, String> {
         let text = text.trim();
         let shown = text.escape_debug();
@@ -143,7 +168,7 @@ impl Reader {
             }
         };
         let moment = zone.to_ambiguous_timestamp(wanted);
-        if moment.is_ambiguous() {
+        if moment.is_ambiguous() && !self.accepts_clock_change {
             return Some(Err(format!(
                 "'{}' is ambiguous, because the clocks change then; add an offset such as '+01:00'",
                 text.escape_debug()
@@ -202,10 +227,27 @@ mod tests {
     /// 2026-12-17 12:30:00 UTC.
     const NOW: i64 = 1_797_510_600;
 
-    /// Reads a time in central Europe.
+    fn in_central_europe(is_past: bool) -> Reader {
+        Reader { zone: TimeZone::posix("CET-1CEST,M3.5.0,M10.5.0/3").unwrap(), ..Reader::local(NOW, is_past) }
+    }
+
     fn read(text: &str, is_past: bool) -> Result<String, String> {
-        let zone = TimeZone::posix("CET-1CEST,M3.5.0,M10.5.0/3").unwrap();
-        Reader { now: NOW, zone, is_past }.moment(text).map(format_utc)
+        in_central_europe(is_past).moment(text).map(format_utc)
+    }
+
+    #[test]
+    fn force_gives_an_ambiguous_text_one_meaning() {
+        for (text, meant) in [
+            ("1800", "1800s"),
+            ("5M", "5min"),
+            ("2027-10-31 2:30", "2027-10-31 00:30:00Z"),
+            ("2027-3-28 2:30", "2027-03-28 01:30:00Z"),
+            ("P5M", "P5M"),
+            ("18:00", "18:00"),
+            ("soon", "soon"),
+        ] {
+            assert_eq!(in_central_europe(false).forced(text), meant);
+        }
     }
 
     #[test]
