@@ -45,7 +45,7 @@ impl<'a> Components<'a> {
         if has_hidden_dependencies(cib, config) || config.units().count() < PRIMITIVES_MIN {
             return None;
         }
-        let sets = ConnectedSets::new(cib, config);
+        let sets = ConnectedSets::of_failures(cib, config);
         let devices = config.units().filter(|&primitive| config[primitive].is_fence_device());
         let shared_sets = devices.filter_map(|primitive| sets.containing(&config[primitive].id)).collect();
         let mut components =
@@ -65,6 +65,9 @@ impl<'a> Components<'a> {
             self.component_of_set(set).configuration.push(resource);
         }
         for constraint in constraints::all(cib) {
+            if self.sets.separates(constraint) {
+                continue;
+            }
             let set = self.sets.constrained_by(constraint);
             self.component_of_set(set).configuration.push(constraint.element());
         }

@@ -618,6 +618,23 @@ fn risks_of_primaries_boards_and_the_configuration_file_are_found() {
     assert!(!refused.ready && ids(&refused).contains(&"corosync-conf-refused"));
 }
 
+fn optional_chain(count: usize) -> String {
+    (1..count)
+        .map(|n| format!("<rsc_order id='o{n}' first='r{}' then='r{n}' kind='Optional'/>", n - 1))
+        .collect()
+}
+
+/// As one component, they would exceed the limit of the work.
+#[test]
+fn resources_that_only_optional_orders_chain_are_all_predicted() {
+    let cluster = Cluster::with(|c| {
+        c.resources.extend((0..400).map(|n| dummy(&format!("r{n}"), "")));
+        c.constraints += &optional_chain(400);
+    });
+    let failures = check(&cluster.cib(), &cluster.site(), Scope::All).failures;
+    assert_eq!(failures.iter().filter(|failure| failure.kind == FailureKind::Resource).count(), 401);
+}
+
 #[test]
 fn a_part_of_the_configuration_gives_the_same_losses_as_the_whole() {
     let cluster = Cluster::with(|c| {
@@ -630,6 +647,7 @@ fn a_part_of_the_configuration_gives_the_same_losses_as_the_whole() {
                 .extend(["n2", "n3"].map(|node| location(&format!("{id}-{node}"), id, node, "-INFINITY")));
         }
         c.constraints += "<rsc_order id='o' first='g' then='r1'/><rsc_order id='p' first='all' then='r2'/>";
+        c.constraints += &optional_chain(20);
     });
     let (cib, site) = (cluster.cib(), cluster.site());
     let mut failures = check(&cib, &site, Scope::All).failures;

@@ -62,6 +62,17 @@ fn measure_growth(table: &mut Table, runs: usize, file: &Path) {
         check_processor_ms(file, runs)
     });
     table.add("cluster check, 300 unrelated resources on 3 nodes; 30 of them", "ms", "ratio 15", many, few);
+    let [few, many] = [10, 100].map(|count| {
+        temp::write(file, &cib_of_chained_groups(count));
+        check_processor_ms(file, runs)
+    });
+    table.add(
+        "cluster check, 100 groups that optional orders chain; 10 of them",
+        "ms",
+        "ratio 20",
+        many,
+        few,
+    );
 }
 
 /// Returns the processor time of each successful run of `cluster check` on `file`.
@@ -78,16 +89,28 @@ fn write_running_cluster(file: &Path, size: Size) {
     wall_ms(simulate.args(["simulate", "-x"]).arg(file).arg("--in-place")).expect("the resources start");
 }
 
-fn cib_of_unrelated_resources(count: usize) -> String {
-    let primitive = |n| {
-        format!(
-            "<primitive id='r{n}' class='ocf' provider='heartbeat' type='Dummy'><operations>\
-             <op id='m{n}' name='monitor' interval='10s'/></operations></primitive>"
-        )
-    };
-    let resources: String = (0..count).map(primitive).collect();
+fn dummy(n: usize) -> String {
+    format!(
+        "<primitive id='r{n}' class='ocf' provider='heartbeat' type='Dummy'><operations>\
+         <op id='m{n}' name='monitor' interval='10s'/></operations></primitive>"
+    )
+}
+
+fn three_nodes_with(resources: &str) -> String {
     let empty_cluster = clusters::cib(Size { nodes: 3, primitives: 0 }, History::Probed);
     empty_cluster.replace("</resources>", &format!("{resources}</resources>"))
+}
+
+fn cib_of_unrelated_resources(count: usize) -> String {
+    three_nodes_with(&(0..count).map(dummy).collect::<String>())
+}
+
+fn cib_of_chained_groups(count: usize) -> String {
+    let group = |n| format!("<group id='g{n}'>{}</group>", (4 * n..4 * n + 4).map(dummy).collect::<String>());
+    let order = |n| format!("<rsc_order id='o{n}' first='g{}' then='g{n}' kind='Optional'/>", n - 1);
+    let cib = three_nodes_with(&(0..count).map(group).collect::<String>());
+    let (head, tail) = cib.split_once("</constraints>").expect("the CIB has a section for constraints");
+    format!("{head}{}</constraints>{tail}", (1..count).map(order).collect::<String>())
 }
 
 /// Measures the first round of pcsd's background check: its probes, comparisons and predictions. Each node contributes
