@@ -15,20 +15,74 @@ use std::path::{Path, PathBuf};
 const LINE_BYTES_MAX: u64 = 4 << 20;
 /// The time of an event is within this many bytes of the start of its line.
 const HEAD_BYTES: usize = 80;
+/// The most warnings about gaps in the numbering.
+const GAPS_MAX: usize = 5;
 
 /// Passes the events of `period` (in seconds since 1970) to `visit`, in the order in which they were written. Returns the
 /// reasons why some may be missing.
 pub fn visit(log: &Path, period: &RangeInclusive<u64>, visit: &mut dyn FnMut(Event)) -> Vec<String> {
     let files = files(log);
-    let first = files.first().and_then(|oldest| serde_json::from_slice::<Event>(&first_line(oldest)?).ok());
-    let lost_until = first.filter(|event| event.number > 1).map(|event| event.wall_ms / 1000);
-    let mut gaps = Vec::from_iter(lost_until.filter(|second| second > period.start()).map(|second| {
-        format!("the journal goes back only to {}", rhapsody_cib::time::format_utc(second as i64))
-    }));
-    for path in files.iter().filter(|path| is_written_since(path, *period.start())) {
-        gaps.extend(visit_file(path, period, visit).err());
+    let mut skipped = files.iter().take_while(|path| !is_written_since(path, *period.start())).count();
+    let start = files.get(skipped).and_then(|path| Position::of(&first_line(path)?));
+    let start = start.filter(|start| skipped > 0 && start.second < *period.start());
+    // Otherwise only the end of the previous file shows whether the period begins in a gap.
+    if start.is_none() && skipped < files.len() {
+        skipped = skipped.saturating_sub(1);
     }
-    gaps
+    let mut numbering = Numbering { period, last: start, gaps: Vec::new() };
+    let mut errors = Vec::new();
+    for path in &files[skipped..] {
+        let read = read_file(path, period, visit, &mut |position| numbering.advance(position));
+        errors.extend(read.err().filter(|_| is_written_since(path, *period.start())));
+    }
+    numbering.gaps.into_iter().chain(errors).collect()
+}
+
+#[derive(Clone, Copy)]
+struct Position {
+    number: u64,
+    second: u64,
+}
+
+impl Position {
+    /// Reads the start of a line that has its fields in our order.
+    fn of(line: &[u8]) -> Option<Position> {
+        let mut fields = line[..line.len().min(HEAD_BYTES)].split_inclusive(|byte| *byte == b',');
+        let mut field = |name: &[u8]| -> Option<u64> {
+            str::from_utf8(fields.next()?.strip_prefix(name)?.strip_suffix(b",")?).ok()?.parse().ok()
+        };
+        Some(Position { number: field(b"{\"number\":")?, second: field(b"\"wall_ms\":")? / 1000 })
+    }
+}
+
+/// Finds the events that a full disk or a removed file has taken out of a period.
+struct Numbering<'a> {
+    period: &'a RangeInclusive<u64>,
+    last: Option<Position>,
+    gaps: Vec<String>,
+}
+
+impl Numbering<'_> {
+    fn advance(&mut self, next: Position) {
+        let last = self.last.replace(next);
+        let missing = next.number.saturating_sub(last.map_or(0, |last| last.number)).saturating_sub(1);
+        if missing == 0 || next.second <= *self.period.start() || self.gaps.len() == GAPS_MAX {
+            return;
+        }
+        let time = |position: Position| rhapsody_cib::time::format_utc(position.second as i64);
+        match last {
+            None => self.gaps.push(format!("the journal goes back only to {}", time(next))),
+            Some(last) if last.second > *self.period.end() => {}
+            Some(_) if self.gaps.len() == GAPS_MAX - 1 => {
+                self.gaps.push("the journal has further gaps".to_owned())
+            }
+            Some(last) => self.gaps.push(format!(
+                "the journal lacks {missing} between {} and {}",
+                time(last),
+                time(next)
+            )),
+        }
+    }
 }
 
 pub(crate) fn is_written_since(path: &Path, second: u64) -> bool {
@@ -41,11 +95,23 @@ pub(crate) fn visit_file(
     period: &RangeInclusive<u64>,
     visit: &mut dyn FnMut(Event),
 ) -> Result<(), String> {
+    read_file(path, period, visit, &mut |_| {})
+}
+
+/// `pass` gets the position of every event, also outside the period.
+fn read_file(
+    path: &Path,
+    period: &RangeInclusive<u64>,
+    visit: &mut dyn FnMut(Event),
+    pass: &mut dyn FnMut(Position),
+) -> Result<(), String> {
     let (mut intact, mut damaged) = (0_u64, 0_u64);
     for_each_line(path, |line| {
-        if wall_ms_of(line).is_some_and(|ms| !period.contains(&(ms / 1000))) {
+        if let Some(position) = Position::of(line).filter(|position| !period.contains(&position.second)) {
+            pass(position);
             intact += 1;
         } else if let Ok(event) = serde_json::from_slice::<Event>(line) {
+            pass(Position { number: event.number, second: event.wall_ms / 1000 });
             intact += 1;
             if period.contains(&(event.wall_ms / 1000)) {
                 visit(event);
@@ -55,12 +121,6 @@ pub(crate) fn visit_file(
         }
     })?;
     if damaged > intact { Err(format!("most lines of {} are not events", path.display())) } else { Ok(()) }
-}
-
-/// The time of a line that has its fields in our order.
-fn wall_ms_of(line: &[u8]) -> Option<u64> {
-    let second_field = line[..line.len().min(HEAD_BYTES)].split(|byte| *byte == b',').nth(1)?;
-    str::from_utf8(second_field.strip_prefix(b"\"wall_ms\":")?).ok()?.parse().ok()
 }
 
 /// Passes each line to `visit`, with its terminator.
@@ -95,14 +155,15 @@ fn first_line(path: &Path) -> Option<Vec<u8>> {
     Some(line)
 }
 
-/// The log and its rotated files, such as `NAME.2.gz` or `NAME-20300131`, oldest first.
+/// The log and its rotated files, such as `NAME.log.2.gz`, `NAME.2.log` or `NAME.log-20300131`, oldest first.
 pub(crate) fn files(log: &Path) -> Vec<PathBuf> {
     let (Some(directory), Some(base)) = (log.parent(), log.file_name().and_then(|name| name.to_str())) else {
         return Vec::new();
     };
     let mut names = names_in(directory);
-    names.retain(|name| name.starts_with(base) && name != base && directory.join(name).is_file());
-    let rotations = |name: &str| name[base.len()..].strip_prefix('.')?.split('.').next()?.parse::<u16>().ok();
+    names.retain(|name| rotation_suffix(base, name).is_some() && directory.join(name).is_file());
+    let rotations =
+        |name: &str| rotation_suffix(base, name)?.strip_prefix('.')?.split('.').next()?.parse::<u16>().ok();
     names.sort_by_cached_key(|name| (Reverse(rotations(name)), name.clone()));
     // Numbers and dates have no common order.
     if names.iter().any(|name| rotations(name).is_none()) {
@@ -114,10 +175,20 @@ pub(crate) fn files(log: &Path) -> Vec<PathBuf> {
         names.iter().map(|name| directory.join(name)).chain(current).rev().collect();
     // With logrotate's `copy`, a file is the beginning of the next one. Its first line has a time, unlike a heading.
     files.dedup_by(|older, newer| {
-        first_line(older).is_some_and(|line| wall_ms_of(&line).is_some() && first_line(newer) == Some(line))
+        first_line(older).is_some_and(|line| Position::of(&line).is_some() && first_line(newer) == Some(line))
     });
     files.reverse();
     files
+}
+
+/// What a rotation has added to the name `base`: at its end, or with logrotate's `extension` before its extension.
+fn rotation_suffix<'a>(base: &str, name: &'a str) -> Option<&'a str> {
+    let before_extension = || {
+        let (stem, extension) = base.split_at(base.rfind('.')?);
+        let (added, _) = name.strip_prefix(stem)?.split_once(extension)?;
+        added.bytes().all(|byte| byte.is_ascii_digit() || byte.is_ascii_punctuation()).then_some(added)
+    };
+    name.strip_prefix(base).or_else(before_extension).filter(|added| !added.is_empty())
 }
 
 #[cfg(test)]
@@ -168,6 +239,25 @@ mod tests {
     }
 
     #[test]
+    fn a_gap_is_reported_for_the_periods_that_it_touches() {
+        let files = [(".3", line(1, 10)), ("", line(5, 20) + &line(1, 30))];
+        for (period, count) in [(0..=40, 1), (12..=15, 1), (0..=9, 0), (21..=40, 0)] {
+            let (_, gaps) = read(&files, period);
+            assert!(
+                gaps.len() == count && gaps.iter().all(|gap| gap.contains("lacks 3 between")),
+                "{gaps:?}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_rotation_may_keep_the_extension() {
+        let names = ["a.log.1", "a.2.log.gz", "a-20300131.log", "a.log", "a-remote.log", "a.1.txt"];
+        let suffixes = [Some(".1"), Some(".2"), Some("-20300131"), None, None, None];
+        assert_eq!(names.map(|name| rotation_suffix("a.log", name)), suffixes);
+    }
+
+    #[test]
     fn the_start_of_a_long_file_is_read() {
         assert_eq!(read(&[("", line(1, 5) + &line(2, 9).repeat(80_000))], 0..=5).0, [1]);
     }
@@ -177,10 +267,10 @@ mod tests {
         let files = [(".2", line(7, 20)), (".1.xz", line(8, 21)), ("", line(9, 22))];
         let (numbers, gaps) = read(&files, 0..=30);
         assert!(
-            numbers == [7, 9] && gaps[0].contains("goes back only") && gaps[1].contains("log.1.xz"),
+            numbers == [7, 9] && gaps[0].contains("goes back only") && gaps[2].contains("log.1.xz"),
             "{gaps:?}"
         );
-        assert!(matches!(&read(&files, 20..=30).1[..], [only] if only.contains("log.1.xz")));
+        assert!(matches!(&read(&files, 20..=30).1[..], [_, cause] if cause.contains("log.1.xz")));
         assert!(read(&[("", "text\n".to_owned())], 0..=30).1[0].contains("not events"));
     }
 }

@@ -23,7 +23,8 @@ pub fn logs(directory: &Path, period: &Period) -> Files {
     let mut files = Files::new();
     for name in names_in(directory) {
         let path = directory.join(&name);
-        if name.starts_with(JOURNAL) || modified(&path).is_none_or(|modified| modified < *period.start()) {
+        let is_journal = name.starts_with("journal") && name.contains(".jsonl");
+        if is_journal || modified(&path).is_none_or(|modified| modified < *period.start()) {
             continue;
         }
         let Ok(mut bytes) = tail(&path) else { continue };
