@@ -169,7 +169,7 @@ twin: programs
 # With the programs of `make dist`, or those in PROGRAMS=DIR.
 .PHONY: endurance
 endurance:
-	@tests/setup/packages --only python3 iproute2 nftables util-linux procps systemd dbus curl resource-agents resource-agents-paf \
+	@tests/setup/packages --only python3 python3-venv iproute2 nftables util-linux procps systemd dbus curl resource-agents resource-agents-paf \
 	  postgresql-15 mariadb-server redis-server $(if $(filter pacemaker,$(ENGINE)),pacemaker corosync)
 	@programs=$(or $(PROGRAMS),$$(packaging/portable-build)) && python3 -m tests.twin.endurance --programs "$$programs" \
 	  $(SEED:%=--seed %) $(MINUTES:%=--minutes %) $(FIRST:%=--first %) $(ENGINE:%=--engine %) $(KEEP_GOING:%=--keep-going) $(if $(ONLY),--only $(ONLY))

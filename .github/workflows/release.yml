@@ -40,9 +40,30 @@ jobs:
           path: target/dist
           if-no-files-found: error
 
+  promises:
+    needs: build
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    container:
+      image: rust:1.95.0-bookworm
+      options: --privileged --init --volume /var/tmp
+    steps:
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
+        with:
+          persist-credentials: false
+          # The last release is built from the history.
+          fetch-depth: 0
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/download-artifact@d3f86a106a0bac45b974a628896c90dbdf5c8093 # v4
+        with:
+          name: dist
+          path: target/dist
+      - run: make setup public-items
+      - run: make test-packages PACKAGES=target/dist ONLY='upgrade procedures'
+
   # This job is separate, so that no build script runs with a token that can write.
   attach:
-    needs: [test, build]
+    needs: [test, build, promises]
     runs-on: ubuntu-24.04
     timeout-minutes: 10
     permissions:
