@@ -12,6 +12,7 @@ const ACTIONS: &str = "/run/rhapsody-lab/actions";
 fn a_pacemaker_cluster_fails_over_and_switches_there_and_back() {
     let Some(c) = pacemaker_cluster("engine", &[]) else { return };
     commands_work_without_pcsd(&c);
+    c.ok("n1", "cd /var/log/corosync && mv corosync.log old && corosync-cfgtool -L && test -e corosync.log");
     c.ok("n1", "head -c 64 /dev/urandom > /run/short");
     c.refused("n1", "rhapsody cluster authkey corosync /run/short", &["128 to 4096 bytes", "--force"]);
 

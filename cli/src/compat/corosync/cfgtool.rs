@@ -6,7 +6,13 @@ use crate::compat::args::{Arg, Args, NO_LETTER, Opt};
 use crate::compat::exit::{Exit, Outcome, Problem};
 use crate::compat::store::{Store, unexpected};
 use rhapsody_api::core::{Member, Request, Response};
+use rhapsody_engine::EngineKind;
+use rhapsody_host::Paths;
 use std::fmt::Write;
+use std::os::unix::process::CommandExt;
+use std::path::Path;
+
+const ORIGINAL: &str = "/usr/sbin/corosync-cfgtool";
 
 const OPTIONS: &[Opt] = &[
     ('s', "status", Arg::No),
@@ -56,8 +62,9 @@ const BUSY: &str = "Could not shutdown (error = CS_ERR_BUSY): the resource manag
 pub fn run(words: &[String]) -> Outcome {
     let args = parse_args(OPTIONS, words)?;
     let Some((_, command)) = COMMANDS.into_iter().find(|(option, _)| args.has(option)) else {
-        // The core checks the path of its logfile before each line, so it needs no request, and need not run.
-        if !args.has("reopen-logs") {
+        if args.has("reopen-logs") {
+            reopen_logs()?;
+        } else {
             say!("{HELP}");
         }
         return Ok(Exit::Ok);
@@ -71,6 +78,19 @@ pub fn run(words: &[String]) -> Outcome {
         }
     }
     Ok(Exit::Ok)
+}
+
+fn reopen_logs() -> Result<(), Problem> {
+    // The core checks the path of its logfile before each line, so it needs no request, and need not run.
+    if rhapsody_engine::detect(&Paths::from_env()) == EngineKind::Embedded {
+        return Ok(());
+    }
+    // A link would lead back to this program.
+    if Path::new(ORIGINAL).is_symlink() {
+        return Err(tool_error(format!("Corosync's own {ORIGINAL} is needed to reopen its logs")));
+    }
+    let error = std::process::Command::new(ORIGINAL).arg("-L").exec();
+    Err(tool_error(format!("cannot run {ORIGINAL}: {error}")))
 }
 
 fn reload(store: &mut Store) -> Result<(), Problem> {
