@@ -103,7 +103,7 @@ def end_planned_work(cluster: EnduringCluster) -> None:
     for node in NODES:
         finish_changes(cluster, node)
     status = cluster.query("n1", "rhapsody status")
-    if "rolling reboot" in status:
+    if "Rolling reboot" in status:
         cluster.attempt("n1", "rhapsody cluster reboot cancel")
     if "rehearse --end" in status:
         cluster.attempt("n1", "rhapsody cluster rehearse --end")
@@ -135,5 +135,5 @@ def unsettled(cluster: EnduringCluster) -> list[str]:
     if "Online: [ n1 n2 n3 ]" not in status:
         problems.append("the cluster is not idle with all nodes online")
     return problems + re.findall(
-        r".*(?:is not finished|node return|rolling reboot|rehearsal|Failed Resource).*", status
+        r".*(?:is not finished|node return|[Rr]olling reboot|[Rr]ehearsal|Failed Resource).*", status
     )
