@@ -3,6 +3,8 @@
 //! After an abort, actions in flight finish and waiting ones are dropped, except those of [`ABORT_PROOF_PRIORITY`]. The
 //! runner is queried after every input, so frequent queries do not scan the whole graph.
 
+mod owed;
+
 use crate::ocf::Task;
 use rhapsody_transition::{Action, ActionId, ActionKind, Transition};
 use std::cmp::Reverse;
@@ -253,6 +255,7 @@ impl Runner {
         self.resume(u64::MAX);
         if self.aborted.is_none() {
             self.aborted = Some(why.to_owned());
+            self.keep_notifications_of_fencing();
         }
     }
 

@@ -3,7 +3,8 @@
 use super::*;
 
 /// Parses a graph. `1 2<1 3<1,2` is action 1, action 2 after 1, and action 3 after both. After an action's number, `p`
-/// makes it a pseudo action, `m` a migration, `!` raises its priority, and `*` makes it abort-proof.
+/// makes it a pseudo action, `m` a migration, `f` a fencing and `n` a notification. `!` raises its priority, and `*`
+/// makes it abort-proof.
 fn graph(text: &str) -> Runner {
     let actions = text.split_whitespace().map(parse_action).collect();
     Runner::new(Transition { actions, ..Transition::default() })
@@ -19,10 +20,15 @@ fn parse_action(word: &str) -> Action {
     } else {
         0
     };
+    let tasks = [('m', "migrate_to"), ('f', "stonith"), ('n', "notify")];
     Action {
         id: ActionId(id),
         kind: if head.contains('p') { ActionKind::Pseudo } else { ActionKind::Resource },
-        task: if head.contains('m') { "migrate_to".into() } else { "start".into() },
+        task: tasks
+            .iter()
+            .find(|(letter, _)| head.contains(*letter))
+            .map_or("start", |(_, task)| task)
+            .into(),
         key: format!("r{id}_start_0"),
         internal_key: None,
         node: Some("n1".into()),
@@ -126,4 +132,43 @@ fn failure_blocks_dependent_actions() {
     fire(&mut runner);
     runner.fail(ActionId(1));
     assert!(runner.is_over());
+}
+
+/// The fencing implies the demotion 4. The promotion 7 has its own notifications.
+const FAILOVER: &str = "1f 2n 3p<2 4p<1,3 5n*<4 6n<5 7<6 8n*<7";
+
+#[test]
+fn an_abort_keeps_the_notifications_about_a_fenced_node() {
+    for is_fenced in [false, true] {
+        let mut runner = graph(FAILOVER);
+        runner.mark_in_flight(ActionId(1));
+        if is_fenced {
+            runner.confirm(ActionId(1));
+        }
+        runner.abort("the configuration was changed");
+        assert_eq!(fire(&mut runner), "2");
+        runner.confirm(ActionId(2));
+        assert!(runner.awaits_post_notification());
+        if !is_fenced {
+            assert_eq!(fire(&mut runner), "");
+            runner.confirm(ActionId(1));
+        }
+        assert_eq!(fire(&mut runner), "5");
+        runner.confirm(ActionId(5));
+        assert!(runner.is_over());
+    }
+}
+
+#[test]
+fn no_demotion_is_announced_without_its_fencing() {
+    let mut runner = graph(FAILOVER);
+    runner.abort("test");
+    assert!(runner.is_over());
+
+    let mut runner = graph(FAILOVER);
+    assert_eq!(fire(&mut runner), "1 2");
+    runner.abort("test");
+    runner.fail(ActionId(1));
+    runner.confirm(ActionId(2));
+    assert!(!runner.awaits_post_notification() && runner.is_over());
 }
