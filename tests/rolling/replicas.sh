@@ -16,6 +16,15 @@ follows() {
   esac
 }
 
+# has_write NODE ID
+has_write() {
+  case $database in
+    redis) on "$1" env REDISCLI_AUTH=change-me redis-cli sismember orders "$2" ;;
+    mariadb) sql "$1" "SELECT COUNT(*) FROM shop.orders WHERE id = $2" ;;
+    postgres) local_psql "$1" "SELECT COUNT(*) FROM orders WHERE id = $2" ;;
+  esac | grep -qx 1
+}
+
 stored() {
   case $database in
     redis) on client env REDISCLI_AUTH=change-me redis-cli -h 10.77.0.100 smembers orders ;;
@@ -140,6 +149,8 @@ impaired_replica() {
     count "a rehearsal, $fault replica" refused 'Result: incomplete' n1 rhapsody cluster rehearse --yes
     [ "$(replica)" = "$node" ] || fail "the $fault replica was promoted"
     repair $fault "$node"
+    # TCP backs off while packets are dropped, so a link that is up may carry nothing for a minute.
+    await has_write "$node" "$(tail -n 1 "$work/acknowledged")"
   done
   for _ in 1 2; do count 'a drain, sound replica' drain_and_return; done
   count 'a rehearsal, sound replica' ok n1 rhapsody cluster rehearse --yes --watch 5s
@@ -204,7 +215,7 @@ test_mariadb_gap() {
   await runs_on address n1
   ok n1 rhapsody node unstandby n2 --wait=180
   ok n1 rhapsody resource update mariadb replication_port= --wait=180
-  await follows n2
+  await follows "$(replica)"
   [ "$(primary)" = n1 ] || { ok n1 rhapsody node drain n2 --watch 0 && ok n1 rhapsody node return n2; }
   ok n1 rhapsody node drain n1 --watch 0
   sql n2 'INSERT INTO shop.orders VALUES (1)'
