@@ -115,7 +115,7 @@ fn the_regular_monitor_counts_a_crash_and_waits_for_a_slow_restart() {
     c.ok("n1", "touch /run/hang && systemctl kill -s KILL app");
     c.shows("n1", "rhapsody status", &["Starting n1"]);
     c.ok("n1", "sleep 16 && test $(systemctl show -P ActiveState app) = activating");
-    c.shows("n1", "crm_mon -1 -f", &["fail-count=2", "Started n1"]);
+    c.shows("n1", "crm_mon -1 -f", &["Started n1", "fail-count=2"]);
     c.ok("n1", "rhapsody status wait 60 && systemctl is-active app && ! cibadmin -Q | grep crashed-app");
 }
 
