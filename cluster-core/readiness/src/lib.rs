@@ -91,14 +91,18 @@ fn check_baseline(base: &Baseline, scope: Scope) -> Readiness {
     let mut predictor = Predictor::new(base);
     let faults = fault::infrastructure_faults(base).into_iter();
     let mut failures: Vec<_> = faults.map(|fault| predictor.predict(&[fault])).collect();
-    let mut skipped = 0;
+    let (mut skipped, mut is_simplified) = (0, false);
     if scope == Scope::All {
         let faults = fault::resource_faults(base);
         let predicted = budget::predict_affordable(base, &faults);
-        skipped = faults.len() - predicted.len();
-        failures.extend(predicted);
+        skipped = faults.len() - predicted.failures.len();
+        is_simplified = predicted.is_simplified;
+        failures.extend(predicted.failures);
     }
     let mut readiness = report(base, failures);
+    if is_simplified {
+        readiness.unchecked.push(verdict::SIMPLIFIED.to_owned());
+    }
     if skipped > 0 {
         let line = format!("the failure of each of {skipped} resources; ask about one with --fail");
         readiness.unchecked.push(line);

@@ -636,6 +636,17 @@ fn resources_that_only_optional_orders_chain_are_all_predicted() {
 }
 
 #[test]
+fn a_simplified_prediction_says_so_and_is_no_doubt() {
+    for (count, is_simplified) in [(5, false), (20, true)] {
+        let cluster = Cluster::with(|c| c.resources.extend((0..count).map(|n| dummy(&format!("r{n}"), ""))));
+        let readiness = check(&cluster.cib(), &cluster.site(), Scope::All);
+        let says_so = |line: &String| line.contains("simplified");
+        assert_eq!(rhapsody_readiness::text::report(&readiness).iter().any(says_so), is_simplified);
+        assert!(!rhapsody_readiness::unknowns(&readiness).into_iter().any(says_so));
+    }
+}
+
+#[test]
 fn a_part_of_the_configuration_gives_the_same_losses_as_the_whole() {
     let cluster = Cluster::with(|c| {
         c.resources += &format!("<group id='g'>{}{}</group>", dummy("fs", ""), dummy("db", ""));
