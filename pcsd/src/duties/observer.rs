@@ -21,6 +21,9 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const QUIET_INTERVAL: Duration = Duration::from_secs(5);
 /// After this time without a look, the observer has failed, and the duties ask the engine themselves.
 const OVERDUE: Duration = Duration::from_secs(12);
+/// The view of a larger CIB is not kept for the next duty. Its megabytes would add to the
+/// memory of the requests that come meanwhile.
+const KEPT_BYTES_MAX: usize = 256 << 10;
 
 type Parsed = Arc<OnceCell<Result<Arc<View>, String>>>;
 
@@ -35,6 +38,26 @@ pub struct Observer {
 }
 
 impl Observer {
+    async fn parse(&self, text: Arc<str>) -> Result<Arc<View>, String> {
+        let now = rhapsody_host::unix_seconds() as i64;
+        let parsed = {
+            let mut cached = lock(&self.view);
+            cached.take_if(|(other, at, _)| *at != now || *other != text);
+            cached.get_or_insert_with(|| (text.clone(), now, Parsed::default())).2.clone()
+        };
+        let compute = || async move {
+            let view = tokio::task::spawn_blocking(move || View::parse(text, now).map(Arc::new)).await;
+            view.unwrap_or_else(|_| Err("the scheduler failed; see the log of rhapsody-pcsd".to_owned()))
+        };
+        parsed.get_or_init(compute).await.clone()
+    }
+
+    async fn parse_for_duty(&self, text: Arc<str>) -> Result<Arc<View>, String> {
+        let view = self.parse(text).await;
+        lock(&self.view).take_if(|(text, ..)| text.len() > KEPT_BYTES_MAX);
+        view
+    }
+
     /// Returns after a pause if the observer has failed, and otherwise never.
     pub(super) async fn overdue(&self) {
         let time_left = || lock(&self.last).and_then(|(at, _)| OVERDUE.checked_sub(at.elapsed()));
@@ -87,22 +110,12 @@ pub async fn text(app: &App, version: VersionKey) -> Result<Arc<str>, String> {
 
 /// The same, as the scheduler reads it.
 pub async fn view(app: &App, version: VersionKey) -> Result<Arc<View>, String> {
-    parse(app, text(app, version).await?).await
+    app.observer.parse_for_duty(text(app, version).await?).await
 }
 
 /// Parses a CIB once for all callers that have it within one second.
 pub async fn parse(app: &App, text: Arc<str>) -> Result<Arc<View>, String> {
-    let now = rhapsody_host::unix_seconds() as i64;
-    let parsed = {
-        let mut cached = lock(&app.observer.view);
-        cached.take_if(|(other, at, _)| *at != now || *other != text);
-        cached.get_or_insert_with(|| (text.clone(), now, Parsed::default())).2.clone()
-    };
-    let compute = || async move {
-        let view = tokio::task::spawn_blocking(move || View::parse(text, now).map(Arc::new)).await;
-        view.unwrap_or_else(|_| Err("the scheduler failed; see the log of rhapsody-pcsd".to_owned()))
-    };
-    parsed.get_or_init(compute).await.clone()
+    app.observer.parse(text).await
 }
 
 /// Whether a duty has anything to do in this configuration. If not, changes of the status cost it no reading.
@@ -156,5 +169,20 @@ impl Work for Observe {
             _ if is_cheap => BUSY_INTERVAL,
             _ => POLL_INTERVAL,
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_large_view_is_freed_when_the_duty_drops_it() {
+        for (padding, is_kept) in [(0, true), (KEPT_BYTES_MAX, false)] {
+            let observer = Observer::default();
+            let text = format!("<cib><configuration/>{}<status/></cib>", " ".repeat(padding));
+            let view = Arc::downgrade(&observer.parse_for_duty(text.into()).await.unwrap());
+            assert_eq!(view.upgrade().is_some(), is_kept);
+        }
     }
 }
