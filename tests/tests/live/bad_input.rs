@@ -61,6 +61,8 @@ fn refusals_help_and_change_nothing() {
     c.must(&["partition", "n1", "/", "n2,n3"]);
     c.see("n1", "n1 is alone", 20, |v| !v.quorate);
     c.refused("n1", "rhapsody property set maintenance-mode=true", &["Error", "quorum"]);
+    let forced = c.ok("n1", "! rhapsody node attribute n1 rack=a --force 2>&1");
+    assert!(forced.contains("quorum") && !forced.contains("--force"), "{forced}");
     c.must(&["heal"]);
     c.see("n1", "three online again", 30, |v| v.all_online(3) && v.quorate);
     assert!(!c.ok("n1", "rhapsody cluster cib --config").contains("maintenance-mode"));

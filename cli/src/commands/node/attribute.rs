@@ -94,13 +94,10 @@ fn run(context: &mut Context, words: &[String], kind: NodeValues) -> Done {
 
 fn set_attributes(context: &mut Context, request: &Request) -> Done {
     let response = context.run_raw(table::NODE_ATTRIBUTE, request)?;
-    crate::output::reports::print(&response.reports, false);
-    if response.succeeded {
-        Ok(())
-    } else if response.reports.iter().any(|report| report.message.code == "ATTRIBUTE_DOES_NOT_EXIST") {
-        Err(Failure::Code(NO_SUCH_ATTRIBUTE))
-    } else {
-        Err(Failure::Reported)
+    let is_missing = response.reports.iter().any(|report| report.message.code == "ATTRIBUTE_DOES_NOT_EXIST");
+    match context.handle_response(response) {
+        Err(_) if is_missing => Err(Failure::Code(NO_SUCH_ATTRIBUTE)),
+        result => result.map(drop),
     }
 }
 
