@@ -14,11 +14,15 @@ pub struct Checked {
     pub readiness: Readiness,
     /// A pcsd of 0.4.0 sends none.
     pub tested: Option<Tested>,
+    /// Whether a resource's failure was predicted on a part of the configuration. This is no line of `unchecked`,
+    /// because a client of 0.4.0 takes such a line as a doubt.
+    #[serde(default)]
+    pub simplified: bool,
 }
 
 impl From<Readiness> for Checked {
     fn from(readiness: Readiness) -> Checked {
-        Checked { readiness, tested: None }
+        Checked { readiness, tested: None, simplified: false }
     }
 }
 

@@ -77,7 +77,7 @@ pub enum Scope {
 
 /// Predicts every single failure.
 pub fn check(cib: &Cib, site: &Site, scope: Scope) -> Readiness {
-    check_baseline(&Baseline::new(cib, site), scope)
+    check_baseline(&Baseline::new(cib, site), scope).readiness
 }
 
 /// Like [`check`], with the dated facts.
@@ -87,7 +87,7 @@ pub fn check_with_facts(cib: &Cib, site: &Site, scope: Scope) -> tested::Checked
     tested::add(&base, check_baseline(&base, scope), true)
 }
 
-fn check_baseline(base: &Baseline, scope: Scope) -> Readiness {
+fn check_baseline(base: &Baseline, scope: Scope) -> tested::Checked {
     let mut predictor = Predictor::new(base);
     let faults = fault::infrastructure_faults(base).into_iter();
     let mut failures: Vec<_> = faults.map(|fault| predictor.predict(&[fault])).collect();
@@ -99,15 +99,13 @@ fn check_baseline(base: &Baseline, scope: Scope) -> Readiness {
         is_simplified = predicted.is_simplified;
         failures.extend(predicted.failures);
     }
-    let mut readiness = report(base, failures);
-    if is_simplified {
-        readiness.unchecked.push(verdict::SIMPLIFIED.to_owned());
-    }
+    let mut checked = tested::Checked::from(report(base, failures));
+    checked.simplified = is_simplified;
     if skipped > 0 {
         let line = format!("the failure of each of {skipped} resources; ask about one with --fail");
-        readiness.unchecked.push(line);
+        checked.readiness.unchecked.push(line);
     }
-    readiness
+    checked
 }
 
 /// Predicts the simultaneous failure of everything in `names`. A name may be prefixed with its kind, as in `node:n1`
@@ -124,7 +122,7 @@ pub fn check_combination_with_facts(
     names: &[String],
 ) -> Result<tested::Checked, String> {
     let base = Baseline::new(cib, site);
-    Ok(tested::add(&base, predict_combination(&base, names)?, false))
+    Ok(tested::add(&base, predict_combination(&base, names)?.into(), false))
 }
 
 fn predict_combination(base: &Baseline, names: &[String]) -> Result<Readiness, String> {

@@ -31,8 +31,7 @@ fn digest_of(levels: &[Vec<String>], definitions: &BTreeMap<String, String>) -> 
 }
 
 /// Adds the facts to a result. Only the prediction of all single failures is enough for advice.
-pub(crate) fn add(base: &Baseline, readiness: Readiness, with_advice: bool) -> Checked {
-    let mut checked = Checked::from(readiness);
+pub(crate) fn add(base: &Baseline, mut checked: Checked, with_advice: bool) -> Checked {
     // Without probes, as for a file, a missing record does not mean that nothing was tested.
     if base.site.evidence.is_some() {
         let mut tested = Tested::default();

@@ -224,6 +224,9 @@ pub fn assumed(readiness: &Readiness) -> Vec<String> {
     doubts(readiness, None)
 }
 
+const SIMPLIFIED: &str = "Not checked: the exact placement after a resource fails: that prediction is simplified, \
+                          and leaves unrelated resources out; ask about one with --fail";
+
 /// Empty lines separate the sections of a report.
 #[doc(hidden)]
 pub fn report_with_facts(checked: &Checked, is_full: bool) -> Vec<String> {
@@ -250,6 +253,7 @@ pub fn report_with_facts(checked: &Checked, is_full: bool) -> Vec<String> {
         remarks.extend(doubts(readiness, tested));
     }
     remarks.extend(readiness.unchecked.iter().map(|what| format!("Not checked: {what}")));
+    remarks.extend(checked.simplified.then(|| SIMPLIFIED.to_owned()));
     let advice = tested.into_iter().flat_map(|tested| tested.advice.clone());
     for section in [remarks, [conclusion(readiness, tested)].into_iter().chain(advice).collect()] {
         if !lines.is_empty() && !section.is_empty() {

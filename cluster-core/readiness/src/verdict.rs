@@ -9,9 +9,6 @@ use std::collections::BTreeSet;
 pub(crate) const POWER_CHECK_PREFIX: &str = "the power of ";
 /// The prefix of the `unchecked` line about a fence device for which Pacemaker's own monitor replaces a query.
 pub(crate) const MONITORED_DEVICE_PREFIX: &str = "the plugs of ";
-/// The `unchecked` line about predictions on a part of the configuration, which lose the same services as on the whole.
-pub(crate) const SIMPLIFIED: &str = "the exact placement after a resource fails: that prediction is simplified, \
-                                     and leaves unrelated resources out; ask about one with --fail";
 
 /// The reason for a spare about which nothing else is known. That is the normal state of a new cluster.
 pub(crate) const NOT_RUN: &str = "it has not run there yet";
@@ -86,5 +83,5 @@ pub fn unknowns(readiness: &Readiness) -> Vec<&String> {
 
 /// Whether an `unchecked` line leaves the verdict as it is. The API has these lines only as text.
 fn is_informational(line: &str) -> bool {
-    line.starts_with(POWER_CHECK_PREFIX) || line.starts_with(MONITORED_DEVICE_PREFIX) || line == SIMPLIFIED
+    line.starts_with(POWER_CHECK_PREFIX) || line.starts_with(MONITORED_DEVICE_PREFIX)
 }

@@ -36,18 +36,31 @@ pub struct ReadinessAnswer {
     pub unknown: Vec<String>,
     /// What has really been tested, and when. It is null until the nodes have been probed.
     tested: Option<Tested>,
+    /// Whether a resource's failure was predicted without the unrelated resources. Its placement may then differ.
+    #[serde(default)]
+    simplified: bool,
 }
 
 impl ReadinessAnswer {
     /// Copies the result of a check, and adds the verdict and open questions that `rhapsody_readiness` derives from it.
     pub fn new(readiness: &Readiness, verdict: &str, unknown: Vec<&String>) -> ReadinessAnswer {
         let unknown = unknown.into_iter().cloned().collect();
-        ReadinessAnswer { readiness: readiness.clone(), verdict: verdict.to_owned(), unknown, tested: None }
+        ReadinessAnswer {
+            readiness: readiness.clone(),
+            verdict: verdict.to_owned(),
+            unknown,
+            tested: None,
+            simplified: false,
+        }
     }
 
     #[doc(hidden)]
     pub fn with_facts(checked: &Checked, verdict: &str, unknown: Vec<&String>) -> ReadinessAnswer {
-        ReadinessAnswer { tested: checked.tested.clone(), ..ReadinessAnswer::new(checked, verdict, unknown) }
+        ReadinessAnswer {
+            tested: checked.tested.clone(),
+            simplified: checked.simplified,
+            ..ReadinessAnswer::new(checked, verdict, unknown)
+        }
     }
 }
 

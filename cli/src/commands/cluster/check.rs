@@ -59,7 +59,7 @@ fn get_readiness(context: &mut Context, request: Check) -> Result<Checked, Failu
     let cib = model::cib(context)?;
     let site = Site::new(model::now(), conf.as_ref());
     if request.fail.is_empty() {
-        Ok(rhapsody_readiness::check(&cib, &site, Scope::All).into())
+        Ok(rhapsody_readiness::check_with_facts(&cib, &site, Scope::All))
     } else {
         rhapsody_readiness::check_combination(&cib, &site, &request.fail)
             .map(Checked::from)
