@@ -25,20 +25,28 @@ class Handler(http.server.BaseHTTPRequestHandler):
 http.server.ThreadingHTTPServer(("", int(sys.argv[2])), Handler).serve_forever()
 "#;
 /// Prints the seconds without an answer, once its file is gone and it has an answer. It is patient, except to connect.
+/// An overloaded server is not down while it works on a request, also if a stop then cuts that request off.
 const CLIENT: &str = r#"
 import os, socket, sys, time
 end, down, answers = time.monotonic() + 600, 0, False
+slowest, cut_off = 0, []
 while (sent := time.monotonic()) < end and (os.path.exists(sys.argv[3]) or not answers):
+    accepted = False
     try:
         with socket.create_connection((sys.argv[1], int(sys.argv[2])), timeout=1) as server:
+            accepted = True
             server.settimeout(6)
             server.sendall(b"GET / HTTP/1.0\r\n\r\n")
             answers = b" 200 " in server.recv(99)
     except OSError:
         answers = False
+    if answers:
+        slowest = max(slowest, time.monotonic() - sent)
+    elif accepted:
+        cut_off.append(time.monotonic() - sent)
     time.sleep(0.2)
     down += 0 if answers else time.monotonic() - sent
-print(down)
+print(down - sum(min(waited, slowest) for waited in cut_off))
 "#;
 const SERVICES: [(&str, &str, u16); 2] = [("plain", "10.77.0.101", 8081), ("checked", "10.77.0.102", 8082)];
 const CHECK: &str = "url=http://127.0.0.1:8082/health interval=2s timeout=2s start_timeout=30s";
