@@ -14,6 +14,16 @@ PAGE = Path(__file__).parent / "../../docs/storage.md"
 ADDRESS = "10.77.0.100"
 ORDERS = "/srv/data/orders"
 
+# What emulated machines and their boards need beyond the page, as patterns and their replacements.
+FOR_EMULATION = {
+    r"rhapsody batch <<END\n": r"\g<0>property set stonith-timeout=2min\nresource op defaults update timeout=2min\n",
+    r"lanplus=1": r"\g<0> cipher=3",
+    r"stonith create .*\\\n.*": r"\g<0> op monitor interval=1h",
+    r"resource create \w+ ocf:heartbeat:.*": r"\g<0> op monitor interval=1min --no-default-ops",
+    r"protocol C;": r"\g<0> ping-timeout 30;",
+    r"resource-and-stonith;": r"\g<0> c-min-rate 10M;",
+}
+
 
 def sections(text, level):
     parts = re.split(f"^{'#' * level} (.*)\n", text, flags=re.MULTILINE)
@@ -34,10 +44,19 @@ class Recipe:
         check(blocks, f"the step '{title}' has no commands")
         for first_line, script in blocks:
             check(first_line.startswith("# on "), f"a block of '{title}' does not name its nodes")
-            script = script.replace("-u hacluster", "-u hacluster -p rhapsody").replace("YOUR-DISK", "virtio-data")
+            for pattern, replacement in FOR_EMULATION.items():
+                script = re.sub(pattern, replacement, script)
+            script = script.replace("YOUR-DISK", "virtio-data")
             script = script.replace("YOUR-LUN", "wwn-0x60014050000000000000000000000001")
             self.site.run_on([self.site.guests[name] for name in first_line.split()[2:]], script)
         self.skipped.discard(title)
+
+    def set_up(self):
+        self.n1.run("rhapsody cluster init storage addr=10.77.0.11")
+        self.n1.run("rhapsody cluster config update totem token=3000")
+        token = re.search(r"rhjoin\S+", self.n1.run("rhapsody cluster join-token create n2"))[0]
+        self.n2.run(f"echo {token} | rhapsody cluster join")
+        self.step("Set up")
 
     def await_address(self, guest):
         self.site.until(f"the address on {guest.name}", lambda: guest.shows("ip -o address", f" {ADDRESS}/"))
@@ -65,7 +84,7 @@ class Recipe:
         self.site.say("n2 has rejoined")
 
     def run(self):
-        self.step("Set up")
+        self.set_up()
         self.await_address(self.n1)
         self.start_client()
         self.await_writes(self.n1, "at the start")
@@ -128,7 +147,7 @@ class PlannedDrbd(Drbd):
     """The comparison of replicas, on the output of the real drbdsetup."""
 
     def run(self):
-        self.step("Set up")
+        self.set_up()
         self.await_address(self.n1)
         self.start_client()
         self.await_writes(self.n1, "at the start")
