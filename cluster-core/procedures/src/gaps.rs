@@ -130,13 +130,15 @@ fn tracked(view: &View) -> BTreeSet<&str> {
 /// Whether the instance on this node has failed at about the same time as another one. A monitor finds a crash late, so
 /// the replica may have been down at the promotion that the other failure has caused.
 fn has_failed_with_another(view: &View, id: &str, node: &str) -> bool {
-    let (own, others): (Vec<_>, Vec<_>) = view
-        .failures()
-        .into_iter()
-        .filter(|failure| failure.id == id)
-        .partition(|failure| failure.node == node);
+    let mut own = view.failures().into_iter().filter(|failure| failure.id == id && failure.node == node);
+    own.any(|own| has_another_failed_at(view, id, node, own.time))
+}
+
+/// Whether an instance on another node than this one has failed at about this time.
+fn has_another_failed_at(view: &View, id: &str, node: &str, time: i64) -> bool {
     let window_s = view.reattach_time().as_secs() / 2;
-    own.iter().any(|own| others.iter().any(|other| own.time.abs_diff(other.time) <= window_s))
+    let mut others = view.failures().into_iter().filter(|failure| failure.id == id && failure.node != node);
+    others.any(|other| other.time.abs_diff(time) <= window_s)
 }
 
 /// Returns the CIB with what this view adds to the histories, or `None` if it adds nothing. `has_attached` takes a
@@ -163,14 +165,19 @@ pub(crate) fn update(view: &View, has_attached: impl Fn(&str, &str) -> bool) -> 
                 None => is_host && !has_primary,
             };
             let mut new = old.after(promotion, has_primary, is_present);
-            new.has_gap |= !is_host && has_failed_with_another(view, id, node);
+            // A primary may have come and gone between two observations. Its failure is all that is left of it.
+            let has_unseen_primary = old.missed.is_none()
+                && new.missed.is_some()
+                && new.missed != new.present_at
+                && has_another_failed_at(view, id, node, view.now);
+            new.has_gap |= !is_host && (has_unseen_primary || has_failed_with_another(view, id, node));
             if new == old {
                 continue;
             }
             let cib = updated.get_or_insert_with(|| view.cib.clone());
             new.write(cib, id, node);
             // An acknowledgement covers only the gaps that there were when it was given.
-            if old.gets_gap(promotion) {
+            if old.gets_gap(promotion) || has_unseen_primary {
                 let name = acknowledged::property(&marks::replica_gap_id(id, node));
                 for set in property_sets(cib) {
                     nvpair::remove(cib, set, &name);

@@ -133,3 +133,20 @@ fn a_replica_that_fails_together_with_its_primary_may_have_a_gap() {
         assert_eq!(["n1", "n2"].map(|node| gaps::is_possible(&view.cib, "db", node)), [false, is_possible]);
     }
 }
+
+#[test]
+fn a_recent_failure_shows_a_primary_that_no_observation_has_seen() {
+    for (age_s, position, is_possible) in [(1, "n1|3|4", true), (500, "n1|3|4", false), (1, "n1|1|4", false)]
+    {
+        let view = recorded(&mysql(""), |cib| {
+            standby("on")(cib);
+            promotion(position)(cib);
+            set_transient(cib, "n1", "fail-count-db#monitor_5000", "1");
+            set_transient(cib, "n1", "last-failure-db#monitor_5000", &(NOW - age_s).to_string());
+        });
+        assert_eq!(
+            ["n1", "n2", "n3"].map(|node| gaps::is_possible(&view.cib, "db", node)),
+            [false, is_possible, false]
+        );
+    }
+}
