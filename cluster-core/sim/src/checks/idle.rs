@@ -16,8 +16,9 @@ const LAST_FAILURE: &str = "_last_failure_0";
 
 impl Checks {
     /// Called when the DC runs the scheduler. That ends its idle period, however soon the next one begins.
-    pub fn schedule_requested(&mut self, m: usize) {
+    pub fn schedule_requested(&mut self, m: usize, wall_skew: i64) {
         self.machines[m].idle_since = None;
+        self.machines[m].scheduled_skew = wall_skew;
     }
 
     /// L2: the scheduler finds no action in the CIB of an idle DC.
@@ -52,8 +53,10 @@ fn is_idle_dc(machine: &Machine, now: u64) -> bool {
 /// cancellations, notifications and operations on nodes outside the view are left out.
 pub(super) fn pending_actions(world: &World, m: usize) -> Vec<String> {
     let Some(node) = world.machines[m].node() else { return Vec::new() };
+    // As in Pacemaker, a step of the wall clock starts no transition. Rules see it only at the scheduler's next run.
+    let step_ms = world.machines[m].wall_skew - world.checks.machines[m].scheduled_skew;
     let options = rhapsody_scheduler::Options {
-        now: i64::try_from(world.clock(m).wall_ms / 1000).unwrap_or(i64::MAX),
+        now: i64::try_from(world.clock(m).wall_ms.saturating_add_signed(-step_ms) / 1000).unwrap_or(i64::MAX),
         ..rhapsody_scheduler::Options::default()
     };
     let transition = rhapsody_scheduler::schedule(&node.to_plan_for().write(), &options).transition;

@@ -125,6 +125,8 @@ struct MachineHistory {
     known_fenced: BTreeSet<String>,
     /// Since when it has been an idle DC.
     idle_since: Option<u64>,
+    /// The skew of its wall clock when it last ran the scheduler.
+    scheduled_skew: i64,
 }
 
 impl Checks {

@@ -90,7 +90,7 @@ impl World {
 
     /// Computes a transition at once, and delivers it after a simulated delay. `now` is in seconds since 1970.
     fn run_scheduler(&mut self, m: usize, request: u64, snapshot: CibSnapshot, basis: Basis, now: i64) {
-        self.checks.schedule_requested(m);
+        self.checks.schedule_requested(m, self.machines[m].wall_skew);
         let options = Options { now, live: true, ..Options::default() };
         let transition = self.on_other_thread(move || {
             basis.prepare(rhapsody_scheduler::schedule(&snapshot.write(), &options).transition)

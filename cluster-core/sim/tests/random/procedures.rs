@@ -134,6 +134,14 @@ fn an_addition_that_a_drain_holds_up_can_be_finished() {
     assert!(report.violations.is_empty(), "{:?}", report.violations);
 }
 
+/// The DC's clock jumps past the end of a rehearsal's constraint.
+#[test]
+fn a_step_of_the_clock_is_no_forgotten_work() {
+    for seed in [2425, 5357, 13_115] {
+        assert_eq!(run_duties(seed, None, false).0, [""; 0]);
+    }
+}
+
 #[test]
 fn a_seed_gives_one_run() {
     for seed in 1..=4 {
@@ -144,7 +152,7 @@ fn a_seed_gives_one_run() {
 /// A primary crashes before any pcsd has seen it, or just before a replica returns.
 #[test]
 fn a_crash_that_is_found_late_leaves_a_known_gap() {
-    for seed in [26, 1096] {
+    for seed in [26, 1096, 1549, 1904] {
         assert_eq!(run_with_database(seed, None, false).0.violations, [""; 0]);
     }
 }
