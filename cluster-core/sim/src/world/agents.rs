@@ -185,7 +185,10 @@ impl World {
             self.recoveries.remove(&(m, operation.resource.id.clone()));
         }
         let machine = &mut self.machines[m];
-        if operation.task == "start" && rc == TIMED_OUT {
+        // A real agent whose result is lost has been killed. An ordered start is then probed at once, but one in place
+        // stays incomplete until the regular monitor is due.
+        let is_lost_in_place = is_orphaned && operation.params.contains_key("CRM_meta_in_place");
+        if operation.task == "start" && (rc == TIMED_OUT || is_lost_in_place) {
             machine.half_started.insert(operation.resource.id.clone());
         } else {
             machine.half_started.remove(&operation.resource.id);
