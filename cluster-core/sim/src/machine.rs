@@ -72,7 +72,7 @@ pub struct Machine {
     // The real state of the services.
     /// The resources whose services are, or may be, active.
     pub active: BTreeSet<String>,
-    /// Services whose start was cut short, until the next call of their agent has ended.
+    /// Services whose start is in place or has timed out, until the next call of their agent has ended.
     pub half_started: BTreeSet<String>,
     /// The resources that the cluster has stopped and not started since.
     pub stopped: BTreeSet<String>,

@@ -74,7 +74,7 @@ fn check_agreement(name: &str, belief: &Belief, first: &Belief) -> Result<(), St
 fn check_no_work_is_left(machine: &Machine, node: &Node, belief: &Belief) -> Result<(), String> {
     let name = machine.name.as_str();
     if let Some(resource) = machine.half_started.intersection(&machine.active).next() {
-        return Err(format!("the start of {resource} on {name} was cut short"));
+        return Err(format!("the start of {resource} on {name} is not confirmed"));
     }
     let unsent = node.untold();
     if !unsent.is_empty() {

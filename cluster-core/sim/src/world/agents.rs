@@ -158,6 +158,10 @@ impl World {
     fn begin_start(&mut self, m: usize, operation: &Operation, outcome: &Outcome) {
         let (machine, resource) = (&mut self.machines[m], &operation.resource.id);
         machine.stopped.remove(resource);
+        // The DC is idle during a start in place, so nothing else shows that the cluster has not settled.
+        if is_in_place(operation) {
+            machine.half_started.insert(resource.clone());
+        }
         if outcome.rc != Some(GENERIC_ERROR) {
             resources::record_start(machine, operation);
             machine.active.insert(resource.clone());
@@ -185,10 +189,8 @@ impl World {
             self.recoveries.remove(&(m, operation.resource.id.clone()));
         }
         let machine = &mut self.machines[m];
-        // A real agent whose result is lost has been killed. An ordered start is then probed at once, but one in place
-        // stays incomplete until the regular monitor is due.
-        let is_lost_in_place = is_orphaned && operation.params.contains_key("CRM_meta_in_place");
-        if operation.task == "start" && (rc == TIMED_OUT || is_lost_in_place) {
+        // The result of a start in place may still be lost, which a real node takes for a killed agent.
+        if operation.task == "start" && (rc == TIMED_OUT || is_in_place(&operation)) {
             machine.half_started.insert(operation.resource.id.clone());
         } else {
             machine.half_started.remove(&operation.resource.id);
@@ -227,7 +229,7 @@ fn apply_to_service(machine: &mut Machine, operation: &Operation) -> i32 {
         "stop" if matches_start => {
             machine.active.remove(resource);
             // For the cluster, a resource stays started through a restart in place.
-            if !operation.params.contains_key("CRM_meta_in_place") {
+            if !is_in_place(operation) {
                 machine.stopped.insert(resource.clone());
             }
         }
@@ -244,6 +246,10 @@ fn hits_task(fault: Fault, task: &str) -> bool {
         Fault::AgentHung => true,
         _ => false,
     }
+}
+
+fn is_in_place(operation: &Operation) -> bool {
+    operation.params.contains_key("CRM_meta_in_place")
 }
 
 pub(super) fn is_probe(operation: &Operation) -> bool {
