@@ -241,8 +241,9 @@ services: setup programs
 witness: programs
 	@tests/witness $(BIN) $(ONLY)
 
+# rustdoc cannot read the simulation in a release build, because it always sets debug_assertions.
 soak:
-	RHAPSODY_SEEDS=$(SEEDS) $(FIRST:%=RHAPSODY_FIRST_SEED=%) $(CARGO) test --release -p rhapsody-sim -- --nocapture
+	RHAPSODY_SEEDS=$(SEEDS) $(FIRST:%=RHAPSODY_FIRST_SEED=%) $(CARGO) test --release -p rhapsody-sim --tests -- --nocapture
 
 # Planted bugs exist only in debug builds.
 .PHONY: exhaustive
