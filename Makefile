@@ -1,7 +1,7 @@
 # Rhapsody. `make demo` shows it, `make test` proves it; the rest is for people who work on it.
 # `make help` lists the everyday targets, and docs/internals/testing.md the suites and their variables.
 
-CARGO   ?= cargo
+export CARGO ?= cargo
 PREFIX  ?= /usr
 DESTDIR ?=
 SEEDS   ?= 50000
@@ -25,7 +25,7 @@ build: ## release programs in target/release
 	$(CARGO) build --release --workspace $(PROGRAM_NAMES:%=--bin %)
 
 programs:
-	$(CARGO) build -q --workspace --bins
+	tests/cargo build -q --bins --test live
 
 demo: ## boots three nodes on this machine, finds and fixes a broken spare, and cuts the power
 	@CARGO='$(CARGO)' tests/setup/toolchain
@@ -86,10 +86,7 @@ lint-scripts:
 lint: format lint-scripts
 	$(CARGO) clippy -q --workspace --all-targets -- -D warnings
 
-# One build for all of them: other selections of packages would build many crates again.
-# Incremental state, line tables and link-time optimisation are left out, because they lengthen a build from a fresh clone.
-ALL_TESTS = MAKEFLAGS= CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false CARGO_PROFILE_DEV_LTO=off \
-  RUSTC_WORKSPACE_WRAPPER=$(CURDIR)/tests/rustc $(CARGO) test -q --workspace --no-fail-fast
+ALL_TESTS = tests/cargo test -q --no-fail-fast
 SIMULATED := random:: scenarios::
 
 .PHONY: test-build test-libraries test-programs test-few-seeds test-namespaces test-simulated test-in-real-time
@@ -116,10 +113,10 @@ SIMULATE = nice -n 19 env GLIBC_TUNABLES=glibc.malloc.tcache_count=4096:glibc.ma
   $(ALL_TESTS) --tests -- $(SIMULATED)
 
 test-few-seeds: test-build
-	RHAPSODY_SEEDS=50 RHAPSODY_SCENARIO_SEEDS=2 $(SIMULATE)
+	$(SIMULATE)
 
 test-simulated: test-build
-	$(SIMULATE)
+	RHAPSODY_ALL_SEEDS=1 $(SIMULATE)
 
 # Labs run one for each core. With two, they stall each other long enough to fail the tests of `lab probe`.
 test-in-real-time: test-build
@@ -129,7 +126,7 @@ test-unit:
 	$(CARGO) test -q --workspace --exclude rhapsody-tests
 
 test-live: programs
-	$(CARGO) test -q -p rhapsody-tests --test live -- --include-ignored plain_lab:: $$(tests/system-tests names)
+	tests/cargo test -q --test live -- --include-ignored plain_lab:: $$(tests/system-tests names)
 
 .PHONY: test-browser test-console screenshots
 # With the programs of test-build, which `programs` would build again.
@@ -211,32 +208,31 @@ api-example: programs
 role: programs
 	@tests/api/role $(BIN)
 
-openapi:
-	UPDATE=1 $(CARGO) test -q -p rhapsody-pcsd --bins openapi
+openapi: reference
 
 daemons: programs
 	@tests/daemons $(BIN) $(ONLY)
 
 .PHONY: watchdog
 watchdog: programs
-	RHAPSODY_REQUIRE_ALL=1 $(CARGO) test -q -p rhapsody-tests --test live watchdog:: -- --ignored
+	RHAPSODY_REQUIRE_ALL=1 tests/cargo test -q --test live watchdog:: -- --ignored
 
 .PHONY: recovery
 recovery: setup programs
-	RHAPSODY_REQUIRE_ALL=1 $(CARGO) test -q -p rhapsody-tests --test live -- --ignored an_old_cluster service_events:: fence_test:: guards:: permits:: readiness:: secrets::
+	RHAPSODY_REQUIRE_ALL=1 tests/cargo test -q --test live -- --ignored an_old_cluster service_events:: fence_test:: guards:: permits:: readiness:: secrets::
 
 .PHONY: damaged
 damaged: setup programs
-	RHAPSODY_REQUIRE_ALL=1 $(CARGO) test -q -p rhapsody-tests --test live -- --ignored damaged_files::
+	RHAPSODY_REQUIRE_ALL=1 tests/cargo test -q --test live -- --ignored damaged_files::
 
 .PHONY: installed
 installed: setup programs
-	RHAPSODY_REQUIRE_ALL=1 $(CARGO) test -q -p rhapsody-tests --test live package:: -- --ignored
+	RHAPSODY_REQUIRE_ALL=1 tests/cargo test -q --test live package:: -- --ignored
 
 .PHONY: services
 services: setup programs
 	@tests/setup/packages --only keepalived nginx python3
-	RHAPSODY_REQUIRE_ALL=1 $(CARGO) test -q -p rhapsody-tests --test live -- --ignored services:: keepalived::
+	RHAPSODY_REQUIRE_ALL=1 tests/cargo test -q --test live -- --ignored services:: keepalived::
 
 witness: programs
 	@tests/witness $(BIN) $(ONLY)
@@ -255,21 +251,14 @@ fuzz:
 	RHAPSODY_FUZZ_SECONDS=$(SECONDS_EACH) $(CARGO) test --release --no-fail-fast -p rhapsody-xml -p rhapsody-cib -p rhapsody-conf -p rhapsody-witness --test main -- --nocapture fuzz::
 	RHAPSODY_FUZZ_SECONDS=$(SECONDS_EACH) $(CARGO) test --release -p rhapsody-scheduler --test main -- --nocapture fuzz:: generated::
 
-completions:
-	$(CARGO) build -q -p rhapsody-cli
-	for s in bash zsh fish; do target/debug/rhapsody completion $$s > completions/rhapsody.$$s || exit 1; done
+completions: reference
 
-rest:
-	UPDATE=1 $(CARGO) test -q -p rhapsody-rest documentation
+rest: reference
 
-reference: openapi ## regenerates docs/reference, docs/openapi.json and the tables of docs/rest.md from the code
-	UPDATE=1 $(CARGO) test -q -p rhapsody-options -p rhapsody-text -p rhapsody-rest -p rhapsody-engine -p rhapsody-host --lib
-	UPDATE=1 $(CARGO) test -q -p rhapsody-pcsd --bin rhapsody-pcsd duties::reference
-	UPDATE=1 $(CARGO) test -q -p rhapsody-ops --lib shipped_schema
-	UPDATE=1 $(CARGO) test -q -p rhapsody-cli --bin rhapsody help::reference
+reference: ## regenerates docs/reference, docs/openapi.json and the tables of docs/rest.md from the code
+	UPDATE=1 tests/cargo test -q --lib --bins -- _is_current _are_current page_matches_the_
 
-man:
-	$(CARGO) build -q -p rhapsody-cli
+man: programs
 	target/debug/rhapsody man --install target/man
 
 docs:

@@ -1,4 +1,4 @@
-//! Generates `docs/reference/options.md`. `UPDATE=1 cargo test -p rhapsody-options` rewrites the page.
+//! Generates `docs/reference/options.md`. `make reference` rewrites the page.
 
 use crate::meta::SECRET_REFERENCE;
 use crate::{
@@ -9,7 +9,7 @@ use std::path::Path;
 const INTRODUCTION: &str = "\
 # Options
 
-<!-- Generated from cluster-core/options by `UPDATE=1 cargo test -p rhapsody-options`. -->
+<!-- Generated from cluster-core/options by `make reference`. -->
 
 Every option of corosync.conf, every cluster property and every `pcmk_*` parameter has one of these states.
 
@@ -154,5 +154,5 @@ fn the_reference_page_matches_the_table() {
         std::fs::write(&path, page()).unwrap();
     }
     let stored = std::fs::read_to_string(&path).unwrap_or_default();
-    assert!(stored == page(), "{} is out of date: UPDATE=1 cargo test -p rhapsody-options", path.display());
+    assert!(stored == page(), "{} is out of date: make reference", path.display());
 }

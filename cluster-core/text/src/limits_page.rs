@@ -222,9 +222,6 @@ fn limits_page_matches_the_constants() {
     if std::env::var_os("UPDATE").is_some() {
         fs::write(&path, &current).unwrap();
     } else {
-        assert!(
-            page == current,
-            "docs/reference/limits.md is stale; run: UPDATE=1 cargo test -p rhapsody-text"
-        );
+        assert!(page == current, "docs/reference/limits.md is stale; run: make reference");
     }
 }

@@ -25,11 +25,7 @@ pub fn lab_with(test: &str, options: Options) -> Option<Lab> {
 pub fn program() -> PathBuf {
     let exe = std::env::current_exe().unwrap();
     let path = exe.parent().unwrap().with_file_name("examples").join("lab");
-    assert!(
-        path.is_file(),
-        "{} is not built; run: cargo build -p rhapsody-lab --example lab",
-        path.display()
-    );
+    assert!(path.is_file(), "{} is not built; run: tests/cargo build --example lab", path.display());
     path
 }
 

@@ -13,8 +13,7 @@ fn a_copy_survives_a_fault_at_any_step() {
         println!("{}", report.log.join("\n"));
         return assert_eq!(report.violations, [""; 0]);
     }
-    let (first, count) =
-        (from_env("RHAPSODY_FIRST_SEED").unwrap_or(1), from_env("RHAPSODY_SEEDS").unwrap_or(100));
+    let (first, count) = (from_env("RHAPSODY_FIRST_SEED").unwrap_or(1), super::seed_count(100));
     let (mut hits, mut failed) = (BTreeSet::new(), Vec::new());
     for seed in first..first + count {
         let report = run_copy(seed, None, false);

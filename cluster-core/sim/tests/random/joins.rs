@@ -11,10 +11,7 @@ fn joins_survive_a_fault_at_any_step() {
         println!("{}", report.log.join("\n"));
         return assert_eq!(report.violations, [""; 0]);
     }
-    let (first, count) = (
-        from_env("RHAPSODY_FIRST_SEED").unwrap_or(1),
-        from_env("RHAPSODY_SEEDS").map_or(300, |seeds: u64| seeds / 5),
-    );
+    let (first, count) = (from_env("RHAPSODY_FIRST_SEED").unwrap_or(1), super::seed_count(1500) / 5);
     let (mut failed, mut hits) = (Vec::new(), 0);
     for seed in first..first + count {
         let report = run_join(seed, None, false);

@@ -21,6 +21,11 @@ fn from_env(name: &str) -> Option<u64> {
     std::env::var(name).ok().and_then(|text| text.parse().ok())
 }
 
+/// The number of runs of a test whose full number is `full`.
+fn seed_count(full: u64) -> u64 {
+    from_env("RHAPSODY_SEEDS").unwrap_or(if crate::wants_all_seeds() { full } else { 50 })
+}
+
 /// Runs the seeds on all cores until `seen` returns false.
 fn each(
     seeds: std::ops::RangeInclusive<u64>,
@@ -56,7 +61,7 @@ fn random_runs_keep_the_invariants() {
         assert!(report.failure.is_none(), "seed {seed}: {:#?}", report.failure);
         return;
     }
-    let count = from_env("RHAPSODY_SEEDS").unwrap_or(1000);
+    let count = seed_count(1000);
     let all = Mutex::new((Tally::default(), Vec::new(), 0, 0));
     let first = from_env("RHAPSODY_FIRST_SEED").unwrap_or(1);
     each(first..=first + count - 1, Plan::new, |seed, report| {

@@ -43,10 +43,7 @@ fn planned_work_loses_no_write_of_a_database_that_crashes() {
         return assert_eq!(report.violations, [""; 0]);
     }
     // These runs are longer than the others.
-    let (first, count) = (
-        from_env("RHAPSODY_FIRST_SEED").unwrap_or(1),
-        from_env("RHAPSODY_SEEDS").unwrap_or(300).div_ceil(10),
-    );
+    let (first, count) = (from_env("RHAPSODY_FIRST_SEED").unwrap_or(1), super::seed_count(300).div_ceil(10));
     let reports = run_all(first..first + count, run_with_database);
     assert_no_violation(reports.iter().map(|(seed, (report, _))| (*seed, report)));
     let crashes = reports.iter().filter(|(_, (_, step))| step.is_some()).count();
@@ -61,8 +58,7 @@ fn procedures_survive_a_fault_at_any_step() {
         println!("{}", report.log.join("\n"));
         return assert_eq!(report.violations, [""; 0]);
     }
-    let (first, count) =
-        (from_env("RHAPSODY_FIRST_SEED").unwrap_or(1), from_env("RHAPSODY_SEEDS").unwrap_or(300));
+    let (first, count) = (from_env("RHAPSODY_FIRST_SEED").unwrap_or(1), super::seed_count(300));
     let reports = run_all(first..first + count, run);
     assert_no_violation(reports.iter().map(|(seed, report)| (*seed, report)));
 
@@ -96,8 +92,7 @@ fn duties_survive_a_lost_dc_a_restarted_pcsd_and_a_wrong_clock() {
         println!("{}", log.join("\n"));
         return assert_eq!(violations, [""; 0]);
     }
-    let (first, count) =
-        (from_env("RHAPSODY_FIRST_SEED").unwrap_or(1), from_env("RHAPSODY_SEEDS").unwrap_or(100));
+    let (first, count) = (from_env("RHAPSODY_FIRST_SEED").unwrap_or(1), super::seed_count(100));
     let (mut failed, mut tally) = (Vec::new(), BTreeMap::<&str, u64>::new());
     for (seed, (violations, marks, _)) in run_all(first..first + count, run_duties) {
         failed.extend(violations.first().map(|violation| format!("{seed} {marks:?}: {violation}")));

@@ -29,7 +29,7 @@ const SEEDS: u64 = 40;
 /// The seeds of each scenario. `RHAPSODY_SCENARIO_SEEDS=n` leaves out all but the first n.
 fn seeds() -> std::ops::RangeInclusive<u64> {
     let count = std::env::var("RHAPSODY_SCENARIO_SEEDS").ok().and_then(|text| text.parse().ok());
-    1..=count.unwrap_or(SEEDS).min(SEEDS)
+    1..=count.unwrap_or(if crate::wants_all_seeds() { SEEDS } else { 2 }).min(SEEDS)
 }
 
 /// The seeds after those of [`seeds`], up to `last`. There are none if those are cut short.
