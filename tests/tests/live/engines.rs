@@ -37,23 +37,6 @@ fn a_pacemaker_cluster_fails_over_and_switches_there_and_back() {
     c.ok(&survivor, "systemctl is-active pacemaker");
 }
 
-#[test]
-#[ignore = "takes several minutes: make engines"]
-fn ten_round_trips_disturb_no_service() {
-    let redis = [
-        "resource create db ocf:logged:redis op monitor interval=10s role=Promoted monitor interval=11s role=Unpromoted promotable notify=true",
-        "constraint colocation add www with Promoted db-clone",
-    ];
-    let Some(c) = has("redis-server").then(|| pacemaker_cluster("engines", &redis)).flatten() else { return };
-    let client = format!("redis-cli -h {VIP}");
-    c.shows("client", &format!("{client} info replication"), &["role:master", "state=online"]);
-    // The writer exits at its first error.
-    let mut writer = c.spawn("client", &format!("exec {client} -e -r -1 -i 0.05 incr counter > /dev/null"));
-    round_trips(&c, 10);
-    assert!(writer.try_wait().unwrap().is_none(), "a write to Redis has failed");
-    writer.kill().and_then(|()| writer.wait()).unwrap();
-}
-
 /// Two nodes with fencing, an address and nginx. The agents of the provider `logged` record what they change.
 fn pacemaker_cluster(name: &str, more: &[&str]) -> Option<Cluster> {
     if !(can_run_live() && has("pacemakerd") && has("nginx")) {
@@ -140,4 +123,28 @@ fn round_trips(c: &Cluster, count: usize) {
         assert_eq!(c.ok("n1", &format!("cat {ACTIONS}")), "", "{engine}");
     }
     assert_eq!(visitor.finish(), Outage::default());
+}
+
+mod long {
+    use super::*;
+
+    #[test]
+    #[ignore = "takes long: make test-long"]
+    fn ten_round_trips_disturb_no_service() {
+        let redis = [
+            "resource create db ocf:logged:redis op monitor interval=10s role=Promoted monitor interval=11s role=Unpromoted promotable notify=true",
+            "constraint colocation add www with Promoted db-clone",
+        ];
+        let Some(c) = has("redis-server").then(|| pacemaker_cluster("engines", &redis)).flatten() else {
+            return;
+        };
+        let client = format!("redis-cli -h {VIP}");
+        c.shows("client", &format!("{client} info replication"), &["role:master", "state=online"]);
+        // The writer exits at its first error.
+        let mut writer =
+            c.spawn("client", &format!("exec {client} -e -r -1 -i 0.05 incr counter > /dev/null"));
+        round_trips(&c, 10);
+        assert!(writer.try_wait().unwrap().is_none(), "a write to Redis has failed");
+        writer.kill().and_then(|()| writer.wait()).unwrap();
+    }
 }

@@ -42,37 +42,6 @@ fn a_wrong_port_is_found_and_only_really_fences() {
 }
 
 #[test]
-#[ignore = "make recovery"]
-fn the_same_on_pacemaker() {
-    if can_run_live() && has("pacemakerd") {
-        let c = Cluster::boot_with("fence-test-pacemaker", 2, &["--systemd"]);
-        c.on_each(|node| drop(c.ok(node, "ln -s rhapsody-agent /usr/sbin/fence_rhapsody_lab")));
-        // Pacemaker exits on a node that is back before its own fencing is confirmed.
-        c.ok("n2", "mkdir -p /etc/systemd/system/corosync.service.d");
-        c.write(
-            "n2",
-            "/etc/systemd/system/corosync.service.d/slow.conf",
-            "[Service]\nExecStartPre=sleep 10\n",
-        );
-        check(&c, "pacemaker");
-    }
-}
-
-#[test]
-#[ignore = "make recovery"]
-fn really_fails_unless_the_node_reboots_and_returns() {
-    if !can_run_live() {
-        return;
-    }
-    let c = Cluster::boot_with("fence-test-really", 3, &["--cluster"]);
-    c.ok("n1", "rhapsody stonith create switch fence_rhapsody_lab pcmk_reboot_action=status --wait");
-    c.refused("n1", "rhapsody stonith test n3 --really --wait=60", &["did not reboot"]);
-    c.ok("n1", "rhapsody stonith update switch pcmk_reboot_action=off --wait");
-    c.refused("n1", "rhapsody stonith test n3 --really --wait=2", &["not rejoined within 2 s"]);
-    c.refused("n1", "rhapsody stonith test n2 --really", &["no quorum without n2"]);
-}
-
-#[test]
 #[ignore = "needs root with namespaces: make test-system"]
 fn a_witness_and_watchdogs_pass_the_test_and_survive_a_split() {
     if !can_run_live() {
@@ -99,4 +68,39 @@ fn a_witness_and_watchdogs_pass_the_test_and_survive_a_split() {
     c.must(&["partition", "n1 / n2,n3"]);
     assert_eq!(c.started_elsewhere("n2", "service", "n1"), "n2");
     assert_ne!(c.on("n1", "true").code, 0, "n1 still has power");
+}
+
+mod long {
+    use super::*;
+
+    #[test]
+    #[ignore = "takes long: make test-long"]
+    fn the_same_on_pacemaker() {
+        if can_run_live() && has("pacemakerd") {
+            let c = Cluster::boot_with("fence-test-pacemaker", 2, &["--systemd"]);
+            c.on_each(|node| drop(c.ok(node, "ln -s rhapsody-agent /usr/sbin/fence_rhapsody_lab")));
+            // Pacemaker exits on a node that is back before its own fencing is confirmed.
+            c.ok("n2", "mkdir -p /etc/systemd/system/corosync.service.d");
+            c.write(
+                "n2",
+                "/etc/systemd/system/corosync.service.d/slow.conf",
+                "[Service]\nExecStartPre=sleep 10\n",
+            );
+            check(&c, "pacemaker");
+        }
+    }
+
+    #[test]
+    #[ignore = "takes long: make test-long"]
+    fn really_fails_unless_the_node_reboots_and_returns() {
+        if !can_run_live() {
+            return;
+        }
+        let c = Cluster::boot_with("fence-test-really", 3, &["--cluster"]);
+        c.ok("n1", "rhapsody stonith create switch fence_rhapsody_lab pcmk_reboot_action=status --wait");
+        c.refused("n1", "rhapsody stonith test n3 --really --wait=60", &["did not reboot"]);
+        c.ok("n1", "rhapsody stonith update switch pcmk_reboot_action=off --wait");
+        c.refused("n1", "rhapsody stonith test n3 --really --wait=2", &["not rejoined within 2 s"]);
+        c.refused("n1", "rhapsody stonith test n2 --really", &["no quorum without n2"]);
+    }
 }

@@ -1,22 +1,18 @@
 //! Tests of whole clusters of real processes on this machine. They are one program, because each test mostly waits for
 //! its cluster and two can then wait at the same time. Start reading at `three_nodes`.
 
-mod age;
 mod api;
 mod awaited;
 mod bad_input;
 mod corosync_conf;
 mod crm;
-mod damaged_files;
 mod engines;
 mod fence_test;
 mod fencing;
-mod guards;
 mod guides;
-mod interrupted_switch;
 mod join;
-mod keepalived;
 mod killed_daemons;
+mod long;
 mod manual;
 mod moving_resources;
 mod operating;
@@ -24,23 +20,19 @@ mod other_programs;
 mod outcomes;
 mod package;
 mod peers_read_our_cib;
-mod permits;
 mod plain_lab;
 mod plans;
 mod power_check;
 mod readiness;
 mod redis;
 mod repeat;
-mod reported_services;
 mod rest;
 mod rolling;
 mod secrets;
 mod service_events;
-mod services;
 mod settings;
 mod simulate_live;
 mod systemd;
 mod three_nodes;
 mod two_clusters;
-mod watchdog;
 mod yesterdays_files;

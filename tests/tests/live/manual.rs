@@ -38,28 +38,6 @@ fn first_cluster_and_operations_work_as_printed() {
     }
 }
 
-#[test]
-#[ignore = "waits for a lease: make engines"]
-fn two_sites_fail_over_without_pcsd() {
-    if !can_run_live() || !has("boothd") {
-        return;
-    }
-    let c = Cluster::boot_with("sites", 3, &["--systemd"]);
-    c.on_each(|node| {
-        c.ok(node, "mkdir /root/1 && rm -f /etc/booth/booth.* && sysctl -q net.ipv6.conf.all.disable_ipv6=1");
-        c.ok(node, "rhapsody host auth n1 n2 -u hacluster -p rhapsody");
-    });
-    for node in ["n1", "n2"] {
-        c.ok(node, &format!("rhapsody cluster setup {node}-site {node} --start --wait=60"));
-        c.ok(node, "rhapsody property set stonith-enabled=false");
-    }
-    assert_eq!(run_page(&c, &read(&tree().join("docs/multi-site.md"))), 5);
-    c.ok("n1", "systemctl stop rhapsody-pcsd");
-    c.must(&["partition", "n1", "/", "n2,n3"]);
-    c.see("n2", "the other site serves", 120, |v| v.running("app") == ["n2"]);
-    assert!(c.ok("n1", "rhapsody tools crm_resource --locate -r app 2>&1").contains("NOT running"));
-}
-
 /// Returns the number of blocks.
 fn run_page(c: &Cluster, page: &str) -> usize {
     let (mut lines, mut place, mut blocks) = (page.lines(), None, 0);
@@ -168,4 +146,33 @@ fn anchors(page: &str) -> Vec<String> {
         text.chars().filter(|c| c.is_alphanumeric() || matches!(c, '-' | '_')).collect()
     };
     prose(page).filter(|line| line.starts_with('#')).map(id).collect()
+}
+
+mod long {
+    use super::*;
+
+    #[test]
+    #[ignore = "takes long: make test-long"]
+    fn two_sites_fail_over_without_pcsd() {
+        if !can_run_live() || !has("boothd") {
+            return;
+        }
+        let c = Cluster::boot_with("sites", 3, &["--systemd"]);
+        c.on_each(|node| {
+            c.ok(
+                node,
+                "mkdir /root/1 && rm -f /etc/booth/booth.* && sysctl -q net.ipv6.conf.all.disable_ipv6=1",
+            );
+            c.ok(node, "rhapsody host auth n1 n2 -u hacluster -p rhapsody");
+        });
+        for node in ["n1", "n2"] {
+            c.ok(node, &format!("rhapsody cluster setup {node}-site {node} --start --wait=60"));
+            c.ok(node, "rhapsody property set stonith-enabled=false");
+        }
+        assert_eq!(run_page(&c, &read(&tree().join("docs/multi-site.md"))), 5);
+        c.ok("n1", "systemctl stop rhapsody-pcsd");
+        c.must(&["partition", "n1", "/", "n2,n3"]);
+        c.see("n2", "the other site serves", 120, |v| v.running("app") == ["n2"]);
+        assert!(c.ok("n1", "rhapsody tools crm_resource --locate -r app 2>&1").contains("NOT running"));
+    }
 }

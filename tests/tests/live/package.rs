@@ -15,110 +15,6 @@ fn lines(page: &str, name: &str) -> Vec<String> {
     block.lines().filter_map(|line| line.strip_prefix("    ")).map(str::to_owned).collect()
 }
 
-#[test]
-#[ignore = "takes two minutes: make installed"]
-fn from_bare_machines_to_an_address_that_moves_and_back() {
-    if !can_run_live() || !has("dpkg-shlibdeps") || !has("nginx") {
-        return;
-    }
-    let c = Cluster::boot_with("package", 2, &["--systemd", "--bare"]);
-    c.give_packages(1);
-    let typed = format!("{PASSWORD}\n{PASSWORD}\n");
-    let glue_checksums = || c.on("n1", "md5sum /usr/sbin/meatclient*").stdout;
-    let glue = glue_checksums();
-    c.on_each(|node| {
-        for line in lines("docs/install.md", "every node") {
-            let line = line.replace("apt install", "apt-get install -qq --no-install-recommends");
-            c.types(node, &format!("cd /root/1 && export DEBIAN_FRONTEND=noninteractive; {line}"), &typed);
-        }
-        c.types(node, "passwd hacluster", &typed);
-    });
-    c.ok("n1", "dpkg --search /usr/share/doc/rhapsody/docs/systemd.md /usr/share/man/man8/pcs.8.gz");
-    c.ok(
-        "n1",
-        "dpkg --search /usr/share/doc/rhapsody/docs/reference/options.md /usr/share/man/man5/pcsd.toml.5.gz",
-    );
-    for line in lines("docs/migrating.md", "one node") {
-        c.types("n1", &line, &typed);
-    }
-    c.ok("n1", "pcs property set stonith-enabled=false");
-    let status = || c.on("n1", "pcs status").all();
-    let both = |node: &str| {
-        until(&format!("address and nginx on {node}"), Duration::from_secs(30), || {
-            let seen = status();
-            let here =
-                seen.matches(&format!("Started {node}")).count() == 2 && seen.contains("Online: [ n1 n2 ]");
-            if here { Ok(()) } else { Err(seen) }
-        });
-        c.ok("client", "curl -sf http://10.77.0.100/");
-    };
-    both("n1");
-    c.ok("n1", "systemctl is-active corosync pacemaker pcsd && systemctl is-enabled pacemaker");
-    let journal = c.ok("n1", "journalctl -o cat -t rhapsody-core -p info RHAPSODY_RESOURCE=nginx");
-    assert!(journal.contains("Resource nginx started on n1. (rc=0"), "{journal}");
-    let file = c.ok("n1", "cat /var/log/corosync/corosync.log");
-    assert!(file.contains(" n1 info: Resource nginx started on n1. (rc=0"), "{file}");
-
-    // A role that installs the original packages gets ours.
-    let output = c.ok("n1", "apt-get install -y corosync pacemaker pcs");
-    assert!(output.contains("0 newly installed, 0 to remove"), "{output}");
-
-    let log = c.ok("n2", "rhapsody log --all --resource nginx");
-    assert_eq!(log.matches(" n1 info: Resource nginx started on n1. (rc=0").count(), 1, "{log}");
-
-    // Purging the empty packages, which have inherited the originals' files in /etc,
-    // removes nothing of ours, and their unit names keep working.
-    c.ok(
-        "n2",
-        "dpkg --purge corosync pcs && test -s /etc/corosync/corosync.conf && systemctl is-enabled rhapsody-pcsd",
-    );
-    let ended = "test $(systemctl show -P ActiveState rhapsody-core) = inactive && ! rhapsody cluster start";
-    c.ok("n2", &format!("systemctl mask --now pacemaker && {ended}"));
-    c.ok("n2", "systemctl unmask pacemaker");
-    alias_units_wait_for_the_start_and_report_failures(&c, "n2");
-    both("n1");
-
-    c.on_each(|node| remove_dependants(&c, node));
-
-    // A node-by-node upgrade restarts no resource. Where the packages had been removed, the enabled units start again.
-    c.give_packages(2);
-    let process = || c.ok("n1", "systemctl show -P MainPID nginx");
-    let before = process();
-    let ours = "$(dpkg-query -W -f '${source:Package} ${Package}\\n' | sed -n 's/^rhapsody //p')";
-    c.ok("n2", &format!("dpkg --remove {ours} && ! systemctl is-active corosync"));
-    for node in ["n2", "n1"] {
-        c.ok(node, "dpkg --install /root/2/*.deb && rhapsody status wait 30");
-        both("n1");
-    }
-    // If the new core could not start with the current corosync.conf, the old one keeps running.
-    let core = || c.ok("n1", "systemctl show -P MainPID rhapsody-core");
-    let old = core();
-    let broken = "cd /etc/corosync && cp -p corosync.conf /root && echo 'nodelist {' >> corosync.conf; \
-                  /var/lib/dpkg/info/rhapsody.postinst configure 0; mv /root/corosync.conf .";
-    let output = c.ok("n1", broken);
-    assert!(output.contains("is not closed") && core() == old, "{output}");
-    // The old core also keeps running if a unit is masked. The command that postinst then suggests works as printed.
-    let output = c.ok("n1", "systemctl mask corosync && /var/lib/dpkg/info/rhapsody.postinst configure 0");
-    assert_eq!(core(), old, "{output}");
-    c.ok("n1", output.lines().last().unwrap_or_default());
-    assert_ne!(core(), old, "{output}");
-    both("n1");
-    assert_eq!(process(), before, "nginx was restarted");
-
-    // Purge the packages on the node that runs the service.
-    c.ok("n1", "apt-get purge -qq 'rhapsody*'");
-    let now = c.ok("n2", "pcs status wait 30; pcs status");
-    assert_eq!(now.matches("Started n2").count(), 2, "{now}");
-    c.ok("client", "curl -sf http://10.77.0.100/");
-    // /etc/corosync itself stays where corosync-qnetd or corosync-qdevice is installed.
-    let left = "find /etc/corosync -maxdepth 1 -type f 2> /dev/null; \
-                ls -d /etc/rhapsody /etc/pam.d/rhapsody /var/lib/rhapsody /var/log/rhapsody /run/rhapsody \
-                /usr/lib/rhapsody /etc/apt/preferences.d/rhapsody* /run/systemd/system/*.d/*rhapsody* \
-                /etc/systemd/system/*/*rhapsody* /var/cache/rhapsody 2> /dev/null; pgrep -l rhapsody";
-    assert_eq!(c.on("n1", left).stdout, "");
-    assert_eq!(glue_checksums(), glue, "cluster-glue has its program back");
-}
-
 /// Tests the units `pcsd`, `corosync` and `pacemaker`. The node's cluster must be stopped, and runs afterwards.
 fn alias_units_wait_for_the_start_and_report_failures(c: &Cluster, node: &str) {
     let udp = format!("--datagram -l {}:5405", c.address(node));
@@ -177,37 +73,6 @@ fn eventually(c: &Cluster, node: &str, command: &str) {
 }
 
 #[test]
-#[ignore = "takes two minutes: make installed"]
-fn three_machines_are_upgraded_and_back_rebooted_in_turn_and_lose_power() {
-    if !can_run_live() || !has("dpkg-shlibdeps") || !has("nginx") {
-        return;
-    }
-    let c = Cluster::boot_with("rolling", 3, &["--systemd", "--bare"]);
-    c.give_packages(1);
-    c.give_packages(2);
-    c.on_each(|node| c.install(node, 1));
-    // The token timeout is long enough that a busy machine gets no node fenced.
-    let site = Site::start(&c, 3000);
-    site.configure();
-
-    let holder = site.settled();
-    let process = || c.ok(&holder, "systemctl show -P MainPID nginx");
-    let before = process();
-    // Stay just under one second, after which TCP would retransmit and hide a lost request.
-    let connect_timeout = Some(Duration::from_millis(900));
-    for revision in [2, 1] {
-        assert_eq!(site.in_turn(connect_timeout, |node| c.upgrade(node, revision)), Outage::default());
-    }
-    assert_eq!(process(), before, "nginx was restarted");
-
-    for node in c.nodes() {
-        site.reboot(node);
-        assert!(!site.has_fenced(), "after the reboot of {node}");
-    }
-    site.cut_power(&site.settled());
-}
-
-#[test]
 #[ignore = "needs root with namespaces: make test-system"]
 fn make_install_needs_no_cargo_and_takes_any_prefix() {
     if !can_run_live() {
@@ -244,4 +109,149 @@ fn make_install_needs_no_cargo_and_takes_any_prefix() {
         "n1",
         "systemctl is-active rhapsody-core && /opt/ha/bin/rhapsody resource | grep 'Started n1'",
     );
+}
+
+mod long {
+    use super::*;
+
+    #[test]
+    #[ignore = "takes long: make test-long"]
+    fn from_bare_machines_to_an_address_that_moves_and_back() {
+        if !can_run_live() || !has("dpkg-shlibdeps") || !has("nginx") {
+            return;
+        }
+        let c = Cluster::boot_with("package", 2, &["--systemd", "--bare"]);
+        c.give_packages(1);
+        let typed = format!("{PASSWORD}\n{PASSWORD}\n");
+        let glue_checksums = || c.on("n1", "md5sum /usr/sbin/meatclient*").stdout;
+        let glue = glue_checksums();
+        c.on_each(|node| {
+            for line in lines("docs/install.md", "every node") {
+                let line = line.replace("apt install", "apt-get install -qq --no-install-recommends");
+                c.types(
+                    node,
+                    &format!("cd /root/1 && export DEBIAN_FRONTEND=noninteractive; {line}"),
+                    &typed,
+                );
+            }
+            c.types(node, "passwd hacluster", &typed);
+        });
+        c.ok("n1", "dpkg --search /usr/share/doc/rhapsody/docs/systemd.md /usr/share/man/man8/pcs.8.gz");
+        c.ok(
+        "n1",
+        "dpkg --search /usr/share/doc/rhapsody/docs/reference/options.md /usr/share/man/man5/pcsd.toml.5.gz",
+    );
+        for line in lines("docs/migrating.md", "one node") {
+            c.types("n1", &line, &typed);
+        }
+        c.ok("n1", "pcs property set stonith-enabled=false");
+        let status = || c.on("n1", "pcs status").all();
+        let both = |node: &str| {
+            until(&format!("address and nginx on {node}"), Duration::from_secs(30), || {
+                let seen = status();
+                let here = seen.matches(&format!("Started {node}")).count() == 2
+                    && seen.contains("Online: [ n1 n2 ]");
+                if here { Ok(()) } else { Err(seen) }
+            });
+            c.ok("client", "curl -sf http://10.77.0.100/");
+        };
+        both("n1");
+        c.ok("n1", "systemctl is-active corosync pacemaker pcsd && systemctl is-enabled pacemaker");
+        let journal = c.ok("n1", "journalctl -o cat -t rhapsody-core -p info RHAPSODY_RESOURCE=nginx");
+        assert!(journal.contains("Resource nginx started on n1. (rc=0"), "{journal}");
+        let file = c.ok("n1", "cat /var/log/corosync/corosync.log");
+        assert!(file.contains(" n1 info: Resource nginx started on n1. (rc=0"), "{file}");
+
+        // A role that installs the original packages gets ours.
+        let output = c.ok("n1", "apt-get install -y corosync pacemaker pcs");
+        assert!(output.contains("0 newly installed, 0 to remove"), "{output}");
+
+        let log = c.ok("n2", "rhapsody log --all --resource nginx");
+        assert_eq!(log.matches(" n1 info: Resource nginx started on n1. (rc=0").count(), 1, "{log}");
+
+        // Purging the empty packages, which have inherited the originals' files in /etc,
+        // removes nothing of ours, and their unit names keep working.
+        c.ok(
+        "n2",
+        "dpkg --purge corosync pcs && test -s /etc/corosync/corosync.conf && systemctl is-enabled rhapsody-pcsd",
+    );
+        let ended =
+            "test $(systemctl show -P ActiveState rhapsody-core) = inactive && ! rhapsody cluster start";
+        c.ok("n2", &format!("systemctl mask --now pacemaker && {ended}"));
+        c.ok("n2", "systemctl unmask pacemaker");
+        alias_units_wait_for_the_start_and_report_failures(&c, "n2");
+        both("n1");
+
+        c.on_each(|node| remove_dependants(&c, node));
+
+        // A node-by-node upgrade restarts no resource. Where the packages had been removed, the enabled units start again.
+        c.give_packages(2);
+        let process = || c.ok("n1", "systemctl show -P MainPID nginx");
+        let before = process();
+        let ours = "$(dpkg-query -W -f '${source:Package} ${Package}\\n' | sed -n 's/^rhapsody //p')";
+        c.ok("n2", &format!("dpkg --remove {ours} && ! systemctl is-active corosync"));
+        for node in ["n2", "n1"] {
+            c.ok(node, "dpkg --install /root/2/*.deb && rhapsody status wait 30");
+            both("n1");
+        }
+        // If the new core could not start with the current corosync.conf, the old one keeps running.
+        let core = || c.ok("n1", "systemctl show -P MainPID rhapsody-core");
+        let old = core();
+        let broken = "cd /etc/corosync && cp -p corosync.conf /root && echo 'nodelist {' >> corosync.conf; \
+                      /var/lib/dpkg/info/rhapsody.postinst configure 0; mv /root/corosync.conf .";
+        let output = c.ok("n1", broken);
+        assert!(output.contains("is not closed") && core() == old, "{output}");
+        // The old core also keeps running if a unit is masked. The command that postinst then suggests works as printed.
+        let output =
+            c.ok("n1", "systemctl mask corosync && /var/lib/dpkg/info/rhapsody.postinst configure 0");
+        assert_eq!(core(), old, "{output}");
+        c.ok("n1", output.lines().last().unwrap_or_default());
+        assert_ne!(core(), old, "{output}");
+        both("n1");
+        assert_eq!(process(), before, "nginx was restarted");
+
+        // Purge the packages on the node that runs the service.
+        c.ok("n1", "apt-get purge -qq 'rhapsody*'");
+        let now = c.ok("n2", "pcs status wait 30; pcs status");
+        assert_eq!(now.matches("Started n2").count(), 2, "{now}");
+        c.ok("client", "curl -sf http://10.77.0.100/");
+        // /etc/corosync itself stays where corosync-qnetd or corosync-qdevice is installed.
+        let left = "find /etc/corosync -maxdepth 1 -type f 2> /dev/null; \
+                    ls -d /etc/rhapsody /etc/pam.d/rhapsody /var/lib/rhapsody /var/log/rhapsody /run/rhapsody \
+                    /usr/lib/rhapsody /etc/apt/preferences.d/rhapsody* /run/systemd/system/*.d/*rhapsody* \
+                    /etc/systemd/system/*/*rhapsody* /var/cache/rhapsody 2> /dev/null; pgrep -l rhapsody";
+        assert_eq!(c.on("n1", left).stdout, "");
+        assert_eq!(glue_checksums(), glue, "cluster-glue has its program back");
+    }
+
+    #[test]
+    #[ignore = "takes long: make test-long"]
+    fn three_machines_are_upgraded_and_back_rebooted_in_turn_and_lose_power() {
+        if !can_run_live() || !has("dpkg-shlibdeps") || !has("nginx") {
+            return;
+        }
+        let c = Cluster::boot_with("rolling", 3, &["--systemd", "--bare"]);
+        c.give_packages(1);
+        c.give_packages(2);
+        c.on_each(|node| c.install(node, 1));
+        // The token timeout is long enough that a busy machine gets no node fenced.
+        let site = Site::start(&c, 3000);
+        site.configure();
+
+        let holder = site.settled();
+        let process = || c.ok(&holder, "systemctl show -P MainPID nginx");
+        let before = process();
+        // Stay just under one second, after which TCP would retransmit and hide a lost request.
+        let connect_timeout = Some(Duration::from_millis(900));
+        for revision in [2, 1] {
+            assert_eq!(site.in_turn(connect_timeout, |node| c.upgrade(node, revision)), Outage::default());
+        }
+        assert_eq!(process(), before, "nginx was restarted");
+
+        for node in c.nodes() {
+            site.reboot(node);
+            assert!(!site.has_fenced(), "after the reboot of {node}");
+        }
+        site.cut_power(&site.settled());
+    }
 }

@@ -35,24 +35,6 @@ fn a_spare_that_cannot_start_the_service_is_found() {
     c.refused("n1", "rhapsody cluster check --fail n9", &["'n9' is not a node"]);
 }
 
-#[test]
-#[ignore = "fences twice; make recovery runs it"]
-fn only_the_fencing_of_a_running_node_tests_its_device() {
-    if !can_run_live() {
-        return;
-    }
-    let c = Cluster::start("switched", 3, &[]);
-    // The fencing does not wait for the answer of n1's pcsd, and the lab's switch can be faster than that.
-    let device = "power fence_rhapsody_lab pcmk_host_list='n1 n2 n3' pcmk_delay_base=2s";
-    c.ok("n2", &format!("rhapsody stonith create {device} --wait=60"));
-    c.ok("n2", "rhapsody stonith fence n1 --off");
-    c.shows("n3", "rhapsody cluster check || true", &["n1: last switched", "n2, n3: no tested fencing"]);
-    let record = || c.ok("n2", "cat /var/lib/rhapsody/pcsd/takeovers.json");
-    let first = record();
-    c.ok("n2", "rhapsody stonith fence n1 --off; rhapsody stonith test n3; rhapsody stonith history cleanup; sleep 5");
-    assert_eq!(record(), first);
-}
-
 /// Two nodes with a web server and its address on n1. The server needs the module `/etc/app/pricing.py`.
 fn web_server(name: &str) -> Cluster {
     let c = Cluster::start(name, 2, &[]);
@@ -79,86 +61,108 @@ esac
     c
 }
 
-#[test]
-#[ignore = "takes three minutes; make recovery runs it"]
-fn only_a_run_proves_a_spare_and_a_change_or_a_failure_ends_the_proof() {
-    if !can_run_live() {
-        return;
-    }
-    let c = web_server("proofs");
-    let says = |words: &[&str]| c.shows("n1", "rhapsody cluster check", words);
-    let fails = |reason: &str| {
-        let report = c.on("n1", "rhapsody cluster rehearse --yes --watch 1s");
-        assert!(report.code == 2 && report.stdout.contains(reason), "{}", report.all());
-    };
-    says(&["Not proven", "site has not run on n2 yet"]);
+mod long {
+    use super::*;
 
-    c.ok("n2", "rm /etc/app/pricing.py");
-    fails("FAILED: the start of app failed on n2");
-    c.ok("n2", "touch /etc/app/pricing.py; rhapsody resource cleanup; rhapsody status wait");
-    says(&["the start of app failed on n2", "Not proven"]);
-
-    c.ok("n1", "rhapsody resource ban site n1 --wait=120");
-    let epoch = || c.ok("n1", "cibadmin -Q | head -n 1 | grep -oE ' (epoch|num_updates)=.[0-9]+'");
-    let before = epoch();
-    until("n2 has recorded the run", Duration::from_secs(120), || {
-        let records = c.ok("n2", "cat /var/lib/rhapsody/pcsd/service-runs.json");
-        if records.contains("\"proved_ms\":null") || !records.contains("serve.py") {
-            Err(records)
-        } else {
-            Ok(())
+    #[test]
+    #[ignore = "takes long: make test-long"]
+    fn only_the_fencing_of_a_running_node_tests_its_device() {
+        if !can_run_live() {
+            return;
         }
-    });
-    assert_eq!(epoch(), before);
-    c.ok("n1", "rhapsody resource clear site --wait=120");
-    says(&["site: last ran on n2", "Ready for an orderly move."]);
-
-    c.ok("n1", "sleep 3; echo 'RATE = 19' > /etc/app/pricing.py");
-    says(&["pricing.py has changed on n1 since app started", "Not proven"]);
-    c.refused("n1", "rhapsody cluster rehearse", &["pricing.py has changed", "may not come back"]);
-    c.ok("n1", "rhapsody resource restart app");
-    says(&["pricing.py differs between n1 and n2", "Not proven"]);
-    // Of two rehearsals that begin together, one is refused, and does not disturb the other.
-    let rehearse = |node| c.on(node, "rhapsody cluster rehearse --yes --watch 5s").all();
-    let report = std::thread::scope(|scope| {
-        let other = scope.spawn(|| rehearse("n2"));
-        rehearse("n1") + &other.join().unwrap()
-    });
-    assert!(report.contains("Result: passed") && !report.contains("does not run"), "{report}");
-    assert!(report.contains("Tested from another node: http://10.77.0.100:8080/"), "{report}");
-    says(&["pricing.py differs between n1 and n2", "Not proven"]);
-    c.ok("n2", "echo 'RATE = 19' > /etc/app/pricing.py");
-    says(&["(1 changed file since)", "Ready for an orderly move."]);
-
-    c.ok("n2", "nft 'add table ip t; add chain ip t c { type filter hook input priority 0; }'");
-    c.ok("n2", "nft add rule ip t c ip daddr 10.77.0.100 drop");
-    fails("http://10.77.0.100:8080/ on n2 does not answer n1");
-    says(&["its rehearsal has failed", "Not proven"]);
-    c.ok("n2", "ip address add 10.77.0.100/24 dev eth0");
-    says(&["The address 10.77.0.100 of vip is on n2 too"]);
-}
-
-#[test]
-#[ignore = "waits a minute; make recovery runs it"]
-fn the_exit_reason_of_a_successful_monitor_is_recorded_at_a_limited_rate() {
-    if !can_run_live() {
-        return;
+        let c = Cluster::start("switched", 3, &[]);
+        // The fencing does not wait for the answer of n1's pcsd, and the lab's switch can be faster than that.
+        let device = "power fence_rhapsody_lab pcmk_host_list='n1 n2 n3' pcmk_delay_base=2s";
+        c.ok("n2", &format!("rhapsody stonith create {device} --wait=60"));
+        c.ok("n2", "rhapsody stonith fence n1 --off");
+        c.shows("n3", "rhapsody cluster check || true", &["n1: last switched", "n2, n3: no tested fencing"]);
+        let record = || c.ok("n2", "cat /var/lib/rhapsody/pcsd/takeovers.json");
+        let first = record();
+        c.ok("n2", "rhapsody stonith fence n1 --off; rhapsody stonith test n3; rhapsody stonith history cleanup; sleep 5");
+        assert_eq!(record(), first);
     }
-    let c = Cluster::start("reason", 1, &[]);
-    let agent = "#!/bin/sh\n[ $1 = monitor -a -e /run/lags ] && echo ocf-exit-reason:it lags by $$ >&2\n\
-                 exec /usr/lib/ocf/resource.d/heartbeat/Dummy $1\n";
-    c.write("n1", "/run/agent", agent);
-    c.ok("n1", "install -D /run/agent /usr/lib/ocf/resource.d/site/Dummy");
-    c.ok("n1", "rhapsody property set stonith-enabled=false");
-    c.ok("n1", "rhapsody resource create svc ocf:site:Dummy op monitor interval=1s --wait=60");
-    c.ok("n1", "touch /run/lags");
-    c.shows("n1", "rhapsody cluster check --no-probes", &["succeeds, but has said: it lags"]);
-    let recorded = || c.ok("n1", "cibadmin -Q | grep -o 'it lags by [0-9]*' || true");
-    let first = recorded();
-    c.ok("n1", "sleep 3; rm /run/lags; sleep 3");
-    assert_eq!(recorded(), first, "neither another text nor its end is recorded so soon");
-    until("the reason is gone", Duration::from_secs(90), || {
-        Some(recorded()).filter(|it| !it.is_empty()).map_or(Ok(()), Err)
-    });
-    assert!(!c.ok("n1", "crm_mon -1").contains("Failed"));
+
+    #[test]
+    #[ignore = "takes long: make test-long"]
+    fn only_a_run_proves_a_spare_and_a_change_or_a_failure_ends_the_proof() {
+        if !can_run_live() {
+            return;
+        }
+        let c = web_server("proofs");
+        let says = |words: &[&str]| c.shows("n1", "rhapsody cluster check", words);
+        let fails = |reason: &str| {
+            let report = c.on("n1", "rhapsody cluster rehearse --yes --watch 1s");
+            assert!(report.code == 2 && report.stdout.contains(reason), "{}", report.all());
+        };
+        says(&["Not proven", "site has not run on n2 yet"]);
+
+        c.ok("n2", "rm /etc/app/pricing.py");
+        fails("FAILED: the start of app failed on n2");
+        c.ok("n2", "touch /etc/app/pricing.py; rhapsody resource cleanup; rhapsody status wait");
+        says(&["the start of app failed on n2", "Not proven"]);
+
+        c.ok("n1", "rhapsody resource ban site n1 --wait=120");
+        let epoch = || c.ok("n1", "cibadmin -Q | head -n 1 | grep -oE ' (epoch|num_updates)=.[0-9]+'");
+        let before = epoch();
+        until("n2 has recorded the run", Duration::from_secs(120), || {
+            let records = c.ok("n2", "cat /var/lib/rhapsody/pcsd/service-runs.json");
+            if records.contains("\"proved_ms\":null") || !records.contains("serve.py") {
+                Err(records)
+            } else {
+                Ok(())
+            }
+        });
+        assert_eq!(epoch(), before);
+        c.ok("n1", "rhapsody resource clear site --wait=120");
+        says(&["site: last ran on n2", "Ready for an orderly move."]);
+
+        c.ok("n1", "sleep 3; echo 'RATE = 19' > /etc/app/pricing.py");
+        says(&["pricing.py has changed on n1 since app started", "Not proven"]);
+        c.refused("n1", "rhapsody cluster rehearse", &["pricing.py has changed", "may not come back"]);
+        c.ok("n1", "rhapsody resource restart app");
+        says(&["pricing.py differs between n1 and n2", "Not proven"]);
+        // Of two rehearsals that begin together, one is refused, and does not disturb the other.
+        let rehearse = |node| c.on(node, "rhapsody cluster rehearse --yes --watch 5s").all();
+        let report = std::thread::scope(|scope| {
+            let other = scope.spawn(|| rehearse("n2"));
+            rehearse("n1") + &other.join().unwrap()
+        });
+        assert!(report.contains("Result: passed") && !report.contains("does not run"), "{report}");
+        assert!(report.contains("Tested from another node: http://10.77.0.100:8080/"), "{report}");
+        says(&["pricing.py differs between n1 and n2", "Not proven"]);
+        c.ok("n2", "echo 'RATE = 19' > /etc/app/pricing.py");
+        says(&["(1 changed file since)", "Ready for an orderly move."]);
+
+        c.ok("n2", "nft 'add table ip t; add chain ip t c { type filter hook input priority 0; }'");
+        c.ok("n2", "nft add rule ip t c ip daddr 10.77.0.100 drop");
+        fails("http://10.77.0.100:8080/ on n2 does not answer n1");
+        says(&["its rehearsal has failed", "Not proven"]);
+        c.ok("n2", "ip address add 10.77.0.100/24 dev eth0");
+        says(&["The address 10.77.0.100 of vip is on n2 too"]);
+    }
+
+    #[test]
+    #[ignore = "takes long: make test-long"]
+    fn the_exit_reason_of_a_successful_monitor_is_recorded_at_a_limited_rate() {
+        if !can_run_live() {
+            return;
+        }
+        let c = Cluster::start("reason", 1, &[]);
+        let agent = "#!/bin/sh\n[ $1 = monitor -a -e /run/lags ] && echo ocf-exit-reason:it lags by $$ >&2\n\
+                     exec /usr/lib/ocf/resource.d/heartbeat/Dummy $1\n";
+        c.write("n1", "/run/agent", agent);
+        c.ok("n1", "install -D /run/agent /usr/lib/ocf/resource.d/site/Dummy");
+        c.ok("n1", "rhapsody property set stonith-enabled=false");
+        c.ok("n1", "rhapsody resource create svc ocf:site:Dummy op monitor interval=1s --wait=60");
+        c.ok("n1", "touch /run/lags");
+        c.shows("n1", "rhapsody cluster check --no-probes", &["succeeds, but has said: it lags"]);
+        let recorded = || c.ok("n1", "cibadmin -Q | grep -o 'it lags by [0-9]*' || true");
+        let first = recorded();
+        c.ok("n1", "sleep 3; rm /run/lags; sleep 3");
+        assert_eq!(recorded(), first, "neither another text nor its end is recorded so soon");
+        until("the reason is gone", Duration::from_secs(90), || {
+            Some(recorded()).filter(|it| !it.is_empty()).map_or(Ok(()), Err)
+        });
+        assert!(!c.ok("n1", "crm_mon -1").contains("Failed"));
+    }
 }

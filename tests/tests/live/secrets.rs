@@ -35,50 +35,57 @@ fn a_node_that_was_off_gets_the_first_configuration_and_its_secrets() {
     c.shows("n1", "rhapsody status", &["The secret 'state' of 'app' is missing on n1"]);
 }
 
-#[test]
-#[ignore = "make recovery"]
-fn a_secret_follows_a_renamed_resource_and_leaves_removed_nodes() {
-    if !can_run_live() {
-        return;
-    }
-    let c = Cluster::start("secret-moves", 4, &[]);
-    let expect = |node: &str, files: &str| {
-        let list = "echo [$(cd /var/lib/pacemaker/lrm/secrets && find . -name state)]";
-        c.shows(node, list, &[&format!("[{files}]")]);
-    };
-    c.ok("n1", "rhapsody property set stonith-enabled=false");
-    c.ok("n1", "rhapsody resource create db ocf:heartbeat:Dummy --disabled");
-    c.ok(
+mod long {
+    use super::*;
+
+    #[test]
+    #[ignore = "takes long: make test-long"]
+    fn a_secret_follows_a_renamed_resource_and_leaves_removed_nodes() {
+        if !can_run_live() {
+            return;
+        }
+        let c = Cluster::start("secret-moves", 4, &[]);
+        let expect = |node: &str, files: &str| {
+            let list = "echo [$(cd /var/lib/pacemaker/lrm/secrets && find . -name state)]";
+            c.shows(node, list, &[&format!("[{files}]")]);
+        };
+        c.ok("n1", "rhapsody property set stonith-enabled=false");
+        c.ok("n1", "rhapsody resource create db ocf:heartbeat:Dummy --disabled");
+        c.ok(
         "n1",
         "rhapsody tools cibsecret set db state /run/tiger && rhapsody tools crm configure rename db store",
     );
-    expect("n2", "./store/state");
-    c.ok("n1", "rhapsody constraint location store prefers n2 && rhapsody resource enable store --wait=60");
-    c.ok("n2", "test -e /run/tiger");
+        expect("n2", "./store/state");
+        c.ok(
+            "n1",
+            "rhapsody constraint location store prefers n2 && rhapsody resource enable store --wait=60",
+        );
+        c.ok("n2", "test -e /run/tiger");
 
-    c.ok("n1", "rhapsody cluster node remove n4");
-    expect("n4", "");
-    c.ok("n1", "rhapsody cluster stop n3");
-    c.must(&["crash", "n3"]);
-    c.ok("n1", "rhapsody cluster node remove n3 --skip-offline --force");
-    c.must(&["boot", "n3"]);
-    expect("n3", "");
-    expect("n1", "./store/state");
-}
-
-#[test]
-#[ignore = "make recovery"]
-fn a_refresh_in_maintenance_names_the_parameters_that_it_adopts() {
-    if !can_run_live() {
-        return;
+        c.ok("n1", "rhapsody cluster node remove n4");
+        expect("n4", "");
+        c.ok("n1", "rhapsody cluster stop n3");
+        c.must(&["crash", "n3"]);
+        c.ok("n1", "rhapsody cluster node remove n3 --skip-offline --force");
+        c.must(&["boot", "n3"]);
+        expect("n3", "");
+        expect("n1", "./store/state");
     }
-    let c = Cluster::start("adoption", 1, &[]);
-    c.ok("n1", "rhapsody property set stonith-enabled=false");
-    c.ok("n1", "rhapsody resource create db ocf:rhapsody:Dummy state=/run/db fake=tiger --wait=60");
-    c.ok("n1", "rhapsody property set maintenance-mode=true");
-    assert!(!c.ok("n1", "rhapsody resource refresh db 2>&1").contains("Warning"));
-    c.ok("n1", "rhapsody status wait && rhapsody resource update db fake=lion");
-    let said = c.ok("n1", "rhapsody resource refresh db 2>&1");
-    assert!(said.contains("other values for fake.") && !said.contains("lion"), "{said}");
-    c.shows("n1", "rhapsody log", &["probe of db on n1 adopts its changed parameters: fake"]);
+
+    #[test]
+    #[ignore = "takes long: make test-long"]
+    fn a_refresh_in_maintenance_names_the_parameters_that_it_adopts() {
+        if !can_run_live() {
+            return;
+        }
+        let c = Cluster::start("adoption", 1, &[]);
+        c.ok("n1", "rhapsody property set stonith-enabled=false");
+        c.ok("n1", "rhapsody resource create db ocf:rhapsody:Dummy state=/run/db fake=tiger --wait=60");
+        c.ok("n1", "rhapsody property set maintenance-mode=true");
+        assert!(!c.ok("n1", "rhapsody resource refresh db 2>&1").contains("Warning"));
+        c.ok("n1", "rhapsody status wait && rhapsody resource update db fake=lion");
+        let said = c.ok("n1", "rhapsody resource refresh db 2>&1");
+        assert!(said.contains("other values for fake.") && !said.contains("lion"), "{said}");
+        c.shows("n1", "rhapsody log", &["probe of db on n1 adopts its changed parameters: fake"]);
+    }
 }

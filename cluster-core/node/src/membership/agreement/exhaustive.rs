@@ -142,22 +142,26 @@ fn two_nodes_keep_every_acknowledged_change() {
     check(Layout::TwoNodes);
 }
 
-#[test]
-#[ignore = "slow without optimisation: make exhaustive"]
-fn three_nodes_keep_every_acknowledged_change() {
-    check(Layout::ThreeNodes);
-}
+mod long {
+    use super::*;
 
-#[test]
-#[ignore = "slow without optimisation: make exhaustive"]
-fn two_nodes_with_a_witness_keep_every_acknowledged_change() {
-    check(Layout::WithWitness);
-}
+    #[test]
+    #[ignore = "takes long: make test-long"]
+    fn three_nodes_keep_every_acknowledged_change() {
+        check(Layout::ThreeNodes);
+    }
 
-#[test]
-#[cfg(debug_assertions)]
-#[ignore = "slow without optimisation: make exhaustive"]
-fn a_planted_bug_is_found() {
-    let sequence = counterexample(Layout::ThreeNodes, "ErasedNodesVote", DEPTH);
-    println!("{}", sequence.expect("the votes of erased nodes lose no change"));
+    #[test]
+    #[ignore = "takes long: make test-long"]
+    fn two_nodes_with_a_witness_keep_every_acknowledged_change() {
+        check(Layout::WithWitness);
+    }
+
+    #[test]
+    #[cfg(debug_assertions)]
+    #[ignore = "takes long: make test-long"]
+    fn a_planted_bug_is_found() {
+        let sequence = counterexample(Layout::ThreeNodes, "ErasedNodesVote", DEPTH);
+        println!("{}", sequence.expect("the votes of erased nodes lose no change"));
+    }
 }

@@ -251,13 +251,13 @@ macro_rules! on_both_engines {
     ($($test:ident),*) => {$(
         mod $test {
             #[test]
-            #[ignore = "takes minutes; run by 'make services'"]
+            #[ignore = "takes long: make test-long"]
             fn embedded() {
                 super::$test("embedded");
             }
 
             #[test]
-            #[ignore = "takes minutes; run by 'make services'"]
+            #[ignore = "takes long: make test-long"]
             fn pacemaker() {
                 super::$test("pacemaker");
             }

@@ -1,6 +1,6 @@
 //! The messages about a service that fails, through a chat that is busy at first. `make services` runs them.
 
-use crate::services::{VIP, cluster};
+use super::services::{VIP, cluster};
 
 /// Refuses the first post to each path, and appends the text of the others to a file, after their path.
 const RECEIVER: &str = r#"
@@ -62,13 +62,13 @@ fn an_outage_and_its_end_are_reported(engine: &str) {
 }
 
 #[test]
-#[ignore = "takes minutes; run by 'make services'"]
+#[ignore = "takes long: make test-long"]
 fn embedded() {
     an_outage_and_its_end_are_reported("embedded");
 }
 
 #[test]
-#[ignore = "takes minutes; run by 'make services'"]
+#[ignore = "takes long: make test-long"]
 fn pacemaker() {
     an_outage_and_its_end_are_reported("pacemaker");
 }

@@ -1,9 +1,9 @@
 //! Migrates two running nodes from Debian's keepalived, with the commands of docs/keepalived.md.
 
-use crate::services::{VIP, cluster};
+use super::services::{VIP, cluster};
 use rhapsody_tests::{Cluster, has};
 
-const PAGE: &str = include_str!("../../../docs/keepalived.md");
+const PAGE: &str = include_str!("../../../../docs/keepalived.md");
 const SCRIPTS: &str =
     "vrrp_script healthy\n{\n  script \"/usr/bin/test -e /srv/shop/health\"\n  weight -20\n  fall 2\n}\n";
 fn configuration(priority: u8) -> String {
@@ -20,7 +20,7 @@ fn holds(c: &Cluster, node: &str) {
 }
 
 #[test]
-#[ignore = "takes a minute; run by 'make services'"]
+#[ignore = "takes long: make test-long"]
 fn a_running_pair_keeps_one_holder_of_its_address() {
     let Some(c) = (has("keepalived") && has("arping")).then(|| cluster("keepalived", "embedded")).flatten()
     else {
@@ -65,7 +65,7 @@ fn a_running_pair_keeps_one_holder_of_its_address() {
 }
 
 #[test]
-#[ignore = "takes minutes; run by 'make services'"]
+#[ignore = "takes long: make test-long"]
 fn a_backup_is_demoted_at_its_start_and_an_adopted_master_is_not() {
     for engine in ["embedded", "pacemaker"] {
         let Some(c) = cluster("backup", engine) else { continue };

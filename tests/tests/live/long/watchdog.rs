@@ -33,7 +33,7 @@ fn powered(c: &Cluster) -> [bool; 3] {
 }
 
 #[test]
-#[ignore = "make watchdog"]
+#[ignore = "takes long: make test-long"]
 fn a_hung_core_resets_its_node_but_a_crash_or_an_upgrade_does_not() {
     if !can_run_live() {
         return;
@@ -110,7 +110,7 @@ impl Drop for SharedDisk {
 }
 
 #[test]
-#[ignore = "make watchdog"]
+#[ignore = "takes long: make test-long"]
 fn two_of_three_disks_fence_without_the_sbd_package() {
     if !can_run_live() || !has("losetup") {
         return;

@@ -5,7 +5,7 @@ use rhapsody_tests::{Cluster, can_run_live, until};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-const PATHS_SOURCE: &str = include_str!("../../../cluster-core/host/src/paths.rs");
+const PATHS_SOURCE: &str = include_str!("../../../../cluster-core/host/src/paths.rs");
 const VICTIM: &str = "n2";
 const OTHERS: [&str; 2] = ["n1", "n3"];
 const TIMEOUT: Duration = Duration::from_secs(90);
@@ -226,7 +226,7 @@ fn damage_every_file(name: &str, is_stopped: bool) {
 }
 
 #[test]
-#[ignore = "make damaged"]
+#[ignore = "takes long: make test-long"]
 fn each_damaged_file_of_a_running_node_is_named_or_repaired() {
     if can_run_live() {
         damage_every_file("damaged-running", false);
@@ -234,7 +234,7 @@ fn each_damaged_file_of_a_running_node_is_named_or_repaired() {
 }
 
 #[test]
-#[ignore = "make damaged"]
+#[ignore = "takes long: make test-long"]
 fn each_damaged_file_of_a_stopped_node_is_named_or_repaired() {
     if can_run_live() {
         damage_every_file("damaged-stopped", true);
@@ -253,7 +253,7 @@ fn fill(c: &Cluster, node: &str, directory: &str) {
 }
 
 #[test]
-#[ignore = "make damaged"]
+#[ignore = "takes long: make test-long"]
 fn a_node_with_a_full_disk_is_named_until_it_has_caught_up() {
     if !can_run_live() {
         return;
@@ -294,7 +294,7 @@ fn a_node_with_a_full_disk_is_named_until_it_has_caught_up() {
 }
 
 #[test]
-#[ignore = "make damaged"]
+#[ignore = "takes long: make test-long"]
 fn a_backup_survives_a_full_disk_and_takes_no_damaged_file() {
     if !can_run_live() {
         return;

@@ -28,7 +28,7 @@ echo "$input" | rhapsody-agent fence_rhapsody_lab "$@"
 "#;
 
 #[test]
-#[ignore = "make recovery"]
+#[ignore = "takes long: make test-long"]
 fn probes_take_turns_with_operations_and_leave_maintenance_alone() {
     if !can_run_live() {
         return;

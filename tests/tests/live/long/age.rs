@@ -40,7 +40,7 @@ fn set_call_id(c: &Cluster, node: &str, value: u64) {
 }
 
 #[test]
-#[ignore = "needs root with time namespaces: make recovery"]
+#[ignore = "takes long: make test-long"]
 fn an_old_cluster_recovers_a_service_and_finds_its_oldest_event() {
     if !can_run_live() {
         return;

@@ -45,7 +45,7 @@ fn cycle_power_of_site(c: &Cluster) {
 }
 
 #[test]
-#[ignore = "takes minutes; run by 'make services'"]
+#[ignore = "takes long: make test-long"]
 fn a_group_is_banned_until_it_is_repaired() {
     let Some(c) = site("loop-group", "embedded") else { return };
     let messages = receive_messages(&c);
@@ -85,7 +85,7 @@ fn a_group_is_banned_until_it_is_repaired() {
 }
 
 #[test]
-#[ignore = "takes minutes; run by 'make services'"]
+#[ignore = "takes long: make test-long"]
 fn a_fault_on_all_nodes_bans_none() {
     let Some(c) = site("loop-site", "embedded") else { return };
     c.ok("n1", "rhapsody resource create store ocf:site:store op monitor interval=10s clone --wait=60");
@@ -111,7 +111,7 @@ fn a_fault_on_all_nodes_bans_none() {
 }
 
 #[test]
-#[ignore = "takes minutes; run by 'make services'"]
+#[ignore = "takes long: make test-long"]
 fn pacemaker_gets_a_warning() {
     let Some(c) = site("loop", "pacemaker") else { return };
     c.ok("n1", "rhapsody resource create store ocf:site:store op monitor interval=10s clone --wait=60");

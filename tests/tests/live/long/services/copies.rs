@@ -102,13 +102,13 @@ fn nginx_conf_is_copied_and_taken_back(engine: &str) {
 }
 
 #[test]
-#[ignore = "takes minutes; run by 'make services'"]
+#[ignore = "takes long: make test-long"]
 fn embedded() {
     nginx_conf_is_copied_and_taken_back("embedded");
 }
 
 #[test]
-#[ignore = "takes minutes; run by 'make services'"]
+#[ignore = "takes long: make test-long"]
 fn pacemaker() {
     nginx_conf_is_copied_and_taken_back("pacemaker");
 }

@@ -286,7 +286,7 @@ impl Site {
 }
 
 #[test]
-#[ignore = "make recovery"]
+#[ignore = "takes long: make test-long"]
 fn each_guard_speaks_through_each_front_end() {
     if !has_programs() || !has("curl") {
         return;

@@ -55,7 +55,7 @@ fn steps() -> impl Iterator<Item = (usize, &'static str)> {
 }
 
 #[test]
-#[ignore = "takes several minutes: make engines"]
+#[ignore = "takes long: make test-long"]
 fn a_killed_command_is_finished_on_another_node() {
     let Some(c) = cluster("killed", 2) else { return };
     let started = c.ok("n2", "stat -c %y /run/app");
@@ -68,7 +68,7 @@ fn a_killed_command_is_finished_on_another_node() {
 }
 
 #[test]
-#[ignore = "takes a minute: make engines"]
+#[ignore = "takes long: make test-long"]
 fn changes_and_leased_tickets_do_not_meet_a_switch() {
     let Some(c) = cluster("guarded", 2) else { return };
     let ticket = "rhapsody tools crm_ticket --force -t lease";
@@ -123,14 +123,14 @@ fn lose_a_node(c: &Cluster, step: usize, engine: &str, final_engine: &str) {
 }
 
 #[test]
-#[ignore = "takes several minutes: make engines"]
+#[ignore = "takes long: make test-long"]
 fn a_quorum_finishes_without_a_dead_node() {
     let Some(c) = cluster("dead", 3) else { return };
     steps().for_each(|(step, engine)| lose_a_node(&c, step, engine, engine));
 }
 
 #[test]
-#[ignore = "takes several minutes: make engines"]
+#[ignore = "takes long: make test-long"]
 fn one_of_two_nodes_goes_back_or_on() {
     let Some(c) = cluster("pair", 2) else { return };
     lose_a_node(&c, 2, "pacemaker", "embedded");

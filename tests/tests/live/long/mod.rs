@@ -1,0 +1,11 @@
+//! Topics that have only long tests. `make test-long` runs the ignored tests of every module named `long`.
+
+mod age;
+mod damaged_files;
+mod guards;
+mod interrupted_switch;
+mod keepalived;
+mod permits;
+mod reported_services;
+mod services;
+mod watchdog;
