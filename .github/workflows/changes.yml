@@ -13,13 +13,16 @@ concurrency:
   group: ${{ github.workflow }}-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
+env:
+  CARGO_INCREMENTAL: 0
+
 jobs:
   make:
     name: make ${{ matrix.target }}
     strategy:
       fail-fast: false
       matrix:
-        target: [test, test-system, docs, deny]
+        target: [test lint, test-system, docs, deny]
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     container:
@@ -34,12 +37,12 @@ jobs:
       # The checkout belongs to the runner's user, and git refuses another user's repository.
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: rustup component add clippy rustfmt
-      # The Makefile and tests/book pin the versions of cargo-deny and mdBook.
-      - if: matrix.target != 'test'
+      # These scripts pin the versions of cargo-deny, mdBook and nextest.
+      - if: matrix.target != 'test lint'
         uses: actions/cache@5a3ec84eff668545956fd18022155c47e93e2684 # v4.2.3
         with:
           path: target/tools
-          key: tools-${{ matrix.target }}-${{ hashFiles('Makefile', 'tests/book') }}
+          key: tools-${{ matrix.target }}-${{ hashFiles('tests/suites/deny/run', 'tests/suites/docs/run', 'tests/setup/nextest') }}
       - run: make ${{ matrix.target }}
         env:
           # A test that lacks a package or a privilege fails, where it would otherwise be skipped.

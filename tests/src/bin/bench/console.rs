@@ -65,11 +65,11 @@ struct BrowserFigures {
     paint_ms: Vec<f64>,
 }
 
-/// Runs `tests/console/run bench`, which prints its figures as JSON.
+/// Runs `tests/suites/console/browse bench`, which prints its figures as JSON.
 fn measure_browser(runs: usize, overview: &Path) -> BrowserFigures {
-    let mut browser = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/console/run"));
+    let mut browser = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/suites/console/browse"));
     browser.arg("bench").arg(bin_dir()).arg(runs.to_string()).arg(overview).stderr(Stdio::inherit());
-    let output = browser.output().expect("tests/console/run starts");
+    let output = browser.output().expect("tests/suites/console/browse starts");
     let figures: Value = serde_json::from_slice(&output.stdout).expect("the browser has measured");
     let samples = |name: &str| from_value::<Vec<f64>>(figures[name].clone()).expect("a list of numbers");
     BrowserFigures { first_view_kb: samples("size"), event_ms: samples("event"), paint_ms: samples("paint") }
