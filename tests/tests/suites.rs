@@ -56,13 +56,14 @@ fn run(suite: &str, case: &str) -> Result<(), Failed> {
 }
 
 fn main() {
+    // A plain `cargo test` must not need the scripts' tools, and may pass several filters, which `Arguments` refuses.
+    if !std::env::args().any(|word| ["--list", "--ignored", "--include-ignored"].contains(&word.as_str())) {
+        return;
+    }
     let arguments = Arguments::from_args();
-    // A plain `cargo test` runs no script, because even listing needs tools that it must not depend on.
-    let is_asked = arguments.list || arguments.ignored || arguments.include_ignored;
     let exact = arguments.filter.as_deref().filter(|_| arguments.exact);
     let mut trials = Vec::new();
-    for suite in SUITES.iter().filter(|suite| is_asked && exact.is_none_or(|name| name.starts_with(**suite)))
-    {
+    for suite in SUITES.iter().filter(|suite| exact.is_none_or(|name| name.starts_with(**suite))) {
         for case in cases(suite) {
             trials.push(
                 Trial::test(format!("{suite}::{case}"), move || run(suite, &case)).with_ignored_flag(true),

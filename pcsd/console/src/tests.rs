@@ -1,4 +1,4 @@
-//! Pages and dialogs on a CIB in memory, with the real operations. `tests/console` covers pcsd and the browser.
+//! Pages and dialogs on a CIB in memory, with the real operations. The suite `console` adds a browser.
 
 use crate::http_status::{FORBIDDEN, OK, UNPROCESSABLE_CONTENT};
 use crate::{Backend, Cluster, Context, Error, Failover, Input, Mode, Outcome, Reply, Session};
