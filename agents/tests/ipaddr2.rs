@@ -112,12 +112,9 @@ fn text(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).into_owned()
 }
 
-fn until(what: &str, mut f: impl FnMut() -> bool) {
-    let deadline = Instant::now() + Duration::from_secs(5);
-    while !f() {
-        assert!(Instant::now() < deadline, "waited five seconds for {what}");
-        std::thread::sleep(Duration::from_millis(5));
-    }
+#[track_caller]
+fn until(what: &str, f: impl FnMut() -> bool) {
+    rhapsody_needs::Wait::new(Duration::from_secs(5), 5).until_true(what, f);
 }
 
 #[test]

@@ -9,7 +9,7 @@ use std::fs;
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tempfile::TempDir;
 
 const TIMEOUT: Duration = Duration::from_secs(20);
@@ -106,15 +106,9 @@ impl Connection {
     }
 }
 
-fn until<T>(mut check: impl FnMut() -> Option<T>) -> T {
-    let deadline = Instant::now() + TIMEOUT;
-    loop {
-        if let Some(found) = check() {
-            return found;
-        }
-        assert!(Instant::now() < deadline, "timed out");
-        std::thread::sleep(Duration::from_millis(2));
-    }
+#[track_caller]
+fn until<T>(check: impl FnMut() -> Option<T>) -> T {
+    rhapsody_needs::Wait::new(TIMEOUT, 2).until_some(check)
 }
 
 fn start_time(pid: u32) -> Option<u64> {

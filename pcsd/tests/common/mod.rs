@@ -246,9 +246,8 @@ pub fn codes(answer: &Value) -> Vec<&str> {
 
 /// Polls for a condition.
 pub async fn until(mut condition: impl AsyncFnMut() -> bool) {
-    let deadline = Instant::now() + Duration::from_secs(90);
+    let (wait, began) = (rhapsody_needs::Wait::new(Duration::from_secs(90), 50), Instant::now());
     while !condition().await {
-        assert!(Instant::now() < deadline, "the condition does not come true");
-        tokio::time::sleep(Duration::from_millis(50)).await;
+        tokio::time::sleep(wait.next_pause(began, "the condition", "false")).await;
     }
 }

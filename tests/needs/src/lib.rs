@@ -7,11 +7,13 @@
 #[doc(hidden)]
 pub mod old_kernel;
 mod public_copy;
+mod wait;
 
 pub use public_copy::PublicCopy;
 use std::io::Write;
 use std::process::Command;
 use std::sync::LazyLock;
+pub use wait::Wait;
 
 /// Reports a missing requirement that `make test-system` provides: root itself, a package, or one of our
 /// programs. The test counts as skipped.
@@ -49,14 +51,15 @@ pub fn has_namespaces() -> bool {
 ///
 /// # Panics
 ///
-/// Outside `tests/run`, where the test would count as passed.
+/// Outside the make targets, where the test would count as passed.
 pub fn skipped(why: &str) {
-    let test = std::thread::current().name().unwrap_or("a test").to_owned();
+    let test = std::env::var("NEXTEST_TEST_NAME")
+        .unwrap_or_else(|_| std::thread::current().name().unwrap_or("a test").to_owned());
     let Some(path) = std::env::var_os("RHAPSODY_SKIPPED") else {
         panic!("this test cannot run here: {why}");
     };
-    // `tests/run` collects the reasons in this file. Each line is one write, because tests run in parallel.
-    let program = std::env::args().next().unwrap_or_default();
+    // The runner collects the reasons in this file. Each line is one write, because tests run in parallel.
+    let program = std::env::var("NEXTEST_BINARY_ID").ok().or(std::env::args().next()).unwrap_or_default();
     let line = format!("{}\t{program} {test}\n", why.replace(['\n', '\t'], " "));
     let file = std::fs::File::options().append(true).create(true).open(path);
     if let Err(error) = file.and_then(|mut file| file.write_all(line.as_bytes())) {

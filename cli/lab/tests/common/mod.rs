@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU32, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use rhapsody_lab::{Lab, Options};
 
@@ -35,12 +35,9 @@ pub fn run(lab: &Lab, node: &str, script: &str) -> String {
     String::from_utf8_lossy(&out.stdout).trim().to_owned()
 }
 
-pub fn until(what: &str, mut f: impl FnMut() -> bool) {
-    let end = Instant::now() + Duration::from_secs(10);
-    while !f() {
-        assert!(Instant::now() < end, "waited ten seconds for {what}");
-        std::thread::sleep(Duration::from_millis(5));
-    }
+#[track_caller]
+pub fn until(what: &str, f: impl FnMut() -> bool) {
+    rhapsody_needs::Wait::new(Duration::from_secs(10), 5).until_true(what, f);
 }
 
 /// Returns the command lines that contain `word`.

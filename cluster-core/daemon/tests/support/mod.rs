@@ -194,15 +194,9 @@ pub fn send(signal: Signal, pid: impl ToString) {
     let _ = kill_process(pid, signal);
 }
 
-pub fn until<T>(mut check: impl FnMut() -> Option<T>) -> T {
-    let deadline = Instant::now() + TIMEOUT;
-    loop {
-        if let Some(found) = check() {
-            return found;
-        }
-        assert!(Instant::now() < deadline, "timed out");
-        std::thread::sleep(Duration::from_millis(5));
-    }
+#[track_caller]
+pub fn until<T>(check: impl FnMut() -> Option<T>) -> T {
+    rhapsody_needs::Wait::new(TIMEOUT, 5).until_some(check)
 }
 
 /// The next event with this code.
