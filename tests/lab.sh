@@ -25,6 +25,8 @@ dispatch() {
   if [ "$1" = --packages ]; then echo "${needed[*]}" && exit; fi
   # The runner installs them before its first case, because apt cannot run twice at once.
   [ -n "${RHAPSODY_HAS_PACKAGES:-}" ] || "$tree/tests/setup/packages" --only "${needed[@]}"
+  # These describe the test's crate. A suite's own cargo would take them for a change, and compile ring again.
+  unset "${!CARGO_PKG_@}" "${!CARGO_MANIFEST_@}"
   # A timeout or Ctrl-C must run the trap on EXIT, and a second signal must not cut that short.
   trap 'trap "" INT TERM; exit 1' INT TERM
 }
