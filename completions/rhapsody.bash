@@ -3,6 +3,8 @@
 
 _rhapsody() {
     local words=() rest=${COMP_LINE-} word current typed i
+    # pcs ignores the variable, so its completion does too.
+    [[ ${COMP_WORDS[0]##*/} != pcs ]] || local -x RHAPSODY_HOST=
     # bash splits at '=' and ':'; join what stood together on the line.
     for ((i = 0; i <= COMP_CWORD; i++)); do
         word=${COMP_WORDS[i]}
@@ -180,7 +182,7 @@ _rhapsody_options['cluster config uuid generate']='--corosync_conf --dry-run --f
 _rhapsody_options['cluster copy']='--delete --dry-run --exclude --force --from --skip-offline --to --yes'
 _rhapsody_options['cluster copy undo']='--dry-run --exclude --force --skip-offline --to --yes'
 _rhapsody_options['cluster destroy']='--all --force --yes'
-_rhapsody_options['cluster disable']='--all'
+_rhapsody_options['cluster disable']='--all --wait'
 _rhapsody_options['cluster edit']='--config --dry-run --wait -f'
 _rhapsody_options['cluster enable']='--all'
 _rhapsody_options['cluster engine switch']='--dry-run --force'

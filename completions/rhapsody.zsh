@@ -4,6 +4,8 @@
 _rhapsody() {
     local -a found names
     local line
+    # pcs ignores the variable, so its completion does too.
+    [[ ${words[1]:t} != pcs ]] || local -x RHAPSODY_HOST=
     for line in ${(f)"$(rhapsody completion words -- ${(@)words[2,CURRENT-1]} "${words[CURRENT]}" 2>/dev/null)"}; do
         if [[ $line == @files ]]; then
             _files

@@ -15,7 +15,7 @@ mod tables;
 use objects::{Kind, LazyCib};
 use std::time::Duration;
 
-/// The limit for a request to the cluster. It is short because the user is waiting at the prompt.
+/// The limit for a request, and for all requests to remote hosts together. The user is waiting at the prompt.
 const TIMEOUT: Duration = Duration::from_millis(800);
 
 const BASH: &str = include_str!("completion/rhapsody.bash");
@@ -47,7 +47,7 @@ fn bash_script() -> String {
 
 /// Prints the names of one kind of object. Errors are silent, so that they do not disturb the user's command line.
 fn print_names(kind: &str, file: Option<&str>) -> u8 {
-    let lazy_cib = LazyCib::new(file);
+    let lazy_cib = LazyCib::new(file, None);
     let Some(cib) = lazy_cib.get() else { return 1 };
     for name in objects::names(cib, Kind::from_argument(kind)).iter().filter(|name| is_safe_to_print(name)) {
         say!("{name}");

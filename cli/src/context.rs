@@ -4,6 +4,7 @@
 mod output;
 
 use crate::failure::Failure;
+use crate::live::Remote;
 use crate::options::Options;
 use crate::output::reports;
 use crate::target::{Response, Target};
@@ -31,6 +32,8 @@ pub fn with_wait(mut params: Value, wait: Wait) -> Value {
 /// The argument of every command.
 pub struct Context {
     pub options: Options,
+    /// The hosts that get the requests instead of this machine.
+    pub remote: Option<Remote>,
     /// `None` until the command first needs its target.
     pub(crate) target: Option<Target>,
     /// The live cluster that a held copy of the CIB was read from and will be pushed to; see [`crate::hold`].
@@ -43,14 +46,21 @@ pub struct Context {
 
 impl Context {
     pub fn new(options: Options) -> Self {
-        Context { options, target: None, origin: None, secrets: BTreeSet::new(), out: String::new() }
+        Context {
+            options,
+            remote: None,
+            target: None,
+            origin: None,
+            secrets: BTreeSet::new(),
+            out: String::new(),
+        }
     }
 
     /// Returns the command's target, which is chosen on the first call.
     pub fn target(&mut self) -> Result<&mut Target, Failure> {
         let target = match self.target.take() {
             Some(target) => target,
-            None => Target::choose(&self.options)?,
+            None => Target::choose(&self.options, self.remote.clone())?,
         };
         Ok(self.target.insert(target))
     }
@@ -95,7 +105,7 @@ impl Context {
         call: Call<R, T>,
         request: &R,
     ) -> Result<T, Failure> {
-        let response = LiveTarget::new(&self.options)?.run_raw(call, request)?;
+        let response = LiveTarget::new(&self.options, self.remote.clone())?.run_raw(call, request)?;
         self.decode_response(call, response)
     }
 
@@ -150,13 +160,13 @@ impl Context {
         self.target()?.run_command(name, params)
     }
 
-    /// Runs an operation that needs only this machine's agents and no cluster. With `--host` it runs on that host.
+    /// Runs an operation that needs only this machine's agents and no cluster. A remote host runs it with its own.
     pub fn run_local<R: Serialize, T: DeserializeOwned>(
         &mut self,
         call: Call<R, T>,
         request: &R,
     ) -> Result<T, Failure> {
-        if self.target.is_none() && !self.options.has("--host") && !self.options.has("-f") {
+        if self.target.is_none() && self.remote.is_none() && !self.options.has("-f") {
             self.target = Some(Target::without_cib());
         }
         self.run(call, request)

@@ -29,12 +29,25 @@ impl Context {
             return Ok(());
         }
         let text = self.run(rest::CLUSTER_CIB, &CibOf::default())?;
-        let copy = FileTarget::copy_of_live(&text)?;
+        let copy = self.copy_of_live(&text)?;
         reports::warn_if_stale(copy.cib());
         if let Some(Target::Live(live)) = self.target.replace(Target::File(Box::new(copy))) {
             self.origin = Some(live);
         }
         Ok(())
+    }
+
+    /// Makes a copy of the live CIB, on which operations see the agents and the nodes of its cluster.
+    pub fn copy_of_live(&mut self, text: &str) -> Result<FileTarget, Failure> {
+        let copy = FileTarget::copy_of_live(text)?;
+        if self.remote.is_none() {
+            return Ok(copy);
+        }
+        // As on a node, a damaged corosync.conf does not prevent work on the CIB.
+        let conf = self.run_raw(rest::CLUSTER_GET_COROSYNC_CONF, &rest::Nothing {})?.result;
+        let conf = conf.as_str().and_then(|text| rhapsody_conf::Conf::parse(text).ok());
+        let nodes = conf.as_ref().map(crate::target_conf::node_names).unwrap_or_default();
+        Ok(copy.of_another_cluster(crate::agents_remote::of(self.remote.as_ref()), nodes))
     }
 
     /// Handles a command of pcsd while the target is a copy of the live CIB, on which only the operations of
@@ -97,7 +110,7 @@ impl Context {
 
     /// Reports what the guards would say to a commit. It is for commands that never commit, such as a dry run.
     pub fn review_without_commit(&self) -> Result<(), Failure> {
-        let is_local_cluster = self.origin.is_some() && !self.options.has("--host");
+        let is_local_cluster = self.origin.is_some() && self.remote.is_none();
         if is_local_cluster && let Some((before, after)) = self.held() {
             reports::warn_of_addresses(before, after);
         }

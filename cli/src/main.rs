@@ -19,6 +19,8 @@ mod say;
 
 mod agents_cache;
 mod agents_dir;
+mod agents_remote;
+mod cib_writer;
 mod colour;
 mod commands;
 mod compat;
@@ -49,6 +51,7 @@ mod version;
 
 use context::Context;
 use failure::Failure;
+use live::Remote;
 use options::Options;
 use rhapsody_crm::suggest;
 use std::process::ExitCode;
@@ -70,7 +73,7 @@ fn main() -> ExitCode {
     if words.first().is_some_and(|word| word == "lab") {
         return commands::lab::run(&words[1..]);
     }
-    ExitCode::from(run(words))
+    ExitCode::from(run_with_hosts(words, live::environment::default_hosts().as_deref()))
 }
 
 /// Warns of typographic quotes and dashes, which a command that was copied from a web page may contain.
@@ -86,25 +89,44 @@ fn warn_of_typographic_characters(words: &[String]) {
     }
 }
 
-/// Runs one command line and returns the exit code.
+/// Runs a command line for `crm` or a low-level tool, which ignore `RHAPSODY_HOST`.
 fn run(words: Vec<String>) -> u8 {
+    run_with_hosts(words, None)
+}
+
+/// Runs one command line and returns the exit code. `default_hosts` is the value of `RHAPSODY_HOST`.
+fn run_with_hosts(words: Vec<String>, default_hosts: Option<&str>) -> u8 {
+    let (host, without_host) = options::take_host(&words);
+    match &without_host[..] {
+        [noun, rest @ ..] if noun == "simulate" => {
+            return commands::simulate::run(rest, Remote::new(host, default_hosts));
+        }
+        [noun, ..]
+            if host.is_some() && words[0] != *noun && ["crm", "tools", "lab"].contains(&noun.as_str()) =>
+        {
+            let text = format!("'{noun}' acts only on the machine where it is typed, and takes no --host");
+            return Failure::Message(text).report();
+        }
+        _ => {}
+    }
     // These commands parse their own options, which differ from pcs's.
     match &words[..] {
         [option, file, noun, rest @ ..] if option == "-f" && noun == "crm" => crm::run(Some(file), rest),
         [noun, rest @ ..] if noun == "crm" => crm::run(None, rest),
-        [noun, rest @ ..] if noun == "simulate" => commands::simulate::run(rest),
         [noun, rest @ ..] if noun == "completion" => completion::run(rest),
         [noun, rest @ ..] if noun == "man" => help::man::run(rest),
-        _ => run_pcs_command(words).map_or_else(Failure::report, |()| 0),
+        _ => run_pcs_command(words, default_hosts).map_or_else(Failure::report, |()| 0),
     }
 }
 
 /// Runs a command line in the syntax of pcs, and writes its output even if it fails.
-fn run_pcs_command(words: Vec<String>) -> Done {
+fn run_pcs_command(words: Vec<String>, default_hosts: Option<&str>) -> Done {
     let (options, words) = Options::parse(dialect::modernize(words)).map_err(|problem| {
         Failure::Message(format!("{problem}\nHint: 'rhapsody --help' lists the options"))
     })?;
+    let remote = Remote::new(options.value("--host"), default_hosts.filter(|_| !options.has("-f")));
     let mut context = Context::new(options);
+    context.remote = remote.map(|remote| remote.avoiding(&words));
     let result = commands::dispatch(&mut context, &words);
     let flushed = context.flush();
     result.and(flushed)

@@ -253,6 +253,19 @@ impl Options {
     }
 }
 
+/// Splits `--host` off a command line whose other options are not those of pcs.
+pub fn take_host(words: &[String]) -> (Option<&str>, Vec<String>) {
+    for (index, word) in words.iter().enumerate() {
+        let (host, length) = match (word.strip_prefix("--host="), words.get(index + 1)) {
+            (Some(host), _) => (host, 1),
+            (None, Some(host)) if word == "--host" => (host.as_str(), 2),
+            _ => continue,
+        };
+        return (Some(host), [&words[..index], &words[index + length..]].concat());
+    }
+    (None, words.to_vec())
+}
+
 /// Takes the next word of the line as the value of the option `name`.
 fn next_value(name: &str, line: &mut impl Iterator<Item = String>) -> Result<String, String> {
     line.next().ok_or_else(|| format!("option {name} requires argument"))

@@ -7,7 +7,7 @@ mod awaited;
 
 pub use awaited::Awaited;
 
-use crate::live::Live;
+use crate::live::{Live, Remote};
 use crate::target_file::now;
 use indicatif::{ProgressBar, ProgressStyle};
 use rhapsody_cib::Cib;
@@ -36,8 +36,8 @@ const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
 /// This is longer than [`STATUS_TIMEOUT`], because pcsd has to query the other nodes.
 const UNITS_TIMEOUT: Duration = STATUS_TIMEOUT.saturating_mul(2);
 
-/// Runs a request and shows its progress on the cluster of `host`, or on the local cluster for `None`.
-pub fn show_during<T>(awaited: Option<Awaited>, host: Option<&str>, request: impl FnOnce() -> T) -> T {
+/// Runs a request and shows its progress on the cluster of `remote`, or on the local cluster for `None`.
+pub fn show_during<T>(awaited: Option<Awaited>, remote: Option<&Remote>, request: impl FnOnce() -> T) -> T {
     let Some(awaited) = awaited else { return request() };
     let is_terminal =
         std::io::stderr().is_terminal() && std::env::var_os("TERM").is_some_and(|term| term != "dumb");
@@ -45,7 +45,7 @@ pub fn show_during<T>(awaited: Option<Awaited>, host: Option<&str>, request: imp
         return request();
     }
     let (running, ended) = channel();
-    let monitor = Monitor { awaited, host, ended };
+    let monitor = Monitor { awaited, remote, ended };
     thread::scope(|scope| {
         scope.spawn(move || match &monitor.awaited {
             Awaited::PlannedWork(request) => monitor.print_waits(request),
@@ -61,7 +61,7 @@ pub fn show_during<T>(awaited: Option<Awaited>, host: Option<&str>, request: imp
 /// Polls the cluster in a second thread while a request runs.
 struct Monitor<'a> {
     awaited: Awaited,
-    host: Option<&'a str>,
+    remote: Option<&'a Remote>,
     /// Nothing is sent on this channel. Its sender is dropped when the request has ended.
     ended: Receiver<()>,
 }
@@ -143,7 +143,8 @@ impl Monitor<'_> {
         request: &R,
         timeout: Duration,
     ) -> Option<T> {
-        let task = Live::host_or_local(self.host).ok()?.run_for(call, request, timeout).ok()?;
+        let host = self.remote.map_or_else(|| Live::local().ok(), Remote::chosen)?;
+        let task = host.run_for(call, request, timeout).ok()?;
         call.answer(task.result).ok()
     }
 }

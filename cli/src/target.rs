@@ -3,6 +3,7 @@
 //! [`Target::run_command`] behaves the same for both, so a command only has to build its request.
 
 use crate::failure::Failure;
+use crate::live::Remote;
 use crate::options::Options;
 use crate::target_file::FileTarget;
 use crate::target_live::LiveTarget;
@@ -28,10 +29,10 @@ pub enum Target {
 
 impl Target {
     /// Selects the file of `-f`, or else the live cluster.
-    pub fn choose(options: &Options) -> Result<Target, Failure> {
+    pub fn choose(options: &Options, remote: Option<Remote>) -> Result<Target, Failure> {
         Ok(match options.value("-f") {
             Some(path) => Target::File(Box::new(FileTarget::open(path)?)),
-            None => Target::Live(LiveTarget::new(options)?),
+            None => Target::Live(LiveTarget::new(options, remote)?),
         })
     }
 

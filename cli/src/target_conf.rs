@@ -9,7 +9,7 @@ use crate::failure::Failure;
 use crate::output::{reports, text_diff};
 use crate::settings;
 use rhapsody_conf::Conf;
-use rhapsody_host::known_hosts::{Host, HostsFile};
+use rhapsody_host::known_hosts::HostsFile;
 use rhapsody_host::{Paths, text_file};
 use rhapsody_ops::conf::Env;
 use rhapsody_ops::{Call, Outcome, Permission};
@@ -132,8 +132,13 @@ fn show_change(context: &mut Context, before: &str, outcome: &Outcome, conf: &Co
 }
 
 /// Runs an operation on `conf` in this process, and prints its reports.
-fn run_operation(context: &Context, name: &str, params: Value, conf: &mut Conf) -> Result<Outcome, Failure> {
-    let env = Env { known_hosts: known_host_addresses(), resolves: &resolves, uuid: random_uuid()? };
+fn run_operation(
+    context: &mut Context,
+    name: &str,
+    params: Value,
+    conf: &mut Conf,
+) -> Result<Outcome, Failure> {
+    let env = Env { known_hosts: known_host_addresses(context)?, resolves: &resolves, uuid: random_uuid()? };
     let outcome = rhapsody_ops::conf::run(name, params, conf, &env);
     reports::print(&outcome.reports, context.options.has("--debug"));
     if outcome.done { Ok(outcome) } else { Err(Failure::Reported) }
@@ -143,11 +148,22 @@ fn resolves(host_name: &str) -> bool {
     (host_name, 0).to_socket_addrs().is_ok_and(|mut addresses| addresses.next().is_some())
 }
 
-/// Returns the first address of each known host. The map is empty if the file cannot be read.
-fn known_host_addresses() -> BTreeMap<String, String> {
-    let hosts = settings::known_hosts().and_then(|path| HostsFile::read(&path).ok()).unwrap_or_default();
-    let first_address = |(name, host): (String, Host)| Some((name, host.dest_list.into_iter().next()?.addr));
-    hosts.known_hosts.into_iter().filter_map(first_address).collect()
+/// Returns the first address of each known host. A file that cannot be read adds none.
+fn known_host_addresses(context: &mut Context) -> Result<BTreeMap<String, String>, Failure> {
+    let is_remote = context.remote.is_some() && !context.options.has("--corosync_conf");
+    let file = if is_remote {
+        crate::live::known_hosts::load().ok()
+    } else {
+        settings::known_hosts().and_then(|path| HostsFile::read(&path).ok())
+    };
+    let mut hosts: BTreeMap<_, _> =
+        file.unwrap_or_default().known_hosts.into_iter().map(|(name, host)| (name, host.dest_list)).collect();
+    if is_remote && context.options.has("--dry-run") {
+        hosts.extend(
+            context.run(rest::HOST_LIST, &Nothing {})?.into_iter().map(|(name, host)| (name, host.dest_list)),
+        );
+    }
+    Ok(hosts.into_iter().filter_map(|(name, list)| Some((name, list.into_iter().next()?.addr))).collect())
 }
 
 /// Generates a random UUID as the 32 hexadecimal digits that corosync.conf uses. Unlike `Uuid::new_v4`, it does not

@@ -94,6 +94,12 @@ impl FileTarget {
         Ok(copy)
     }
 
+    /// Replaces the agents and the nodes of this machine.
+    pub fn of_another_cluster(mut self, agents: Box<dyn Agents>, nodes: Vec<NodeNames>) -> Self {
+        (self.env_source.agents, self.env_source.nodes) = (agents, nodes.into());
+        self
+    }
+
     /// A target for commands that only display `cib`.
     pub fn read_only(cib: Cib) -> Self {
         FileTarget::new(cib, agents())
@@ -195,7 +201,7 @@ impl FileTarget {
     }
 
     fn replace_file(&self, text: &str) -> Result<(), Failure> {
-        text_file::replace(&self.path, text).map_err(|error| {
+        crate::cib_writer::replace(&self.path, text).map_err(|error| {
             Failure::Message(format!("unable to write the CIB file '{}': {error}", self.path.display()))
         })
     }

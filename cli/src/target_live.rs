@@ -1,7 +1,7 @@
 //! The live cluster: pcsd over its unix socket (root) or HTTPS (`--host`, or not root).
 
 use crate::failure::Failure;
-use crate::live::Live;
+use crate::live::{Live, Remote};
 use crate::options::Options;
 use crate::progress;
 use crate::target::Response;
@@ -19,33 +19,22 @@ const WAIT_MAX_S: u64 = 24 * 3600;
 
 /// The pcsd that runs a command, with the timeouts from the command line.
 pub struct LiveTarget {
-    /// The value of `--host`, which selects another cluster.
-    host: Option<String>,
+    /// `None` for this machine.
+    remote: Option<Remote>,
     /// The timeout for the response to a command.
     timeout: Duration,
     /// The value of `--request-timeout`, which applies to the requests that pcsd makes.
     request_timeout: Option<u64>,
-    /// The client, which is created for the first request.
-    client: Option<Live>,
 }
 
 impl LiveTarget {
     /// Does not connect yet, so that invalid arguments are reported even if no daemon runs.
-    pub fn new(options: &Options) -> Result<Self, Failure> {
+    pub fn new(options: &Options, remote: Option<Remote>) -> Result<Self, Failure> {
         // `--wait=n` extends the timeout.
         let wait_s = options.wait_seconds().map_err(Failure::Message)?.unwrap_or(0);
         let timeout = TIMEOUT + Duration::from_secs(wait_s.min(WAIT_MAX_S));
         let request_timeout = options.request_timeout().map_err(Failure::Message)?;
-        let host = options.value("--host").map(str::to_owned);
-        Ok(LiveTarget { host, timeout, request_timeout, client: None })
-    }
-
-    fn client(&mut self) -> Result<&Live, Failure> {
-        let client = match self.client.take() {
-            Some(client) => client,
-            None => Live::host_or_local(self.host.as_deref())?,
-        };
-        Ok(self.client.insert(client))
+        Ok(LiveTarget { remote, timeout, request_timeout })
     }
 
     /// Like [`LiveTarget::run_command`], with a typed request.
@@ -59,10 +48,11 @@ impl LiveTarget {
         let options = CommandOptions { request_timeout: self.request_timeout, ..CommandOptions::default() };
         let awaited = progress::Awaited::planned_work(name, &params)
             .or_else(|| progress::Awaited::declared(rhapsody_rest::declaration(name)?.waits, &params));
-        let host = self.host.clone();
-        let client = self.client()?;
-        let request = || client.run_named(name, params, options, timeout);
-        let task = progress::show_during(awaited, host.as_deref(), request)?;
+        let request = || match &self.remote {
+            Some(remote) => remote.run_named(name, params, options, timeout),
+            None => Live::local()?.run_named(name, params, options, timeout),
+        };
+        let task = progress::show_during(awaited, self.remote.as_ref(), request)?;
         let succeeded = task.task_finish_type == TaskFinish::Success;
         if !succeeded && task.reports.iter().all(|report| !report.is_error()) {
             // A failed task without an error report must still print an error.

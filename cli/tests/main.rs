@@ -2,10 +2,12 @@
 
 mod bad_cibs;
 mod bad_surroundings;
+mod cib_files;
 mod compat;
 mod compat_acls;
 mod crm_remote;
 mod crm_shell;
+mod remote;
 mod sessions;
 mod simulate;
 mod spellings;

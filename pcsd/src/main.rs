@@ -72,6 +72,10 @@ RHAPSODY_ROOT=DIR moves all files below DIR.
 ";
 
 fn main() -> ExitCode {
+    if let Err(error) = rhapsody_host::default_host::restart_without() {
+        eprintln!("Error: {error}");
+        return ExitCode::FAILURE;
+    }
     let words: Vec<String> =
         std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()).collect();
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
@@ -137,6 +141,9 @@ async fn serve_until_signal(paths: Paths, settings: Settings) -> anyhow::Result<
     let _ = rhapsody_host::files::remove(&app.paths.certificate_never_served());
     for address in listeners.addresses() {
         tracing::info!("listening on {address}");
+    }
+    if let Some(advice) = auth::missing_account(&app.paths) {
+        tracing::info!("{advice}");
     }
     duties::driver::start(&app);
     let (stop, stopped) = tokio::sync::watch::channel(false);

@@ -3,7 +3,7 @@
 //! The commands change an in-memory copy of the CIB, the "held copy" of [`Context::hold`]. It is validated and written
 //! once, after the last command.
 
-use super::{Noun, Verb, find};
+use super::{Acts, Noun, Verb, find};
 use crate::Done;
 use crate::context::Context;
 use crate::failure::Failure;
@@ -16,7 +16,12 @@ const BATCH_OPTIONS: &[&str] = &["-f", "--host", "--dry-run", "--wait", "--reque
 
 pub const NOUN: Noun = Noun {
     name: "batch",
-    verbs: &[Verb { words: "", options: &["-f", "--dry-run", "--force", "--wait"], run }],
+    verbs: &[Verb {
+        words: "",
+        acts: Acts::Cluster,
+        options: &["-f", "--dry-run", "--force", "--wait"],
+        run,
+    }],
 };
 
 fn run(context: &mut Context, words: &[String]) -> Done {

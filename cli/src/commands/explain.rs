@@ -1,6 +1,6 @@
 //! `explain CODE`: prints what a report means and what to do about it.
 
-use super::{Noun, Verb, usage};
+use super::{Acts, Noun, Verb, usage};
 use crate::Done;
 use crate::context::Context;
 use crate::explain::{self, Explanation};
@@ -9,8 +9,10 @@ use crate::output::json;
 use crate::suggest;
 use serde_json::{Value, json};
 
-pub const NOUN: Noun =
-    Noun { name: "explain", verbs: &[Verb { words: "", options: &["--list", "--output-format"], run }] };
+pub const NOUN: Noun = Noun {
+    name: "explain",
+    verbs: &[Verb { words: "", acts: Acts::Own, options: &["--list", "--output-format"], run }],
+};
 
 /// The width of the column of codes in `--list`.
 const CODE_WIDTH: usize = 58;

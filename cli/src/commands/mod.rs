@@ -4,6 +4,7 @@
 //! completion and the errors for unknown commands use the same tables.
 
 pub mod acl;
+mod acts;
 pub mod alert;
 pub mod batch;
 pub mod booth;
@@ -34,6 +35,8 @@ pub mod tag;
 pub mod token;
 pub mod wait;
 
+pub use acts::Acts;
+
 use crate::Done;
 use crate::context::Context;
 use crate::failure::Failure;
@@ -45,6 +48,7 @@ pub struct Verb {
     /// The words after the noun, separated by blanks; empty for the noun alone. The last one may have
     /// several spellings: `delete|remove`.
     pub words: &'static str,
+    pub acts: Acts,
     /// The options that this command accepts, besides those that every command accepts.
     pub options: &'static [&'static str],
     /// Runs the command with the arguments that follow its words.
@@ -52,6 +56,11 @@ pub struct Verb {
 }
 
 impl Verb {
+    /// Returns the noun with the verb's first spelling.
+    fn command(&self, noun: &Noun) -> String {
+        [vec![noun.name], self.spellings().next().unwrap_or_default()].concat().join(" ")
+    }
+
     /// Returns the verb's words once for each spelling.
     pub fn spellings(&self) -> impl Iterator<Item = Vec<&'static str>> + use<> {
         let (before, last) = self.words.rsplit_once(' ').unwrap_or(("", self.words));
@@ -115,8 +124,19 @@ pub fn dispatch(context: &mut Context, words: &[String]) -> Done {
     };
     let noun = find_noun(name).ok_or_else(|| missing::error(words))?;
     let (verb, arguments) = longest_match(noun, rest).ok_or_else(|| missing::error(words))?;
-    refuse_options(context.options.unsupported(verb.options))?;
-    run_verb(context, noun, verb, arguments)
+    let mut files = arguments.iter().map(String::as_str).chain(context.options.value("-f"));
+    let forces_own_copy = context.options.force() && files.any(crate::cib_writer::is_own_copy);
+    if forces_own_copy {
+        crate::cib_writer::force();
+    }
+    refuse_options(
+        context.options.unsupported(verb.options).filter(|name| !(forces_own_copy && *name == "--force")),
+    )?;
+    let Some(remote) = context.remote.clone() else { return run_verb(context, noun, verb, arguments) };
+    verb.acts.check(&verb.command(noun), &remote, &context.options, arguments)?;
+    let result = run_verb(context, noun, verb, arguments);
+    remote.check()?;
+    result
 }
 
 /// Fails if there are any `options`, and reports them as not supported by the command.

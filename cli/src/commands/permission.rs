@@ -1,6 +1,6 @@
 //! `permission`: shows and sets the permissions of users and groups on this cluster.
 
-use super::{Noun, Verb, usage};
+use super::{Acts, Noun, Verb, usage};
 use crate::Done;
 use crate::context::Context;
 use rhapsody_rest as rest;
@@ -10,10 +10,10 @@ use rhapsody_rest::permissions::Entry;
 pub const NOUN: Noun = Noun {
     name: "permission",
     verbs: &[
-        Verb { words: "", options: &[], run: config },
-        Verb { words: "config", options: &[], run: config },
-        Verb { words: "set", options: &[], run: set },
-        Verb { words: "remove", options: &[], run: remove },
+        Verb { words: "", acts: Acts::Cluster, options: &[], run: config },
+        Verb { words: "config", acts: Acts::Cluster, options: &[], run: config },
+        Verb { words: "set", acts: Acts::Cluster, options: &[], run: set },
+        Verb { words: "remove", acts: Acts::Cluster, options: &[], run: remove },
     ],
 };
 

@@ -2,7 +2,7 @@
 //!
 //! The held copy is the in-memory copy of the CIB that [`Context::hold`] makes. `plan` discards it; `apply` writes it.
 
-use super::{Noun, Verb, confirm, indented_list, usage};
+use super::{Acts, Noun, Verb, confirm, indented_list, usage};
 use crate::Done;
 use crate::context::Context;
 use crate::dry_run;
@@ -25,13 +25,19 @@ const NO_CHANGE: &str = "Nothing to change: the configuration is what the file s
 
 pub const PLAN: Noun = Noun {
     name: "plan",
-    verbs: &[Verb { words: "", options: &["-f", "--exit-code", "--force", "--output-format"], run: show }],
+    verbs: &[Verb {
+        words: "",
+        acts: Acts::Cluster,
+        options: &["-f", "--exit-code", "--force", "--output-format"],
+        run: show,
+    }],
 };
 
 pub const APPLY: Noun = Noun {
     name: "apply",
     verbs: &[Verb {
         words: "",
+        acts: Acts::Cluster,
         options: &["-f", "--dry-run", "--force", "--output-format", "--wait", "--yes"],
         run: apply,
     }],

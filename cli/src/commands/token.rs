@@ -1,6 +1,6 @@
 //! `token`: creates, lists and revokes the named tokens of the API.
 
-use super::{Noun, Verb, no_arguments, usage};
+use super::{Acts, Noun, Verb, no_arguments, usage};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::json;
@@ -12,10 +12,10 @@ use rhapsody_rest::tokens::{NewToken, Revoke, Scope, Token};
 pub const NOUN: Noun = Noun {
     name: "token",
     verbs: &[
-        Verb { words: "", options: &["--output-format"], run: list },
-        Verb { words: "list", options: &["--output-format"], run: list },
-        Verb { words: "create", options: &["--output-format"], run: create },
-        Verb { words: "revoke", options: &[], run: revoke },
+        Verb { words: "", acts: Acts::Cluster, options: &["--output-format"], run: list },
+        Verb { words: "list", acts: Acts::Cluster, options: &["--output-format"], run: list },
+        Verb { words: "create", acts: Acts::Cluster, options: &["--output-format"], run: create },
+        Verb { words: "revoke", acts: Acts::Cluster, options: &[], run: revoke },
     ],
 };
 

@@ -3,10 +3,10 @@
 use super::candidates::{Candidate, assigned_to, plain};
 use super::line::Line;
 use super::objects::{self, Kind, LazyCib};
+use super::parameters;
 use super::synopsis::{self, ACTIONS, ORDER_ACTIONS, ROLES, SCORES};
-use super::{TIMEOUT, parameters};
 use crate::help::{self, Topic};
-use crate::live::Live;
+use crate::live::{Remote, known_hosts};
 use rhapsody_cib::time::format_local;
 use rhapsody_rest::{self as rest, Nothing};
 
@@ -56,7 +56,7 @@ pub struct Position<'a> {
 
 impl<'a> Position<'a> {
     pub fn new(line: &'a Line<'a>) -> Self {
-        Position { line, topic: line.topic(), cib: LazyCib::new(line.file), wants_files: false }
+        Position { line, topic: line.topic(), cib: LazyCib::new(line.file, line.host), wants_files: false }
     }
 
     /// Returns the candidates for the value of `option`.
@@ -114,11 +114,18 @@ impl<'a> Position<'a> {
             "<role>" => plain(ROLES.iter().copied().filter(|role| *role != "Stopped")),
             "<score>" => plain(SCORES.iter().copied()),
             "<checkpoint>" => {
-                let mut candidates = checkpoints().unwrap_or_default();
+                let mut candidates = checkpoints(self.cib.remote.as_ref()).unwrap_or_default();
                 if words.contains(&"diff") {
                     candidates.push(Candidate::new("live", ""));
                 }
                 candidates
+            }
+            "--host" | "<new node>" => {
+                let logins = known_hosts::load().unwrap_or_default().known_hosts.into_keys();
+                logins
+                    .map(|name| Candidate::new(name, "host"))
+                    .chain(self.object_names(placeholder))
+                    .collect()
             }
             "<code>" => plain(rhapsody_api::code::ALL.iter().map(|(code, _)| *code)),
             _ => self.object_names(placeholder),
@@ -137,9 +144,8 @@ impl<'a> Position<'a> {
 }
 
 /// Returns the number of each configuration checkpoint, with its date. Returns `None` if pcsd cannot provide them.
-fn checkpoints() -> Option<Vec<Candidate>> {
-    let response = Live::local().ok()?.run_for(rest::CONFIG_CHECKPOINTS, &Nothing {}, TIMEOUT).ok()?;
-    let listing = rest::CONFIG_CHECKPOINTS.answer(response.result).ok()?;
+fn checkpoints(remote: Option<&Remote>) -> Option<Vec<Candidate>> {
+    let listing = objects::ask(remote, rest::CONFIG_CHECKPOINTS, &Nothing {})?;
     let candidates = listing.checkpoints.into_iter().map(|checkpoint| {
         Candidate::new(checkpoint.number.to_string(), format_local(checkpoint.written as i64))
     });

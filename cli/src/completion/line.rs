@@ -10,6 +10,8 @@ pub struct Line<'a> {
     pub words: Vec<&'a str>,
     /// The value of `-f`.
     pub file: Option<&'a str>,
+    /// The value of `--host`.
+    pub host: Option<&'a str>,
     /// The option whose value is being typed.
     pub pending_option: Option<&'a str>,
 }
@@ -27,10 +29,14 @@ impl<'a> Line<'a> {
         while let Some(word) = typed.next() {
             if !word.starts_with('-') {
                 line.words.push(word);
+            } else if let Some(host) = word.strip_prefix("--host=") {
+                line.host = Some(host);
             } else if takes_value(word) {
                 let value = typed.next();
                 if word == "-f" {
                     line.file = value;
+                } else if word == "--host" {
+                    line.host = value;
                 }
                 line.pending_option = value.is_none().then_some(word);
             }

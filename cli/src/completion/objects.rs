@@ -1,43 +1,49 @@
 //! Reads the CIB for completion, and lists the names of its objects.
 
 use super::TIMEOUT;
-use crate::live::Live;
+use crate::live::{Live, Remote, environment};
 use rhapsody_api::core::{Request, Response};
 use rhapsody_cib::{Cib, Element};
 use rhapsody_engine::session::Session;
 use rhapsody_rest as rest;
 use rhapsody_rest::state::CibOf;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
 /// The CIB of the file given with `-f`, or else of the live cluster. It is read on first use.
 pub struct LazyCib<'a> {
     file: Option<&'a str>,
+    pub remote: Option<Remote>,
     cib: OnceCell<Option<Cib>>,
 }
 
 impl<'a> LazyCib<'a> {
-    pub fn new(file: Option<&'a str>) -> Self {
-        LazyCib { file, cib: OnceCell::new() }
+    pub fn new(file: Option<&'a str>, host: Option<&str>) -> Self {
+        let default_hosts = environment::default_hosts().filter(|_| file.is_none());
+        let remote = Remote::new(host, default_hosts.as_deref()).map(|remote| remote.within(TIMEOUT));
+        LazyCib { file, remote, cib: OnceCell::new() }
     }
 
     /// Returns `None` if the CIB cannot be read.
     pub fn get(&self) -> Option<&Cib> {
-        self.cib.get_or_init(|| read_cib(self.file)).as_ref()
+        self.cib.get_or_init(|| read_cib(self.file, self.remote.as_ref())).as_ref()
     }
 }
 
-fn read_cib(file: Option<&str>) -> Option<Cib> {
+fn read_cib(file: Option<&str>, remote: Option<&Remote>) -> Option<Cib> {
     let text = match file {
         Some(path) => rhapsody_host::text_file::read(path.as_ref()).ok()?,
-        None => read_live_cib()?,
+        None => read_live_cib(remote)?,
     };
     Cib::parse(&text).ok()
 }
 
 /// Reads the live CIB. The engine's socket is faster than pcsd, but only root may use it.
-fn read_live_cib() -> Option<String> {
-    if crate::live::is_root()
+fn read_live_cib(remote: Option<&Remote>) -> Option<String> {
+    if remote.is_none()
+        && crate::live::is_root()
         && let Ok(mut core) = Session::connect("rhapsody completion")
     {
         core.set_timeout(TIMEOUT).ok()?;
@@ -45,8 +51,20 @@ fn read_live_cib() -> Option<String> {
             return Some(cib);
         }
     }
-    let response = Live::local().ok()?.run_for(rest::CLUSTER_CIB, &CibOf::default(), TIMEOUT).ok()?;
-    rest::CLUSTER_CIB.answer(response.result).ok()
+    ask(remote, rest::CLUSTER_CIB, &CibOf::default())
+}
+
+/// Runs a read on the remote host, or without one on this machine.
+pub fn ask<R: Serialize, T: DeserializeOwned>(
+    remote: Option<&Remote>,
+    call: rest::Call<R, T>,
+    request: &R,
+) -> Option<T> {
+    let task = match remote {
+        Some(remote) => remote.run_for(call, request, TIMEOUT),
+        None => Live::local().ok()?.run_for(call, request, TIMEOUT),
+    };
+    call.answer(task.ok()?.result).ok()
 }
 
 /// A kind of object in the CIB.

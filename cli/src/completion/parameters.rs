@@ -25,7 +25,7 @@ const CONSTRAINT_VALUES: &[(&str, &[&str])] = &[
 /// Returns the candidates for the synopsis word `expected`, or `None` if it has no metadata. `current` is the text
 /// typed so far.
 pub fn from_metadata(expected: &str, line: &Line, current: &str, cib: &LazyCib) -> Option<Vec<Candidate>> {
-    let agents = crate::target_file::agents();
+    let agents = crate::agents_remote::of(cib.remote.as_ref());
     let agents = agents.as_ref();
     let typed = line.arguments();
     Some(match (expected, line.words.as_slice()) {

@@ -3,6 +3,8 @@
 
 _rhapsody() {
     local words=() rest=${COMP_LINE-} word current typed i
+    # pcs ignores the variable, so its completion does too.
+    [[ ${COMP_WORDS[0]##*/} != pcs ]] || local -x RHAPSODY_HOST=
     # bash splits at '=' and ':'; join what stood together on the line.
     for ((i = 0; i <= COMP_CWORD; i++)); do
         word=${COMP_WORDS[i]}

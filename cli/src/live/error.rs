@@ -19,7 +19,8 @@ pub enum LiveError {
     #[error(
         "you are not root, and not authenticated to this machine\n\
          Members of the group haclient need no login while rhapsody-pcsd runs; others type\n\
-         `rhapsody host auth localhost -u hacluster`, or run the command as root"
+         `rhapsody host auth localhost -u hacluster`, or run the command as root\n\
+         To reach another machine, use `--host NODE` or set RHAPSODY_HOST"
     )]
     NotRoot,
 
@@ -36,7 +37,8 @@ pub enum LiveError {
 
     #[error(
         "cannot connect to {host} at {address}: {text}\n\
-         Check the name, that rhapsody-pcsd runs there, and that port {port}/tcp is open between the machines"
+         Check the name, that rhapsody-pcsd runs there, and that port {port}/tcp is open between the machines\n\
+         If the name does not resolve, give `host auth` its address: {host} addr=ADDRESS"
     )]
     Unreachable { host: String, address: String, port: u16, text: String },
 
@@ -68,7 +70,34 @@ pub enum LiveError {
     #[error("nothing was sent to {host}: {reason}")]
     UntrustedCertificate { host: String, reason: String },
 
-    /// The known-hosts file cannot be found, read or written.
-    #[error("{text}")]
-    KnownHosts { text: String },
+    #[error("{host} does not answer")]
+    Silent { host: String },
+
+    /// The connection has failed after the request may have arrived.
+    #[error("the connection to {host} was lost: {text}")]
+    Lost { host: String, text: String },
+
+    /// The same for a change.
+    #[error(
+        "the connection to {host} was lost: {text}\n\
+         The command may have been carried out, and was not sent again; look at the cluster before you repeat it"
+    )]
+    OutcomeUnknown { host: String, text: String },
+
+    #[error(
+        "{host} does not accept the API token; it may have expired, been revoked, or be for another cluster"
+    )]
+    WrongToken { host: String },
+
+    /// The hosts, the variables or the known-hosts file do not allow a request.
+    #[error("{0}")]
+    Unusable(String),
+}
+
+impl LiveError {
+    /// Whether the host seems to be down or cut off.
+    pub fn is_outage(&self) -> bool {
+        use LiveError::{Lost, Silent, TimedOut, Unreachable};
+        matches!(self, Unreachable { .. } | TimedOut { .. } | Silent { .. } | Lost { .. })
+    }
 }

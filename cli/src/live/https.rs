@@ -1,10 +1,13 @@
 //! pcsd over HTTPS. [`rhapsody_tls`] verifies its certificate.
 
+use super::LiveError;
+use super::environment::Accepted;
 use super::http::{self, Post, Response};
-use super::known_hosts::{Destination, Host};
-use super::{LiveError, PORT};
+use super::known_hosts::{self, Destination, Host};
+use crate::commands::host::address;
 use rhapsody_host::Paths;
 use rhapsody_tls::{Seen, Trust};
+use rustix::net::sockopt;
 use rustls::pki_types::ServerName;
 use rustls::{ClientConnection, StreamOwned};
 use std::fmt::Display;
@@ -15,32 +18,89 @@ use std::time::Duration;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 const LOGIN_TIMEOUT: Duration = Duration::from_secs(60);
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(30);
+/// A host that loses its power closes no connection. So its kernel is probed while a command runs, and the host counts
+/// as lost after this time.
+const SILENCE_MAX_MS: u32 = 15_000;
+const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(3);
 
-/// A host for which this user has a token.
+/// A host for which this user has a token. The token is sent only if the host's certificate can be verified.
+#[derive(Clone)]
 pub struct Peer {
     pub name: String,
+    pub has_api_token: bool,
     destinations: Vec<Destination>,
     token: String,
-    /// The SHA-256 fingerprint that the host's certificate must have.
-    pin: String,
+    expected: Expected,
+}
+
+/// What a host's certificate is checked against. With none of these and no CA of the site, any is accepted.
+#[derive(Clone)]
+struct Expected {
+    /// The SHA-256 fingerprint from `host auth`.
+    pin: Option<String>,
+    accepted: Accepted,
+}
+
+impl Expected {
+    fn trust(&self, name: &str, address: &str) -> Trust {
+        match &self.accepted.authority {
+            // The pin counts only if the file has disappeared, and then matches no certificate.
+            Some(authority) => Trust::new(Some("none"), authority.clone(), name, address),
+            None => {
+                let pin = self.pin.as_deref().filter(|_| self.accepted.fingerprints.is_empty());
+                Trust::new(pin, Paths::from_env().site_authorities(), name, address)
+            }
+        }
+    }
+
+    /// Checks the list of fingerprints after the handshake, because a [`Trust`] has only one.
+    fn check(&self, name: &str, connection: Connection) -> Result<Connection, LiveError> {
+        let (listed, presented) =
+            (&self.accepted.fingerprints, connection.fingerprint.clone().unwrap_or_default());
+        if listed.is_empty() || listed.contains(&presented) {
+            return Ok(connection);
+        }
+        let reason =
+            format!("its certificate has the fingerprint {presented}, which RHAPSODY_FINGERPRINT lacks");
+        Err(LiveError::UntrustedCertificate { host: name.to_owned(), reason })
+    }
 }
 
 impl Peer {
-    pub fn new(name: &str, host: &Host) -> Result<Peer, LiveError> {
-        let mut destinations = host.dest_list.clone();
-        if destinations.is_empty() {
-            destinations.push(Destination { addr: name.to_owned(), port: PORT });
-        }
-        // A token is sent only to a host whose certificate has been pinned.
-        let Some(pin) = host.cert_sha256.clone() else {
+    pub fn new(name: &str, host: &Host, accepted: Accepted) -> Result<Peer, LiveError> {
+        if host.cert_sha256.is_none() {
             return Err(LiveError::NotAuthenticated { host: name.to_owned() });
+        }
+        let expected = Expected { pin: host.cert_sha256.clone(), accepted };
+        let (destinations, token) = (host.destinations(name), host.token.clone());
+        Ok(Peer { name: name.to_owned(), has_api_token: false, destinations, token, expected })
+    }
+
+    /// `name` may have a port. A login is not needed, but gives the address and the pin if there is one.
+    pub fn with_api_token(name: &str, token: String, mut accepted: Accepted) -> Result<Peer, LiveError> {
+        accepted.authority =
+            accepted.authority.or(Some(Paths::from_env().site_authorities()).filter(|path| path.exists()));
+        let known = match known_hosts::find(name) {
+            // A pipeline's HOME is often that of another user.
+            Err(_) if accepted.is_given() => None,
+            known => known?,
         };
-        Ok(Peer { name: name.to_owned(), destinations, token: host.token.clone(), pin })
+        let (destinations, pin) = match known {
+            Some(host) => (host.destinations(name), host.cert_sha256),
+            None => (vec![address::parse(name).map_err(LiveError::Unusable)?], None),
+        };
+        if pin.is_none() && !accepted.is_given() {
+            let reason = "its certificate cannot be verified; set RHAPSODY_CA_FILE or RHAPSODY_FINGERPRINT";
+            return Err(LiveError::UntrustedCertificate { host: name.to_owned(), reason: reason.to_owned() });
+        }
+        let expected = Expected { pin, accepted };
+        Ok(Peer { name: name.to_owned(), has_api_token: true, destinations, token, expected })
     }
 
     /// Posts a JSON body over a new connection.
     pub fn post(&self, path: &str, body: &[u8], timeout: Duration) -> Result<Response, LiveError> {
-        let connection = connect(&self.name, &self.destinations, Some(&self.pin), timeout)?;
+        let connection = connect(&self.name, &self.destinations, &self.expected, timeout)?;
         let request = Post { token: Some(&self.token), ..Post::json(path, body) };
         http::post(connection.stream, &request).map_err(|error| request_error(&self.name, timeout, &error))
     }
@@ -55,7 +115,8 @@ pub fn login(
     user: &str,
     password: &str,
 ) -> Result<Host, LiveError> {
-    let Connection { stream, fingerprint } = connect(name, destinations, pin, LOGIN_TIMEOUT)?;
+    let expected = Expected { pin: pin.map(str::to_owned), accepted: Accepted::read()? };
+    let Connection { stream, fingerprint } = connect(name, destinations, &expected, LOGIN_TIMEOUT)?;
     let form = login_form(user, password);
     let request = Post {
         path: "/remote/auth",
@@ -90,12 +151,12 @@ struct Connection {
 fn connect(
     name: &str,
     destinations: &[Destination],
-    pin: Option<&str>,
+    expected: &Expected,
     timeout: Duration,
 ) -> Result<Connection, LiveError> {
     let mut last_error = LiveError::NotAuthenticated { host: name.to_owned() };
     for destination in destinations {
-        match connect_to(name, destination, pin, timeout) {
+        match connect_to(name, destination, expected, timeout) {
             Err(error @ LiveError::Unreachable { .. }) => last_error = error,
             result => return result,
         }
@@ -106,17 +167,17 @@ fn connect(
 fn connect_to(
     name: &str,
     destination: &Destination,
-    pin: Option<&str>,
+    expected: &Expected,
     timeout: Duration,
 ) -> Result<Connection, LiveError> {
-    let (client, fingerprint) = tls_client(name, destination, pin)?;
-    let error = match connect_tcp(destination, timeout).and_then(|socket| handshake(client, socket)) {
-        Ok(stream) => return Ok(Connection { stream, fingerprint: fingerprint.take() }),
+    let (client, fingerprint) = tls_client(name, destination, expected)?;
+    let error = match connect_tcp(destination).and_then(|socket| handshake(client, socket, timeout)) {
+        Ok(stream) => return expected.check(name, Connection { stream, fingerprint: fingerprint.take() }),
         Err(error) => error,
     };
     let host = name.to_owned();
     Err(if rhapsody_tls::is_wrong_pin(&error) {
-        let pinned = pin.unwrap_or_default().to_owned();
+        let pinned = expected.pin.clone().unwrap_or_default();
         LiveError::WrongCertificate { host, pinned, presented: fingerprint.take().unwrap_or_default() }
     } else if let Some(reason) = rhapsody_tls::untrusted(&error) {
         LiveError::UntrustedCertificate { host, reason }
@@ -130,9 +191,9 @@ fn connect_to(
 fn tls_client(
     name: &str,
     destination: &Destination,
-    pin: Option<&str>,
+    expected: &Expected,
 ) -> Result<(ClientConnection, Seen), LiveError> {
-    let trust = Trust::new(pin, Paths::from_env().site_authorities(), name, &destination.addr);
+    let trust = expected.trust(name, &destination.addr);
     let (config, fingerprint) = trust.client_config().map_err(setup_error)?;
     // The verifier has its own list of names, so the server name does not matter here.
     let server_name = ServerName::try_from(destination.addr.clone())
@@ -146,16 +207,20 @@ fn setup_error(error: impl Display) -> LiveError {
     LiveError::BadResponse { text: format!("TLS cannot be set up: {error}") }
 }
 
-fn handshake(client: ClientConnection, socket: TcpStream) -> io::Result<TlsStream> {
+/// `timeout` applies to later reads and writes.
+fn handshake(client: ClientConnection, socket: TcpStream, timeout: Duration) -> io::Result<TlsStream> {
+    socket.set_read_timeout(Some(timeout.min(HANDSHAKE_TIMEOUT)))?;
+    socket.set_write_timeout(Some(timeout))?;
     let mut stream = StreamOwned::new(client, socket);
     while stream.conn.is_handshaking() {
         stream.conn.complete_io(&mut stream.sock)?;
     }
+    stream.sock.set_read_timeout(Some(timeout))?;
     Ok(stream)
 }
 
-/// Tries each address that the destination resolves to. `timeout` applies to later reads and writes.
-fn connect_tcp(destination: &Destination, timeout: Duration) -> io::Result<TcpStream> {
+/// Tries each address that the destination resolves to.
+fn connect_tcp(destination: &Destination) -> io::Result<TcpStream> {
     // An IPv6 address may be written in brackets.
     let host = destination.addr.trim_matches(['[', ']']);
     let mut last_error = io::Error::new(io::ErrorKind::NotFound, "the name has no address");
@@ -163,8 +228,10 @@ fn connect_tcp(destination: &Destination, timeout: Duration) -> io::Result<TcpSt
         match TcpStream::connect_timeout(&address, CONNECT_TIMEOUT) {
             Ok(stream) => {
                 stream.set_nodelay(true)?;
-                stream.set_read_timeout(Some(timeout))?;
-                stream.set_write_timeout(Some(timeout))?;
+                sockopt::set_socket_keepalive(&stream, true)?;
+                sockopt::set_tcp_keepidle(&stream, KEEPALIVE_INTERVAL)?;
+                sockopt::set_tcp_keepintvl(&stream, KEEPALIVE_INTERVAL)?;
+                sockopt::set_tcp_user_timeout(&stream, SILENCE_MAX_MS)?;
                 return Ok(stream);
             }
             Err(error) => last_error = error,
@@ -173,13 +240,13 @@ fn connect_tcp(destination: &Destination, timeout: Duration) -> io::Result<TcpSt
     Err(last_error)
 }
 
-/// Converts an error that occurred during a request. The request may have arrived, so it is not retried.
+/// Converts an error that occurred during a request. The request may have arrived.
 fn request_error(name: &str, timeout: Duration, error: &io::Error) -> LiveError {
     match error.kind() {
-        io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut => {
+        io::ErrorKind::WouldBlock => {
             LiveError::TimedOut { host: name.to_owned(), seconds: timeout.as_secs() }
         }
-        _ => LiveError::BadResponse { text: format!("{name}: {error}") },
+        _ => LiveError::Lost { host: name.to_owned(), text: error.to_string() },
     }
 }
 

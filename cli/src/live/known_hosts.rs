@@ -1,40 +1,62 @@
-//! The hosts for which this user has tokens. Root's file belongs to pcsd and is only read here. The CLI manages the
-//! file of any other user (`~/.rhapsody/known-hosts`).
+//! The hosts for which this user has tokens. The CLI manages the user's own logins (`~/.rhapsody/known-hosts`). Root
+//! on a node also has the machine's tokens, whose file belongs to pcsd and is only read here.
 
-use super::{LiveError, is_root};
+use super::{LiveError, is_node, is_root};
 use rhapsody_host::Paths;
 pub use rhapsody_host::known_hosts::{Destination, Host, HostsFile};
 use std::fs::DirBuilder;
 use std::io;
 use std::os::unix::fs::DirBuilderExt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-fn file_path() -> Result<PathBuf, LiveError> {
-    if is_root() {
-        return Ok(Paths::from_env().known_hosts());
+/// `None` for a user without a home directory.
+fn own_path() -> Option<PathBuf> {
+    let paths = Paths::from_env();
+    // 0.5.0 kept root's logins in pcsd's file, even where no pcsd has ever run.
+    if is_root() && paths.known_hosts().exists() && !paths.pcsd_certificate().exists() && !is_node() {
+        return Some(paths.known_hosts());
     }
-    match std::env::var_os("HOME") {
-        Some(home) if !home.is_empty() => Ok(PathBuf::from(home).join(".rhapsody/known-hosts")),
-        _ => Err(LiveError::KnownHosts {
-            text: "cannot find ~/.rhapsody/known-hosts, because HOME is not set".into(),
-        }),
-    }
+    let home = std::env::var_os("HOME").filter(|home| !home.is_empty()).map(PathBuf::from);
+    let home = if is_root() && (home.is_none() || !paths.is_system()) { paths.at("/root") } else { home? };
+    Some(home.join(".rhapsody/known-hosts"))
 }
 
-/// Reads this user's file.
-pub fn load() -> Result<HostsFile, LiveError> {
-    let path = file_path()?;
-    HostsFile::read(&path).map_err(|error| LiveError::KnownHosts {
-        text: format!("cannot use {}: {error}; move it away and authenticate again", path.display()),
+fn read(path: &Path) -> Result<HostsFile, LiveError> {
+    HostsFile::read(path).map_err(|error| {
+        LiveError::Unusable(format!(
+            "cannot use {}: {error}; move it away and authenticate again",
+            path.display()
+        ))
     })
 }
 
-/// Writes the file with the next `data_version`. A missing directory is created with access for the owner only.
+/// Reads the user's own logins.
+pub fn load() -> Result<HostsFile, LiveError> {
+    own_path().map_or_else(|| Ok(HostsFile::default()), |path| read(&path))
+}
+
+/// The machine's token for a host, if this user may have it.
+pub fn of_machine(name: &str) -> Result<Option<Host>, LiveError> {
+    Ok(if is_root() { read(&Paths::from_env().known_hosts())?.find(name).cloned() } else { None })
+}
+
+/// Finds a host by its name or by the address that it was authenticated with. On a node the machine's token comes
+/// first, because pcsd keeps it valid.
+pub fn find(name: &str) -> Result<Option<Host>, LiveError> {
+    let of_machine = of_machine(name)?;
+    if of_machine.is_some() && is_node() {
+        return Ok(of_machine);
+    }
+    Ok(load()?.find(name).cloned().or(of_machine))
+}
+
+/// Writes the user's own logins with the next `data_version`. A missing directory is created for the owner only.
 pub fn save(mut file: HostsFile) -> Result<(), LiveError> {
-    let path = file_path()?;
-    let write_error = |error: io::Error| LiveError::KnownHosts {
-        text: format!("cannot write {}: {error}", path.display()),
-    };
+    let path = own_path().ok_or_else(|| {
+        LiveError::Unusable("cannot write ~/.rhapsody/known-hosts, because HOME is not set".to_owned())
+    })?;
+    let write_error =
+        |error: io::Error| LiveError::Unusable(format!("cannot write {}: {error}", path.display()));
     file.data_version += 1;
     if let Some(directory) = path.parent() {
         DirBuilder::new().recursive(true).mode(0o700).create(directory).map_err(write_error)?;

@@ -5,16 +5,22 @@
 //! their reports.
 
 mod child;
+pub mod environment;
 mod error;
 mod http;
 mod https;
 pub mod known_hosts;
+mod remote;
+mod survey;
 mod unix;
 
 pub use error::LiveError;
 pub use https::login;
+pub use remote::Remote;
 
+use environment::Accepted;
 use rhapsody_api::task::{Command, CommandOptions, TaskResult};
+use rhapsody_api::{Message, Report};
 use rhapsody_host::Paths;
 use rhapsody_ops::Call;
 use serde::Serialize;
@@ -32,7 +38,21 @@ pub fn is_root() -> bool {
     Paths::from_env().is_administrator(rustix::process::geteuid().as_raw())
 }
 
+/// Whether this machine has a pcsd of its own. Otherwise it is a workstation.
+pub fn is_node() -> bool {
+    let paths = Paths::from_env();
+    paths.pcsd_socket().exists()
+        || (paths.pcsd_certificate().exists() && paths.corosync_conf().exists())
+        || (child::is_usable() && rhapsody_engine::programs::find("rhapsody-pcsd").is_ok())
+}
+
+/// Returns the first error among a command's reports.
+pub fn error_of(reports: &[Report]) -> Option<&Message> {
+    reports.iter().find(|report| report.is_error()).map(|report| &report.message)
+}
+
 /// The pcsd that receives the requests.
+#[derive(Clone)]
 pub enum Live {
     /// The local pcsd. The permissions of the socket's path guarantee its identity.
     Socket(PathBuf),
@@ -62,14 +82,22 @@ impl Live {
 
     /// The pcsd of a host in known-hosts, given by its name or by the address that it was authenticated with.
     pub fn host(name: &str) -> Result<Live, LiveError> {
-        let hosts = known_hosts::load()?;
-        let entry = hosts.find(name).ok_or_else(|| LiveError::NotAuthenticated { host: name.to_owned() })?;
-        Ok(Live::Https(https::Peer::new(name, entry)?))
+        Live::logged_in(name, Accepted::default())
     }
 
-    /// The pcsd of the host that `--host` names, or else the local one.
-    pub fn host_or_local(host: Option<&str>) -> Result<Live, LiveError> {
-        host.map_or_else(Live::local, Live::host)
+    fn logged_in(name: &str, accepted: Accepted) -> Result<Live, LiveError> {
+        let entry =
+            known_hosts::find(name)?.ok_or_else(|| LiveError::NotAuthenticated { host: name.to_owned() })?;
+        Ok(Live::Https(https::Peer::new(name, &entry, accepted)?))
+    }
+
+    /// Like [`Live::host`], but with the token and the certificates of the environment, if it has any.
+    fn remote(name: &str) -> Result<Live, LiveError> {
+        let accepted = Accepted::read()?;
+        match environment::token()? {
+            Some(token) => Ok(Live::Https(https::Peer::with_api_token(name, token, accepted)?)),
+            None => Live::logged_in(name, accepted),
+        }
     }
 
     /// Runs one command with a timeout, and returns its reports and result.
@@ -100,6 +128,9 @@ impl Live {
         match response.status {
             http::OK => serde_json::from_slice(&response.body)
                 .map_err(|error| LiveError::BadResponse { text: format!("not a task result: {error}") }),
+            http::UNAUTHORIZED if matches!(self, Live::Https(peer) if peer.has_api_token) => {
+                Err(LiveError::WrongToken { host: self.name() })
+            }
             http::UNAUTHORIZED => Err(LiveError::NotAuthenticated { host: self.name() }),
             http::FORBIDDEN => Err(LiveError::NotPermitted { host: self.name() }),
             status => Err(LiveError::Refused { host: self.name(), status, text: response.message() }),

@@ -98,6 +98,10 @@ struct Arguments {
 }
 
 fn main() -> ExitCode {
+    if let Err(error) = rhapsody_host::default_host::restart_without() {
+        eprintln!("Error: {error}");
+        return ExitCode::FAILURE;
+    }
     let args: Vec<String> = std::env::args().skip(1).collect();
     let code = dispatch(&args).unwrap_or_else(|error| {
         let text = format!("{error:#}");

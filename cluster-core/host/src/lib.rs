@@ -10,12 +10,16 @@
 pub mod addresses;
 #[doc(hidden)]
 pub mod cib_copy;
+#[doc(hidden)]
+pub mod default_host;
 mod distribution;
 pub mod fence_marks;
 pub mod files;
 pub mod format;
 mod identity;
 pub mod known_hosts;
+#[doc(hidden)]
+pub mod last_engine;
 mod paths;
 mod process;
 #[doc(hidden)]
@@ -25,6 +29,8 @@ pub mod shadow;
 pub mod state;
 pub mod system;
 pub mod text_file;
+#[doc(hidden)]
+pub mod unused_cib;
 
 pub use paths::Paths;
 pub use process::Process;

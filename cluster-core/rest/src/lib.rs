@@ -32,6 +32,8 @@ mod table;
 mod time_fields;
 pub mod tokens;
 pub mod wait;
+#[doc(hidden)]
+pub mod workstation;
 
 pub use released::{TOKEN_CREATE, TOKEN_LIST};
 pub use rhapsody_ops::{Call, Declaration, Effect, Waits};

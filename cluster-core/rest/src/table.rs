@@ -6,7 +6,7 @@
 use crate::cluster::engine;
 use crate::{
     Nothing, cluster, daemons, dr, fencing, files, hosts, join, journal, permissions, preview, readiness,
-    resource, rolling, secrets, services, state, tokens, wait,
+    resource, rolling, secrets, services, state, tokens, wait, workstation,
 };
 use indexmap::IndexMap;
 use rhapsody_api::core::{Event, FenceEvent, Response};
@@ -32,6 +32,17 @@ commands! {
     HOST_LIST "rhapsody.host.list" Read: Nothing => BTreeMap<String, hosts::Known> { effect: Read };
     PCSD_STATUS "rhapsody.pcsd.status" Read: hosts::PcsdStatus => IndexMap<String, String> { effect: Read };
 
+    // The command line on another machine.
+    #[doc(hidden)]
+    HOST_SUMMARY "rhapsody.host.summary" Read:
+        Nothing => workstation::HostSummary { effect: Read, internal, nested, for_any_token };
+    #[doc(hidden)]
+    HOST_EXCHANGE_LOGINS "rhapsody.host.exchange_logins" Full:
+        workstation::Logins => () { effect: Action, alone, internal, secret: &["token"], words: "host auth" };
+    #[doc(hidden)]
+    AGENT_VALIDATE "rhapsody.agent.validate" Write: workstation::ValidateOptions => Option<Result<(), String>>
+        { effect: Read, audited, internal, secret: &["options"] };
+
     // API tokens.
     API_TOKEN_CREATE "rhapsody.token.create" Full:
         tokens::NewToken => tokens::IssuedToken { effect: Action, creates, secret_result };
@@ -43,12 +54,12 @@ commands! {
     // Secret parameters.
     SECRET_SET "rhapsody.secret.set" Full:
         secrets::SetSecret => ()
-        { effect: Action, alone, secret: &["value"], words: "secret set {resource} {parameter}" };
+        { effect: Action, schedules, alone, secret: &["value"], words: "secret set {resource} {parameter}" };
     SECRET_GET "rhapsody.secret.get" Full: secrets::SecretName => String { effect: Read, audited };
     SECRET_CHECK "rhapsody.secret.check" Read: secrets::SecretName => () { effect: Read };
-    SECRET_STASH "rhapsody.secret.stash" Full: secrets::SecretName => () { effect: Action, alone };
-    SECRET_UNSTASH "rhapsody.secret.unstash" Full: secrets::SecretName => () { effect: Action, alone };
-    SECRET_DELETE "rhapsody.secret.delete" Full: secrets::DeleteSecret => () { effect: Action, alone };
+    SECRET_STASH "rhapsody.secret.stash" Full: secrets::SecretName => () { effect: Action, schedules, alone };
+    SECRET_UNSTASH "rhapsody.secret.unstash" Full: secrets::SecretName => () { effect: Action, schedules, alone };
+    SECRET_DELETE "rhapsody.secret.delete" Full: secrets::DeleteSecret => () { effect: Action, schedules, alone };
     SECRET_SYNC "rhapsody.secret.sync" Full: Nothing => () { effect: Action, alone };
     SECRET_EXCHANGE "rhapsody.secret.exchange" Superuser:
         secrets::SecretRecords => secrets::SecretRecords { effect: Internal, secret: &["value"] };
@@ -64,12 +75,12 @@ commands! {
 
     // Setting up, starting and stopping the cluster.
     CLUSTER_SETUP "cluster.setup" Superuser:
-        cluster::Setup => () { effect: Action, alone, waits: StartOnRequest };
-    CLUSTER_START "rhapsody.cluster.start" Write: cluster::Where => () { effect: Action, waits: Start };
+        cluster::Setup => () { effect: Action, own_wait, alone, waits: StartOnRequest };
+    CLUSTER_START "rhapsody.cluster.start" Write: cluster::Where => () { effect: Action, own_wait, waits: Start };
     CLUSTER_START_WAITS_FOR "rhapsody.cluster.start_waits_for" Read:
         cluster::Where => BTreeMap<String, Vec<String>> { effect: Read, internal };
     CLUSTER_STOP "rhapsody.cluster.stop" Write:
-        cluster::Where => () { effect: Action, waits: Stop, preview, claims: Claim::Stop };
+        cluster::Where => () { effect: Action, schedules, waits: Stop, preview, claims: Claim::Stop };
     CLUSTER_ENABLE "rhapsody.cluster.enable" Write: cluster::Where => () { effect: Action };
     CLUSTER_DISABLE "rhapsody.cluster.disable" Write: cluster::Where => () { effect: Action };
     CLUSTER_DESTROY "rhapsody.cluster.destroy" Full: cluster::Where => () { effect: Action, alone };
@@ -108,12 +119,14 @@ commands! {
 
     // Membership and corosync.conf.
     CLUSTER_ADD_NODES "cluster.add_nodes" Full:
-        cluster::AddNodes => () { effect: Action, alone, claims: Claim::Addition, words: "cluster node add {nodes}" };
+        cluster::AddNodes => ()
+        { effect: Action, own_wait, alone, claims: Claim::Addition, words: "cluster node add {nodes}" };
     CLUSTER_REMOVE_NODES "cluster.remove_nodes" Full:
-        nodes::Remove => () { effect: Action, alone, claims: Claim::Removal, words: "cluster node remove {node_list}" };
-    CLUSTER_NODE_CLEAR "cluster.node_clear" Write: cluster::ClearNode => () { effect: Action };
+        nodes::Remove => ()
+        { effect: Action, schedules, alone, claims: Claim::Removal, words: "cluster node remove {node_list}" };
+    CLUSTER_NODE_CLEAR "cluster.node_clear" Write: cluster::ClearNode => () { effect: Action, schedules };
     CLUSTER_RENAME_NODE_COROSYNC "cluster.rename_node_corosync" Full: rename::Node => () { effect: Conf };
-    CLUSTER_RELOAD_COROSYNC_CONF "cluster.reload_corosync_conf" Write: Nothing => () { effect: Action };
+    CLUSTER_RELOAD_COROSYNC_CONF "cluster.reload_corosync_conf" Write: Nothing => () { effect: Action, schedules };
     CLUSTER_SET_COROSYNC_CONF "cluster.set_corosync_conf" Full: files::SetConf => () { effect: Action };
     CLUSTER_SYNC "rhapsody.cluster.sync" Full:
         files::Everywhere => () { effect: Action, alone, claims: Claim::ConfCopy };
@@ -135,11 +148,11 @@ commands! {
         files::BoothOf => Option<String> { effect: Read, audited };
     BOOTH_PULL "rhapsody.booth.pull" Full: files::BoothOf => () { effect: Action };
     BOOTH_SYNC "rhapsody.booth.sync" Full: files::BoothSync => () { effect: Action, alone };
-    BOOTH_TICKET_STANDBY "booth.ticket_standby" Write: files::BoothTicket => () { effect: Action };
-    BOOTH_TICKET_UNSTANDBY "booth.ticket_unstandby" Write: files::BoothTicket => () { effect: Action };
-    BOOTH_TICKET_CLEANUP "booth.ticket_cleanup" Write: files::BoothTicket => () { effect: Action };
+    BOOTH_TICKET_STANDBY "booth.ticket_standby" Write: files::BoothTicket => () { effect: Action, schedules };
+    BOOTH_TICKET_UNSTANDBY "booth.ticket_unstandby" Write: files::BoothTicket => () { effect: Action, schedules };
+    BOOTH_TICKET_CLEANUP "booth.ticket_cleanup" Write: files::BoothTicket => () { effect: Action, schedules };
     BOOTH_TICKET_CLEANUP_AUTO "booth.ticket_cleanup_auto" Write:
-        files::BoothInstance => () { effect: Action };
+        files::BoothInstance => () { effect: Action, schedules };
 
     // Disaster recovery.
     DR_CONFIG "rhapsody.dr.config" Read: Nothing => dr::Sites { effect: Read };
@@ -235,6 +248,9 @@ commands! {
     #[doc(hidden)]
     CLUSTER_CHECK_FENCINGS "rhapsody.cluster.check_fencings" Superuser:
         Nothing => readiness::NodeFencings { effect: Internal };
+    #[doc(hidden)]
+    CLUSTER_CHECK_FENCED "rhapsody.cluster.check_fenced" Superuser:
+        readiness::Document => () { effect: Internal };
     CLUSTER_CHECK_FILES "rhapsody.cluster.check_files" Superuser:
         readiness::Document => readiness::Document { effect: Internal };
     CLUSTER_CHECK_SHARE "rhapsody.cluster.check_share" Superuser: readiness::Share => () { effect: Internal };
@@ -245,9 +261,9 @@ commands! {
     RESOURCE_CLEANUP "rhapsody.resource.cleanup" Write:
         resource::Cleanup => resource::Cleaned { effect: Action, preview, operates: "resource" };
     RESOURCE_REFRESH "rhapsody.resource.refresh" Write:
-        resource::Refresh => resource::Cleaned { effect: Action };
+        resource::Refresh => resource::Cleaned { effect: Action, schedules };
     RESOURCE_DISABLE_SAFE "resource.disable_safe" Write: resource::Disable => ()
-        { effect: Action, operates: "resource_or_tag_ids", words: "resource disable {resource_or_tag_ids} --safe" };
+        { effect: Action, own_wait, operates: "resource_or_tag_ids", words: "resource disable {resource_or_tag_ids} --safe" };
     RESOURCE_DISABLE_SIMULATE "resource.disable_simulate" Read:
         resource::Disable => resource::Simulated { effect: Read };
     RESOURCE_MOVE_AUTOCLEAN "resource.move_autoclean" Write:
@@ -258,8 +274,8 @@ commands! {
     RESOURCE_STOP_BEFORE_REMOVAL "rhapsody.resource.stop_before_removal" Write:
         resource::Removed => () { effect: Action, internal };
     RESOURCE_RELOCATE_RUN "rhapsody.resource.relocate_run" Write:
-        resource::Relocate => () { effect: Action, waits: Idle };
-    RESOURCE_RELOCATE_CLEAR "rhapsody.resource.relocate_clear" Write: Nothing => () { effect: Action };
+        resource::Relocate => () { effect: Action, schedules, waits: Idle };
+    RESOURCE_RELOCATE_CLEAR "rhapsody.resource.relocate_clear" Write: Nothing => () { effect: Action, schedules };
 
     // Fencing.
     STONITH_HISTORY "rhapsody.stonith.history" Read: Nothing => Vec<FenceEvent> { effect: Read };
@@ -270,7 +286,7 @@ commands! {
         fencing::CleanHistory => () { effect: Action };
     STONITH_FENCE "rhapsody.stonith.fence" Write:
         fencing::Fence => () { effect: Action, waits: Idle, preview };
-    STONITH_CONFIRM "rhapsody.stonith.confirm" Write: fencing::Confirm => () { effect: Action };
+    STONITH_CONFIRM "rhapsody.stonith.confirm" Write: fencing::Confirm => () { effect: Action, schedules };
     STONITH_TEST "rhapsody.stonith.test" Write:
         fencing::Test => Vec<fencing::TestedNode> { effect: Action, waits: FencingTest, claims: Claim::FenceTest };
     // Also queries the devices whose monitor the query could disturb.
@@ -285,8 +301,8 @@ commands! {
     STATUS_FULL_CLUSTER_STATUS_PLAINTEXT "status.full_cluster_status_plaintext" Read:
         state::Plaintext => String { effect: Read, for_any_token };
     QUORUM_STATUS "rhapsody.quorum.status" Read: Nothing => state::QuorumStatus { effect: Read };
-    QUORUM_EXPECTED_VOTES "rhapsody.quorum.expected_votes" Full: state::Votes => () { effect: Action };
-    QUORUM_UNBLOCK "rhapsody.quorum.unblock" Full: Nothing => () { effect: Action };
+    QUORUM_EXPECTED_VOTES "rhapsody.quorum.expected_votes" Full: state::Votes => () { effect: Action, schedules };
+    QUORUM_UNBLOCK "rhapsody.quorum.unblock" Full: Nothing => () { effect: Action, schedules };
     QUORUM_STATUS_TEXT "quorum.status_text" Read: Nothing => String { effect: Read };
     CLUSTER_WAIT_FOR_PCMK_IDLE "cluster.wait_for_pcmk_idle" Read:
         wait::Idle => () { effect: Read, waits: Idle, for_any_token };
@@ -296,7 +312,7 @@ commands! {
     NODE_MAINTENANCE "rhapsody.node.maintenance" Write: rolling::NodesOut => () { effect: Cib };
     NODE_DRAIN "rhapsody.node.drain" Write:
         rolling::NodeDrain => () { effect: Action, waits: Idle, preview, claims: Claim::Drain };
-    NODE_RETURN "rhapsody.node.return" Write: rolling::NodeReturn => () { effect: Action, waits: Idle };
+    NODE_RETURN "rhapsody.node.return" Write: rolling::NodeReturn => () { effect: Action, schedules, waits: Idle };
     CLUSTER_REBOOT "rhapsody.cluster.reboot" Write:
         rolling::RebootRequest => Vec<rolling::NodeReboot> { effect: Action, claims: Claim::Reboot };
     CLUSTER_REBOOT_STATUS "rhapsody.cluster.reboot_status" Read:

@@ -7,7 +7,7 @@ use super::{
     config, core, dr, engine, fence_history, fence_test, hosts, join, lifecycle, live, log, permissions,
     preview, qdevice, quorum_device, readiness, remote_node, repetition, report, resource, rolling, runner,
     sbd, scsi, secrets, services, setup, start_progress, stored_cib, sync_options, tickets, tokens,
-    transitions, units, wait,
+    transitions, units, wait, workstation,
 };
 use crate::status::Rendered;
 use rhapsody_api::messages;
@@ -123,6 +123,10 @@ handlers! {
     HOST_DEAUTH => hosts::deauth;
     HOST_LIST => hosts::list;
     PCSD_STATUS => hosts::pcsd_status;
+
+    HOST_SUMMARY => workstation::summary;
+    HOST_EXCHANGE_LOGINS => workstation::exchange_logins;
+    AGENT_VALIDATE => workstation::validate;
 
     API_TOKEN_CREATE => api_tokens::create;
     API_TOKEN_LIST => api_tokens::list;
@@ -252,6 +256,7 @@ handlers! {
     CLUSTER_CHECK_USAGE => readiness::spares::describe_usage;
     CLUSTER_CHECK_COMPARE => readiness::spares::compare_locally;
     CLUSTER_CHECK_RESULTS => readiness::probes::receive_results;
+    CLUSTER_CHECK_FENCED => readiness::fencings::receive;
     CLUSTER_CHECK_FENCINGS => readiness::fencings::own_record;
     CLUSTER_CHECK_FILES => crate::state_files::swap;
     CLUSTER_CHECK_SHARE => readiness::probes::receive_from_older;

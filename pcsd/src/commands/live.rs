@@ -51,7 +51,14 @@ impl Request {
             rhapsody_ops::declaration(name).ok_or_else(|| ctx.stop(messages::command_unknown(name)))?;
         let is_read = command.effect == Effect::Read;
         for attempt in commit::attempts() {
-            let old = if command.exports { cib::copy(ctx).await? } else { current(ctx).await? };
+            let old = if is_read && command.runs_agents && ctx.user.is_superuser() {
+                // A read of agents needs the CIB only for its ACLs. Without those, it works before the cluster starts.
+                Cib::empty()
+            } else if command.exports {
+                cib::copy(ctx).await?
+            } else {
+                current(ctx).await?
+            };
             let (new, outcome) = operate(ctx, name, params.clone(), old.clone()).await?;
             let expectation =
                 (self.wait != Wait::No).then(|| Expectation::of_command(&self.step, &old, &new));

@@ -63,6 +63,7 @@ mod transitions;
 mod units;
 pub mod versions;
 mod wait;
+mod workstation;
 
 pub use context::{Ctx, Done, Stop, stop_unless};
 pub use redaction::without_secrets;

@@ -46,7 +46,7 @@ pub async fn call_all<R: Serialize, T: DeserializeOwned>(
 }
 
 /// Extracts the result of a [`PeerRequest::command`], or its first error.
-fn command_result(response: &str) -> Result<Value, PeerError> {
+pub fn command_result(response: &str) -> Result<Value, PeerError> {
     let task: TaskResult = serde_json::from_str(response).map_err(|_| unrecognized_response())?;
     if task.task_finish_type == TaskFinish::Success {
         return Ok(task.result);

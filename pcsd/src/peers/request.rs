@@ -41,7 +41,7 @@ impl PeerRequest {
     }
 
     /// A request that runs a command on the host.
-    pub(super) fn command(name: &str, user: &User, params: &Value) -> Self {
+    pub fn command(name: &str, user: &User, params: &Value) -> Self {
         let body = json!({"command_name": name, "params": params, "options": {}}).to_string();
         PeerRequest { form: Some(body), content_type: http::JSON, ..Self::get("api/v2/task/run", user) }
     }

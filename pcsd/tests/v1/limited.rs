@@ -6,7 +6,8 @@ use rhapsody_cib::Cib;
 use std::collections::BTreeSet;
 
 /// The commands that show the status, whatever resource the request names.
-const STATUS: [&str; 4] = [
+const STATUS: [&str; 5] = [
+    "rhapsody.host.summary",
     "cluster.wait_for_pcmk_idle",
     "rhapsody.status",
     "rhapsody.status.xml",
@@ -173,8 +174,10 @@ async fn every_route_is_refused_unless_it_shows_the_status_or_operates_the_resou
         if id == "shop" {
             let reads = ["resources/{id}", "groups/{id}", "clones/{id}", "resources/{id}/why"];
             expected.extend(reads.map(|path| format!("GET /v1/{path}")));
-            let actions = ["restart", "move", "cleanup", "enable", "disable"];
-            expected.extend(actions.map(|action| format!("POST /v1/resources/{{id}}/{action}")));
+            let actions = ["restart", "move", "cleanup", "enable", "disable", "clear"];
+            for kind in ["resources", "groups", "clones"] {
+                expected.extend(actions.map(|action| format!("POST /v1/{kind}/{{id}}/{action}")));
+            }
         }
         let mut allowed = BTreeSet::new();
         for route in &routes {

@@ -3,7 +3,7 @@
 pub mod config;
 mod role;
 
-use super::{Noun, Verb, usage};
+use super::{Acts, Noun, Verb, usage};
 use crate::Done;
 use crate::context::Context;
 use rhapsody_ops::acl::{GroupRequest, RemoveGroup, RemovePermissionRequest, RemoveTarget, TargetRequest};
@@ -15,24 +15,50 @@ const CHANGE: &[&str] = &["-f", "--dry-run"];
 pub const NOUN: Noun = Noun {
     name: "acl",
     verbs: &[
-        Verb { words: "", options: &["-f", "--output-format"], run: config::run },
-        Verb { words: "config|list", options: &["-f", "--output-format"], run: config::run },
-        Verb { words: "enable", options: CHANGE, run: |context, words| set_enabled(context, words, true) },
-        Verb { words: "disable", options: CHANGE, run: |context, words| set_enabled(context, words, false) },
-        Verb { words: "role create", options: CHANGE, run: role::create },
+        Verb { words: "", acts: Acts::Cluster, options: &["-f", "--output-format"], run: config::run },
+        Verb {
+            words: "config|list",
+            acts: Acts::Cluster,
+            options: &["-f", "--output-format"],
+            run: config::run,
+        },
+        Verb {
+            words: "enable",
+            acts: Acts::Cluster,
+            options: CHANGE,
+            run: |context, words| set_enabled(context, words, true),
+        },
+        Verb {
+            words: "disable",
+            acts: Acts::Cluster,
+            options: CHANGE,
+            run: |context, words| set_enabled(context, words, false),
+        },
+        Verb { words: "role create", acts: Acts::Cluster, options: CHANGE, run: role::create },
         Verb {
             words: "role delete|remove",
+            acts: Acts::Cluster,
             options: &["-f", "--autodelete", "--dry-run"],
             run: role::remove,
         },
-        Verb { words: "role assign", options: CHANGE, run: role::assign },
-        Verb { words: "role unassign", options: &["-f", "--autodelete", "--dry-run"], run: role::unassign },
-        Verb { words: "user create", options: CHANGE, run: create_user },
-        Verb { words: "user delete|remove", options: CHANGE, run: remove_user },
-        Verb { words: "group create", options: CHANGE, run: create_group },
-        Verb { words: "group delete|remove", options: CHANGE, run: remove_group },
-        Verb { words: "permission add", options: CHANGE, run: role::add_permission },
-        Verb { words: "permission delete|remove", options: CHANGE, run: remove_permission },
+        Verb { words: "role assign", acts: Acts::Cluster, options: CHANGE, run: role::assign },
+        Verb {
+            words: "role unassign",
+            acts: Acts::Cluster,
+            options: &["-f", "--autodelete", "--dry-run"],
+            run: role::unassign,
+        },
+        Verb { words: "user create", acts: Acts::Cluster, options: CHANGE, run: create_user },
+        Verb { words: "user delete|remove", acts: Acts::Cluster, options: CHANGE, run: remove_user },
+        Verb { words: "group create", acts: Acts::Cluster, options: CHANGE, run: create_group },
+        Verb { words: "group delete|remove", acts: Acts::Cluster, options: CHANGE, run: remove_group },
+        Verb { words: "permission add", acts: Acts::Cluster, options: CHANGE, run: role::add_permission },
+        Verb {
+            words: "permission delete|remove",
+            acts: Acts::Cluster,
+            options: CHANGE,
+            run: remove_permission,
+        },
     ],
 };
 

@@ -2,7 +2,7 @@
 
 pub mod config;
 
-use super::{Noun, Verb, usage};
+use super::{Acts, Noun, Verb, usage};
 use crate::Done;
 use crate::context::Context;
 use crate::failure::Failure;
@@ -18,16 +18,26 @@ const FORCEABLE_CHANGE: &[&str] = &["-f", "--dry-run", "--force"];
 pub const NOUN: Noun = Noun {
     name: "alert",
     verbs: &[
-        Verb { words: "", options: CONFIG, run: config::run },
-        Verb { words: "config", options: CONFIG, run: config::run },
-        Verb { words: "show", options: CONFIG, run: config::run },
-        Verb { words: "create", options: CHANGE, run: create },
-        Verb { words: "update", options: CHANGE, run: update },
-        Verb { words: "delete|remove", options: CHANGE, run: remove },
-        Verb { words: "test", options: &["--request-timeout"], run: test },
-        Verb { words: "recipient add", options: FORCEABLE_CHANGE, run: recipient_add },
-        Verb { words: "recipient update", options: FORCEABLE_CHANGE, run: recipient_update },
-        Verb { words: "recipient delete|remove", options: CHANGE, run: recipient_remove },
+        Verb { words: "", acts: Acts::Cluster, options: CONFIG, run: config::run },
+        Verb { words: "config", acts: Acts::Cluster, options: CONFIG, run: config::run },
+        Verb { words: "show", acts: Acts::Cluster, options: CONFIG, run: config::run },
+        Verb { words: "create", acts: Acts::Cluster, options: CHANGE, run: create },
+        Verb { words: "update", acts: Acts::Cluster, options: CHANGE, run: update },
+        Verb { words: "delete|remove", acts: Acts::Cluster, options: CHANGE, run: remove },
+        Verb { words: "test", acts: Acts::Cluster, options: &["--request-timeout"], run: test },
+        Verb { words: "recipient add", acts: Acts::Cluster, options: FORCEABLE_CHANGE, run: recipient_add },
+        Verb {
+            words: "recipient update",
+            acts: Acts::Cluster,
+            options: FORCEABLE_CHANGE,
+            run: recipient_update,
+        },
+        Verb {
+            words: "recipient delete|remove",
+            acts: Acts::Cluster,
+            options: CHANGE,
+            run: recipient_remove,
+        },
     ],
 };
 

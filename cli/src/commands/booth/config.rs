@@ -46,10 +46,12 @@ pub fn setup(context: &mut Context, words: &[String]) -> Done {
 }
 
 pub fn show(context: &mut Context, words: &[String]) -> Done {
-    if let [node] = words {
-        return super::nodes::config(context, node);
+    no_arguments(words.get(1..).unwrap_or_default())?;
+    if !words.is_empty() || context.remote.is_some() {
+        let text = super::nodes::config_text(context, words.first().cloned())?;
+        context.line(text.trim_end());
+        return Ok(());
     }
-    no_arguments(words)?;
     let path = booth::config_path(&instance::name(context)?);
     let conf = instance::read_conf(&path)?;
     context.line(conf.to_text().trim_end());

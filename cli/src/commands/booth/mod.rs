@@ -8,7 +8,7 @@ mod resource;
 mod service;
 mod tickets;
 
-use super::{Noun, Verb};
+use super::{Acts, Noun, Verb};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::reports;
@@ -20,49 +20,71 @@ pub use service::status;
 
 /// The options of commands that can work on given files instead of those in /etc/booth.
 const FILES: &[&str] = &["--booth-conf", "--booth-key", "--dry-run", "--name", "--force"];
+const ON_FILES: Acts =
+    Acts::Depends(|options, _| if options.has("--booth-conf") { Acts::Own } else { Acts::Machine });
 
 pub const NOUN: Noun = Noun {
     name: "booth",
     verbs: &[
-        Verb { words: "setup", options: FILES, run: config::setup },
-        Verb { words: "config", options: &["--name"], run: config::show },
-        Verb { words: "ticket add", options: FILES, run: config::ticket_add },
-        Verb { words: "ticket delete|remove", options: FILES, run: config::ticket_remove },
-        Verb { words: "enable-authfile", options: FILES, run: config::enable_authfile },
-        Verb { words: "clean-enable-authfile", options: FILES, run: config::clean_enable_authfile },
-        Verb { words: "create", options: &["-f", "--dry-run", "--name", "--force"], run: resource::create },
+        Verb { words: "setup", acts: ON_FILES, options: FILES, run: config::setup },
+        Verb { words: "config", acts: Acts::Nodes, options: &["--name"], run: config::show },
+        Verb { words: "ticket add", acts: ON_FILES, options: FILES, run: config::ticket_add },
+        Verb { words: "ticket delete|remove", acts: ON_FILES, options: FILES, run: config::ticket_remove },
+        Verb { words: "enable-authfile", acts: ON_FILES, options: FILES, run: config::enable_authfile },
+        Verb {
+            words: "clean-enable-authfile",
+            acts: ON_FILES,
+            options: FILES,
+            run: config::clean_enable_authfile,
+        },
+        Verb {
+            words: "create",
+            acts: Acts::Cluster,
+            options: &["-f", "--dry-run", "--name", "--force"],
+            run: resource::create,
+        },
         Verb {
             words: "delete|remove",
+            acts: Acts::Cluster,
             options: &["-f", "--dry-run", "--name", "--force", "--no-stop"],
             run: resource::remove,
         },
-        Verb { words: "restart", options: &["--name"], run: resource::restart },
-        Verb { words: "pull", options: &["--name"], run: nodes::pull },
-        Verb { words: "sync", options: &["--name", "--skip-offline"], run: nodes::sync },
-        Verb { words: "destroy", options: &["--name", "--force"], run: destroy::run },
-        Verb { words: "status", options: &["--name"], run: service::status },
-        Verb { words: "ticket grant", options: &["--name"], run: service::grant },
-        Verb { words: "ticket revoke", options: &["--name"], run: service::revoke },
-        Verb { words: "ticket standby", options: &[], run: tickets::standby },
-        Verb { words: "ticket unstandby", options: &[], run: tickets::unstandby },
-        Verb { words: "ticket cleanup", options: &["--name"], run: tickets::cleanup },
+        Verb { words: "restart", acts: Acts::Cluster, options: &["--name"], run: resource::restart },
+        Verb { words: "pull", acts: Acts::Node, options: &["--name"], run: nodes::pull },
+        Verb { words: "sync", acts: Acts::Node, options: &["--name", "--skip-offline"], run: nodes::sync },
+        Verb { words: "destroy", acts: Acts::Machine, options: &["--name", "--force"], run: destroy::run },
+        Verb { words: "status", acts: Acts::Machine, options: &["--name"], run: service::status },
+        Verb { words: "ticket grant", acts: Acts::Machine, options: &["--name"], run: service::grant },
+        Verb { words: "ticket revoke", acts: Acts::Machine, options: &["--name"], run: service::revoke },
+        Verb { words: "ticket standby", acts: Acts::Cluster, options: &[], run: tickets::standby },
+        Verb { words: "ticket unstandby", acts: Acts::Cluster, options: &[], run: tickets::unstandby },
+        Verb {
+            words: "ticket cleanup",
+            acts: Acts::Depends(|_, ticket| if ticket.is_empty() { Acts::Node } else { Acts::Cluster }),
+            options: &["--name"],
+            run: tickets::cleanup,
+        },
         Verb {
             words: "enable",
+            acts: Acts::Machine,
             options: &["--name"],
             run: |context, words| service::control(context, words, UnitAction::Enable),
         },
         Verb {
             words: "disable",
+            acts: Acts::Machine,
             options: &["--name"],
             run: |context, words| service::control(context, words, UnitAction::Disable),
         },
         Verb {
             words: "start",
+            acts: Acts::Machine,
             options: &["--name"],
             run: |context, words| service::control(context, words, UnitAction::Start),
         },
         Verb {
             words: "stop",
+            acts: Acts::Machine,
             options: &["--name"],
             run: |context, words| service::control(context, words, UnitAction::Stop),
         },

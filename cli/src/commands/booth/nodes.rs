@@ -8,12 +8,12 @@ use crate::failure::Failure;
 use rhapsody_rest as rest;
 use rhapsody_rest::files::{BoothOf, BoothSync};
 
-pub fn config(context: &mut Context, node: &str) -> Done {
-    let request = BoothOf { node: node.to_owned(), instance_name: instance::name(context)? };
+/// Returns the configuration of a node, by default of the one that answers.
+pub fn config_text(context: &mut Context, node: Option<String>) -> Result<String, Failure> {
+    let node = node.map_or_else(|| crate::commands::node::local_name(context), Ok)?;
+    let request = BoothOf { node, instance_name: instance::name(context)? };
     let text = context.run(rest::BOOTH_CONFIG_OF, &request)?;
-    let text = text.ok_or_else(|| Failure::message("the response is not a booth configuration"))?;
-    context.line(text.trim_end());
-    Ok(())
+    text.ok_or_else(|| Failure::message("the response is not a booth configuration"))
 }
 
 pub fn pull(context: &mut Context, words: &[String]) -> Done {

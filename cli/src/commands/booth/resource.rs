@@ -19,7 +19,11 @@ pub fn create(context: &mut Context, words: &[String]) -> Done {
     };
     let name = instance::name(context)?;
     // Without its configuration file the resource could not start on any node.
-    instance::read_conf(&config_path(&name))?;
+    if context.remote.is_some() && !context.options.has("-f") {
+        super::nodes::config_text(context, None)?;
+    } else {
+        instance::read_conf(&config_path(&name))?;
+    }
     let request = cib::Create {
         instance_name: name,
         ip: ip.clone(),

@@ -1,6 +1,6 @@
 //! `cib element description`: shows or sets the description of a CIB element.
 
-use super::{Noun, Verb, usage};
+use super::{Acts, Noun, Verb, usage};
 use crate::Done;
 use crate::context::Context;
 use rhapsody_ops::cib_elements::{DescriptionRequest, GetDescriptionRequest};
@@ -8,7 +8,12 @@ use rhapsody_ops::table;
 
 pub const NOUN: Noun = Noun {
     name: "cib",
-    verbs: &[Verb { words: "element description", options: &["-f", "--dry-run"], run: description }],
+    verbs: &[Verb {
+        words: "element description",
+        acts: Acts::Cluster,
+        options: &["-f", "--dry-run"],
+        run: description,
+    }],
 };
 
 pub fn description(context: &mut Context, words: &[String]) -> Done {

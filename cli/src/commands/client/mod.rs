@@ -3,7 +3,7 @@
 use super::host::address::parse_port;
 use super::host::auth::{Hosts, log_in_as_user};
 use super::host::login::Login;
-use super::{Noun, Verb, usage};
+use super::{Acts, Noun, Verb, usage};
 use crate::Done;
 use crate::context::Context;
 use crate::failure::Failure;
@@ -12,7 +12,12 @@ use crate::live::known_hosts::Destination;
 
 pub const NOUN: Noun = Noun {
     name: "client",
-    verbs: &[Verb { words: "local-auth", options: &["-u", "-p", "--force"], run: local_auth }],
+    verbs: &[Verb {
+        words: "local-auth",
+        acts: Acts::Own,
+        options: &["-u", "-p", "--force"],
+        run: local_auth,
+    }],
 };
 
 fn local_auth(context: &mut Context, words: &[String]) -> Done {

@@ -127,7 +127,7 @@ pub fn regressions(context: &Context, before: &Cib, after: &Cib) -> Vec<String> 
 /// Has pcsd compare `after` with the live CIB. Errors are ignored: an older pcsd lacks this command, and a user who is
 /// subject to ACLs gets no result.
 fn live_regressions(context: &Context, after: &Cib) -> Option<Vec<String>> {
-    let mut live = LiveTarget::new(&context.options).ok()?;
+    let mut live = LiveTarget::new(&context.options, context.remote.clone()).ok()?;
     let response = live.run_raw(CLUSTER_CHECK_CHANGE, &CheckChange { cib: after.to_xml() }).ok()?;
     CLUSTER_CHECK_CHANGE.answer(response.result).ok()
 }

@@ -13,7 +13,12 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         return Err(usage());
     }
     let all = context.options.has("--all");
-    let scope = if all { "all nodes" } else { "the local node" };
+    let scope = match (&context.remote, all) {
+        (Some(remote), true) => format!("all nodes of the cluster of {}", remote.list()),
+        (Some(remote), false) => remote.list().to_owned(),
+        (None, true) => "all nodes".to_owned(),
+        (None, false) => "the local node".to_owned(),
+    };
     let is_confirmed = context.options.force() || context.options.has("--yes");
     // Like pcs, ask only on a terminal, so that scripts need no `--yes`.
     if !is_confirmed && std::io::stdin().is_terminal() {

@@ -2,6 +2,7 @@
 
 use super::lifecycle::check_wait_has_start;
 use crate::Done;
+use crate::commands::host::forward;
 use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
@@ -20,6 +21,7 @@ pub fn add(context: &mut Context, words: &[String]) -> Done {
         let request = nodes::Add { nodes: vec![node.member()], force_flags };
         return target_conf::run(context, conf::CLUSTER_NODE_ADD, &request);
     }
+    let name = node.name.clone();
     let request = AddNodes {
         nodes: vec![node],
         wait: context.wait()?,
@@ -28,6 +30,7 @@ pub fn add(context: &mut Context, words: &[String]) -> Done {
         no_watchdog_validation: context.options.has("--no-watchdog-validation"),
         force_flags,
     };
+    forward::for_addition(context, &name)?;
     context.run(rest::CLUSTER_ADD_NODES, &request)
 }
 

@@ -59,9 +59,9 @@ impl Script {
     }
 }
 
-/// Returns the name of this node, or `None` with `--host`.
+/// Returns the name of this node, or `None` with a remote host.
 fn local_node(context: &mut Context) -> Result<Option<String>, Failure> {
-    if context.options.has("--host") { Ok(None) } else { node::local_name(context).map(Some) }
+    if context.remote.is_some() { Ok(None) } else { node::local_name(context).map(Some) }
 }
 
 /// Shows the plan, and after a confirmation starts the rolling reboot and follows it.

@@ -1,6 +1,7 @@
 //! `cluster node add-remote`, `add-guest` and their removals: the nodes that are resources in the CIB.
 
 use crate::Done;
+use crate::commands::host::forward;
 use crate::commands::{usage, wait};
 use crate::context::Context;
 use crate::grammar::{self, Groups};
@@ -26,6 +27,7 @@ pub fn add_remote(context: &mut Context, words: &[String]) -> Done {
         force_flags: context.force_flags(),
     };
     wait::check_option(context)?;
+    forward::for_addition(context, name)?;
     context.change(table::CLUSTER_NODE_ADD_REMOTE, &request)
 }
 
@@ -44,6 +46,7 @@ pub fn add_guest(context: &mut Context, words: &[String]) -> Done {
         force_flags: context.force_flags(),
     };
     wait::check_option(context)?;
+    forward::for_addition(context, name)?;
     context.change(table::CLUSTER_NODE_ADD_GUEST, &request)
 }
 

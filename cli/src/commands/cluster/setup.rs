@@ -3,10 +3,13 @@
 
 use super::lifecycle::check_wait_has_start;
 use crate::Done;
-use crate::commands::usage;
+use crate::commands::host::forward;
+use crate::commands::{Acts, usage};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::grammar::{self, Groups};
+use crate::live::{self, Live, Remote};
+use crate::options::Options;
 use crate::target_conf;
 use rhapsody_ops::cluster::setup::{Node, Request};
 use rhapsody_ops::conf;
@@ -29,6 +32,15 @@ pub const OPTIONS: &[&str] = &[
 
 /// The options that make sense only when the nodes are contacted.
 const LIVE_OPTIONS: &[&str] = &["--enable", "--no-keys-sync", "--start", "--wait"];
+
+/// The older `--local` arrives as `--corosync_conf` with this machine's file.
+pub fn acts(options: &Options, _: &[String]) -> Acts {
+    match options.value("--corosync_conf").map(std::path::Path::new) {
+        Some(path) if path == rhapsody_host::Paths::from_env().corosync_conf() => Acts::Machine,
+        Some(_) => Acts::Own,
+        None => Acts::Cluster,
+    }
+}
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     let mut words = words.to_vec();
@@ -64,7 +76,22 @@ fn set_up_nodes(context: &mut Context, mut request: Setup) -> Done {
     request.wait = context.wait()?;
     request.start = context.options.has("--start");
     request.enable = context.options.has("--enable");
-    context.run(rest::CLUSTER_SETUP, &request)
+    let nodes: Vec<&str> = request.nodes.iter().map(|node| node.name.as_str()).collect();
+    // The hosts of the variable may be of another cluster, which must not get control of these nodes.
+    let goes_to_first_node = match &context.remote {
+        Some(remote) => !remote.names_one_node(),
+        None => !live::is_node() || Live::local().is_err(),
+    };
+    if goes_to_first_node {
+        context.remote = Some(Remote::logged_in(nodes.first().ok_or_else(usage)?));
+    }
+    forward::for_setup(context, &nodes)?;
+    context.run(rest::CLUSTER_SETUP, &request)?;
+    let list = nodes.join(",");
+    if goes_to_first_node && live::environment::default_hosts().as_ref() != Some(&list) {
+        eprintln!("To work on this cluster from here: export RHAPSODY_HOST={list}");
+    }
+    Ok(())
 }
 
 /// Writes only corosync.conf, without contacting any host.

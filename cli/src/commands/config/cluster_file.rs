@@ -24,7 +24,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         Target::File(file) => export_file(file, with_secrets)?,
         Target::Live(_) => {
             let text = context.run_for_copy(rest::CLUSTER_CIB, &CibOf::default())?;
-            let copy = FileTarget::copy_of_live(&text)?;
+            let copy = context.copy_of_live(&text)?;
             crate::output::reports::warn_if_stale(copy.cib());
             export_file(&copy, with_secrets)?
         }

@@ -5,27 +5,43 @@ mod checkpoint;
 mod cluster_file;
 pub mod export;
 mod keepalived;
+pub mod omissions;
 mod restore;
 mod show;
 pub mod tarball;
 
-use super::{Noun, Verb};
+use super::{Acts, Noun, Verb};
 
 const SHOW: &[&str] = &["-f", "--corosync_conf", "--output-format", "--show-secrets"];
 
 pub const NOUN: Noun = Noun {
     name: "config",
     verbs: &[
-        Verb { words: "", options: SHOW, run: export::run },
-        Verb { words: "show", options: SHOW, run: export::run },
-        Verb { words: "export", options: &["-f", "--show-secrets"], run: cluster_file::run },
-        Verb { words: "import-keepalived", options: &["--force"], run: keepalived::run },
-        Verb { words: "backup", options: &["--force"], run: backup::run },
-        Verb { words: "restore", options: &["--local"], run: restore::run },
-        Verb { words: "checkpoint", options: &["--full"], run: checkpoint::list },
-        Verb { words: "checkpoint list", options: &["--full"], run: checkpoint::list },
-        Verb { words: "checkpoint view", options: &[], run: checkpoint::view },
-        Verb { words: "checkpoint diff", options: &["-f"], run: checkpoint::diff },
-        Verb { words: "checkpoint restore", options: &["-f", "--dry-run"], run: checkpoint::restore },
+        Verb { words: "", acts: Acts::Cluster, options: SHOW, run: export::run },
+        Verb { words: "show", acts: Acts::Cluster, options: SHOW, run: export::run },
+        Verb {
+            words: "export",
+            acts: Acts::Cluster,
+            options: &["-f", "--show-secrets"],
+            run: cluster_file::run,
+        },
+        Verb { words: "import-keepalived", acts: Acts::Own, options: &["--force"], run: keepalived::run },
+        Verb { words: "backup", acts: Acts::Cluster, options: &["--force"], run: backup::run },
+        Verb {
+            words: "restore",
+            acts: Acts::Depends(|options, _| if options.has("--local") { Acts::Node } else { Acts::Cluster }),
+            options: &["--local"],
+            run: restore::run,
+        },
+        Verb { words: "checkpoint", acts: Acts::Node, options: &["--full"], run: checkpoint::list },
+        Verb { words: "checkpoint list", acts: Acts::Node, options: &["--full"], run: checkpoint::list },
+        Verb { words: "checkpoint view", acts: Acts::Node, options: &[], run: checkpoint::view },
+        Verb { words: "checkpoint diff", acts: Acts::Node, options: &["-f"], run: checkpoint::diff },
+        Verb {
+            words: "checkpoint restore",
+            acts: Acts::Node,
+            options: &["-f", "--dry-run"],
+            run: checkpoint::restore,
+        },
     ],
 };

@@ -1,6 +1,6 @@
 //! `dr`: disaster recovery. Configures and shows the recovery site that takes over if this cluster is lost.
 
-use super::{Noun, Verb, no_arguments, usage};
+use super::{Acts, Noun, Verb, no_arguments, usage};
 use crate::Done;
 use crate::context::Context;
 use crate::failure::Failure;
@@ -15,10 +15,10 @@ const SITE_UNREACHABLE: u8 = 2;
 pub const NOUN: Noun = Noun {
     name: "dr",
     verbs: &[
-        Verb { words: "config", options: &[], run: config },
-        Verb { words: "status", options: &["--full", "--hide-inactive"], run: status },
-        Verb { words: "set-recovery-site", options: &[], run: set_recovery_site },
-        Verb { words: "destroy", options: &[], run: destroy },
+        Verb { words: "config", acts: Acts::Cluster, options: &[], run: config },
+        Verb { words: "status", acts: Acts::Cluster, options: &["--full", "--hide-inactive"], run: status },
+        Verb { words: "set-recovery-site", acts: Acts::Cluster, options: &[], run: set_recovery_site },
+        Verb { words: "destroy", acts: Acts::Cluster, options: &[], run: destroy },
     ],
 };
 

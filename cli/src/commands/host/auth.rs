@@ -33,7 +33,9 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
 /// Stores a token that the hosts already accept (`pcsd accept_token`), so that no password is sent.
 fn store_token(context: &mut Context, hosts: &Hosts, token: &str) -> Done {
     if !acts_for_machine(context) {
-        return Err(Failure::message("--token can be used only by root, and not with --host"));
+        return Err(Failure::message(
+            "--token is for root on a node, without a remote host; give an API token in RHAPSODY_TOKEN_FILE",
+        ));
     }
     let hosts = hosts
         .iter()
@@ -50,7 +52,19 @@ pub fn log_in_as_user(hosts: &Hosts, login: &Login, force: bool) -> Done {
     let mut file = known_hosts::load()?;
     let mut failed = false;
     for (name, destinations) in hosts {
-        let pin = file.known_hosts.get(name).and_then(|host| host.cert_sha256.clone()).filter(|_| !force);
+        let of_machine = known_hosts::of_machine(name)?;
+        if of_machine.is_some() && live::is_node() {
+            eprintln!(
+                "Warning: root uses this machine's token for {name}, which 'host auth' renews only without --host \
+                 and RHAPSODY_HOST"
+            );
+        }
+        let pin = file
+            .known_hosts
+            .get(name)
+            .or(of_machine.as_ref())
+            .and_then(|host| host.cert_sha256.clone())
+            .filter(|_| !force);
         match live::login(name, destinations, pin.as_deref(), &login.username, &login.password) {
             Ok(host) => {
                 file.known_hosts.insert(name.clone(), host);
@@ -73,7 +87,7 @@ fn parse(words: &[String]) -> Result<Hosts, Failure> {
     for word in words {
         match word.split_once('=') {
             None => {
-                let destination = address::parse(word).map_err(Failure::Message)?;
+                let destination = address::of_name(word).map_err(Failure::Message)?;
                 // pcs users often write `n1:3000` by mistake. A host name has no colon.
                 if word.contains(':') && !word.contains("::") {
                     return Err(Failure::Message(format!(

@@ -3,22 +3,23 @@
 pub mod address;
 pub mod auth;
 mod deauth;
+pub mod forward;
 pub mod login;
 
-use super::{Noun, Verb};
+use super::{Acts, Noun, Verb};
 use crate::context::Context;
 use crate::live;
 
 pub const NOUN: Noun = Noun {
     name: "host",
     verbs: &[
-        Verb { words: "auth", options: &["-u", "-p", "--token", "--force"], run: auth::run },
-        Verb { words: "deauth", options: &[], run: deauth::run },
+        Verb { words: "auth", acts: Acts::Own, options: &["-u", "-p", "--token", "--force"], run: auth::run },
+        Verb { words: "deauth", acts: Acts::Own, options: &[], run: deauth::run },
     ],
 };
 
 /// Returns whether the command manages the machine's tokens, which pcsd stores and shares within the cluster. Otherwise
 /// it manages the calling user's own known-hosts file.
 fn acts_for_machine(context: &Context) -> bool {
-    live::is_root() && context.options.value("--host").is_none()
+    live::is_root() && context.remote.is_none() && live::is_node()
 }

@@ -1,32 +1,31 @@
 //! `log`: prints the cluster's events, with one short line for each.
 
-mod filter;
-mod merge;
+mod source;
 pub mod time;
 
-use super::{Noun, Verb, no_arguments};
+use super::{Acts, Noun, Verb, no_arguments};
+use crate::compat::store::Store;
 use crate::context::Context;
 use crate::failure::Failure;
+use crate::live::Remote;
 use crate::options::Options;
 use crate::target_file::now;
 use crate::{Done, colour};
-use filter::Filter;
-use merge::Entry;
 use rhapsody_api::core::EventData;
-use rhapsody_client::ClientError;
-use rhapsody_engine::session::Session;
+use rhapsody_cib::Cib;
 use rhapsody_rest as rest;
 use rhapsody_rest::journal::{Log, OfNode, Search};
 use rhapsody_story::Story;
+use rhapsody_story::log::{Entry, Filter, merge};
 use serde::Serialize;
 use std::collections::BTreeMap;
-use std::time::Duration;
 use time::{DAY_S, to_timestamp};
 
 pub const NOUN: Noun = Noun {
     name: "log",
     verbs: &[Verb {
         words: "",
+        acts: Acts::Cluster,
         options: &[
             "--since",
             "--until",
@@ -42,9 +41,6 @@ pub const NOUN: Noun = Noun {
         run,
     }],
 };
-
-/// The timeout of one wait for an event with `--follow`. When it expires, the wait starts again.
-const EVENT_TIMEOUT: Duration = Duration::from_secs(3600);
 
 #[derive(Clone, Copy, PartialEq)]
 enum Format {
@@ -65,22 +61,58 @@ struct JsonLine<'a> {
 
 fn run(context: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
-    let filter = Filter::from_options(&context.options);
     let format = if context.format(&["text", "json"])? == "json" { Format::Json } else { Format::Text };
-    let request = request_from_options(&context.options)?;
-    let journals = read(context, &request, filter.names())?;
-    let (mut entries, formatter) = merge::merge(&journals);
-    entries.retain(|entry| filter.accepts(entry));
-    if format == Format::Text && !context.options.has("--full") {
-        entries = without_finished_starts(entries);
+    let mut request = request_from_options(&context.options)?;
+    let cib = if context.options.has("--resource") { live_cib(context) } else { None };
+    let filter =
+        Filter::new(context.options.value("--node"), context.options.value("--resource"), cib.as_ref());
+    let mut from_ms = 0;
+    // The node that was being followed, and the reason why that has ended.
+    let mut lost: Option<(String, String)> = None;
+    loop {
+        if context.remote.is_some() && !context.options.has("--until") {
+            // This machine's clock may be behind that of the nodes.
+            request.to = to_timestamp(now() + DAY_S);
+        }
+        let journals = read(context, &request, filter.names())?;
+        let node = journals.first().map(|journal| journal.node.clone()).unwrap_or_default();
+        match lost {
+            Some((previous, reason)) if previous == node => return Err(cannot_follow(&reason)),
+            Some((previous, _)) => {
+                eprintln!("Warning: cannot follow {previous}, so this is now the log of {node}")
+            }
+            None => {}
+        }
+        let (mut entries, formatter) = merge(journals.iter().map(|it| (&*it.node, &*it.events)));
+        entries.retain(|entry| entry.event.wall_ms >= from_ms && filter.accepts(entry));
+        if format == Format::Text && !context.options.has("--full") {
+            entries = without_finished_starts(entries);
+        }
+        for entry in &entries {
+            print_entry(context, entry, format);
+            from_ms = from_ms.max(entry.event.wall_ms + 1);
+        }
+        if !context.options.has("--follow") {
+            return Ok(());
+        }
+        let reason = follow(context, journals.first(), formatter, |context, entry| {
+            if filter.accepts(entry) {
+                print_entry(context, entry, format);
+                from_ms = entry.event.wall_ms + 1;
+            }
+        })?;
+        context.remote.clone().filter(Remote::is_list).ok_or_else(|| cannot_follow(&reason))?.forget_choice();
+        lost = Some((node, reason));
     }
-    for entry in &entries {
-        print_entry(context, entry, format);
+}
+
+/// Returns the cluster's CIB, or `None` if it cannot be read.
+fn live_cib(context: &mut Context) -> Option<Cib> {
+    if context.remote.is_some() {
+        let response = context.run_raw(rhapsody_rest::CLUSTER_CIB, &Default::default()).ok()?;
+        return Cib::parse(response.result.as_str()?).ok();
     }
-    if context.options.has("--follow") {
-        return follow(context, journals.first(), formatter, &filter, format);
-    }
-    Ok(())
+    Store::open_ignoring_shadow("rhapsody log").ok()?.cib().ok()
 }
 
 /// Reads the newest events, and the older ones that [`Search::about`] selects.
@@ -135,14 +167,13 @@ fn without_finished_starts(entries: Vec<Entry<'_>>) -> Vec<Entry<'_>> {
     slots.into_iter().flatten().collect()
 }
 
-/// Prints this node's new events until an error occurs. `formatter` has already processed `journal`.
+/// Prints a node's new events, and returns the reason why they have ended. `formatter` has already processed `journal`.
 fn follow(
     context: &mut Context,
     journal: Option<&OfNode>,
     mut formatter: Story,
-    filter: &Filter,
-    format: Format,
-) -> Done {
+    mut print: impl FnMut(&mut Context, &Entry<'_>),
+) -> Result<String, Failure> {
     context.flush()?;
     let node = journal.map_or("", |journal| journal.node.as_str());
     // The numbers begin again if the core starts after logrotate has taken all its files away.
@@ -150,22 +181,24 @@ fn follow(
     let shown = journal.map_or(&[][..], |journal| &journal.events);
     let since_start = &shown[shown.iter().rposition(is_start).unwrap_or(0)..];
     let last_number = since_start.iter().map(|event| event.number).max().unwrap_or(0);
-    let mut events =
-        Session::connect("rhapsody log").and_then(|core| core.events(last_number)).map_err(cannot_follow)?;
+    let mut next =
+        source::open(context.remote.as_ref(), last_number).map_err(|reason| cannot_follow(&reason))?;
     loop {
-        let Some(event) = events.next(EVENT_TIMEOUT).map_err(cannot_follow)? else { continue };
-        for line in formatter.tell(&event) {
-            let entry = Entry { node, event: &event, line };
-            if filter.accepts(&entry) {
-                print_entry(context, &entry, format);
+        let events = match next() {
+            Ok(events) => events,
+            Err(reason) => return Ok(reason),
+        };
+        for event in &events {
+            for line in formatter.tell(event) {
+                print(context, &Entry { node, event, line });
             }
         }
         context.flush()?;
     }
 }
 
-fn cannot_follow(error: ClientError) -> Failure {
-    Failure::Message(format!("cannot follow: {error}\n--follow needs root on a node of a running cluster"))
+fn cannot_follow(reason: &str) -> Failure {
+    Failure::Message(format!("cannot follow: {reason}"))
 }
 
 fn print_entry(context: &mut Context, entry: &Entry<'_>, format: Format) {

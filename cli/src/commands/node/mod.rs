@@ -6,7 +6,7 @@ mod standby;
 
 pub use attribute::warn_placement;
 
-use super::{Noun, Verb};
+use super::{Acts, Noun, Verb};
 use crate::context::Context;
 use crate::failure::Failure;
 use rhapsody_rest::{self as rest, Nothing};
@@ -20,36 +20,43 @@ pub const NOUN: Noun = Noun {
     verbs: &[
         Verb {
             words: "attribute",
+            acts: Acts::Cluster,
             options: &["-f", "--dry-run", "--force", "--name", "--output-format"],
             run: attribute::attribute,
         },
         Verb {
             words: "utilization",
+            acts: Acts::Cluster,
             options: &["-f", "--dry-run", "--name", "--output-format"],
             run: attribute::utilization,
         },
         Verb {
             words: "standby",
+            acts: Acts::Nodes,
             options: ENTER_MODE,
             run: |context, words| standby::enter(context, words, Mode::Standby),
         },
         Verb {
             words: "unstandby",
+            acts: Acts::Nodes,
             options: LEAVE_MODE,
             run: |context, words| standby::leave(context, words, Mode::Standby),
         },
         Verb {
             words: "maintenance",
+            acts: Acts::Nodes,
             options: ENTER_MODE,
             run: |context, words| standby::enter(context, words, Mode::Maintenance),
         },
         Verb {
             words: "unmaintenance",
+            acts: Acts::Nodes,
             options: LEAVE_MODE,
             run: |context, words| standby::leave(context, words, Mode::Maintenance),
         },
         Verb {
             words: "drain",
+            acts: Acts::Nodes,
             options: &[
                 "--accept-standby",
                 "--accept-unchecked-replicas",
@@ -64,6 +71,7 @@ pub const NOUN: Noun = Noun {
         },
         Verb {
             words: "return",
+            acts: Acts::Nodes,
             options: &["--accept-unchecked-replicas", "--force", "--wait"],
             run: drain::bring_back,
         },

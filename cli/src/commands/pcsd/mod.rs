@@ -5,7 +5,7 @@ mod tokens;
 
 pub use tokens::read_token;
 
-use super::{Noun, Verb};
+use super::{Acts, Noun, Verb};
 use crate::Done;
 use crate::context::Context;
 use crate::failure::Failure;
@@ -18,11 +18,16 @@ const NOT_ALL_ONLINE: u8 = 2;
 pub const NOUN: Noun = Noun {
     name: "pcsd",
     verbs: &[
-        Verb { words: "status", options: &[], run: status },
-        Verb { words: "certkey", options: &["--force"], run: certificate::certkey },
-        Verb { words: "sync-certificates", options: &["--skip-offline"], run: certificate::sync },
-        Verb { words: "deauth", options: &[], run: tokens::deauth },
-        Verb { words: "accept_token", options: &[], run: tokens::accept_token },
+        Verb { words: "status", acts: Acts::Cluster, options: &[], run: status },
+        Verb { words: "certkey", acts: Acts::Node, options: &["--force"], run: certificate::certkey },
+        Verb {
+            words: "sync-certificates",
+            acts: Acts::Node,
+            options: &["--skip-offline"],
+            run: certificate::sync,
+        },
+        Verb { words: "deauth", acts: Acts::Node, options: &[], run: tokens::deauth },
+        Verb { words: "accept_token", acts: Acts::Node, options: &[], run: tokens::accept_token },
     ],
 };
 

@@ -7,20 +7,35 @@ mod set;
 
 pub use describe::describe_lines;
 
-use super::{Noun, Verb};
+use super::{Acts, Noun, Verb};
 
 const CONFIG: &[&str] = &["-f", "--all", "--defaults", "--full", "--output-format"];
 
 pub const NOUN: Noun = Noun {
     name: "property",
     verbs: &[
-        Verb { words: "", options: CONFIG, run: config::run },
-        Verb { words: "config", options: CONFIG, run: config::run },
-        Verb { words: "list", options: CONFIG, run: config::run },
-        Verb { words: "set", options: &["-f", "--force", "--dry-run"], run: set::set },
-        Verb { words: "unset", options: &["-f", "--force", "--dry-run"], run: set::unset },
-        Verb { words: "defaults", options: &["--full"], run: describe::defaults },
-        Verb { words: "describe", options: &["--full", "--output-format"], run: describe::run },
-        Verb { words: "get_cluster_properties_definition", options: &[], run: definition::run },
+        Verb { words: "", acts: Acts::Cluster, options: CONFIG, run: config::run },
+        Verb { words: "config", acts: Acts::Cluster, options: CONFIG, run: config::run },
+        Verb { words: "list", acts: Acts::Cluster, options: CONFIG, run: config::run },
+        Verb { words: "set", acts: Acts::Cluster, options: &["-f", "--force", "--dry-run"], run: set::set },
+        Verb {
+            words: "unset",
+            acts: Acts::Cluster,
+            options: &["-f", "--force", "--dry-run"],
+            run: set::unset,
+        },
+        Verb { words: "defaults", acts: Acts::Cluster, options: &["--full"], run: describe::defaults },
+        Verb {
+            words: "describe",
+            acts: Acts::Cluster,
+            options: &["--full", "--output-format"],
+            run: describe::run,
+        },
+        Verb {
+            words: "get_cluster_properties_definition",
+            acts: Acts::Cluster,
+            options: &[],
+            run: definition::run,
+        },
     ],
 };

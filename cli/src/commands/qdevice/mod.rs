@@ -1,6 +1,6 @@
 //! `qdevice`: manages the quorum device server on this host, and the certificates of its client.
 
-use super::{Noun, Verb, no_arguments, usage};
+use super::{Acts, Noun, Verb, no_arguments, usage};
 use crate::Done;
 use crate::context::Context;
 use crate::failure::Failure;
@@ -16,17 +16,42 @@ use rhapsody_text::input::{self, Kind};
 pub const NOUN: Noun = Noun {
     name: "qdevice",
     verbs: &[
-        Verb { words: "setup", options: &["--enable", "--start"], run: setup },
-        Verb { words: "destroy", options: &["--force"], run: destroy },
-        Verb { words: "status", options: &["--full"], run: status },
-        Verb { words: "start", options: &[], run: |context, words| control(context, words, Start) },
-        Verb { words: "stop", options: &["--force"], run: |context, words| control(context, words, Stop) },
-        Verb { words: "kill", options: &[], run: |context, words| control(context, words, Kill) },
-        Verb { words: "enable", options: &[], run: |context, words| control(context, words, Enable) },
-        Verb { words: "disable", options: &[], run: |context, words| control(context, words, Disable) },
-        Verb { words: "net-client setup", options: &[], run: client_setup },
-        Verb { words: "net-client import-certificate", options: &[], run: client_import },
-        Verb { words: "net-client destroy", options: &[], run: client_destroy },
+        Verb { words: "setup", acts: Acts::Node, options: &["--enable", "--start"], run: setup },
+        Verb { words: "destroy", acts: Acts::Node, options: &["--force"], run: destroy },
+        Verb { words: "status", acts: Acts::Node, options: &["--full"], run: status },
+        Verb {
+            words: "start",
+            acts: Acts::Node,
+            options: &[],
+            run: |context, words| control(context, words, Start),
+        },
+        Verb {
+            words: "stop",
+            acts: Acts::Node,
+            options: &["--force"],
+            run: |context, words| control(context, words, Stop),
+        },
+        Verb {
+            words: "kill",
+            acts: Acts::Node,
+            options: &[],
+            run: |context, words| control(context, words, Kill),
+        },
+        Verb {
+            words: "enable",
+            acts: Acts::Node,
+            options: &[],
+            run: |context, words| control(context, words, Enable),
+        },
+        Verb {
+            words: "disable",
+            acts: Acts::Node,
+            options: &[],
+            run: |context, words| control(context, words, Disable),
+        },
+        Verb { words: "net-client setup", acts: Acts::Node, options: &[], run: client_setup },
+        Verb { words: "net-client import-certificate", acts: Acts::Node, options: &[], run: client_import },
+        Verb { words: "net-client destroy", acts: Acts::Node, options: &[], run: client_destroy },
     ],
 };
 

@@ -1,6 +1,7 @@
 //! `quorum device`: adds, updates, removes and shows the quorum device and its heuristics.
 
 use crate::Done;
+use crate::commands::host::forward;
 use crate::commands::{no_arguments, usage};
 use crate::context::Context;
 use crate::failure::Failure;
@@ -26,6 +27,9 @@ pub fn add(context: &mut Context, words: &[String]) -> Done {
         generic_options,
         force_flags: context.force_flags(),
     };
+    if let Some(host) = request.model_options.get("host") {
+        forward::for_addition(context, host)?;
+    }
     target_conf::run(context, conf::QUORUM_DEVICE_ADD, &request)
 }
 

@@ -3,9 +3,11 @@
 use crate::Done;
 use crate::context::Context;
 use crate::failure::Failure;
+use crate::live::environment;
 use rhapsody_ops::dto::resources::{Primitive, Resources};
 use rhapsody_ops::resource::tree;
 use rhapsody_ops::table;
+use rhapsody_rest::HOST_SUMMARY;
 
 /// Many verbs exist under both `resource` and `stonith`. Each of the two nouns handles one kind of resource.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -92,7 +94,7 @@ pub fn any_of_kind(context: &mut Context, ids: &[String], kind: ResourceKind) ->
 
 /// Fails if one of `ids` names a resource of this kind. The error suggests `verb` under the noun of that kind.
 pub fn refuse_kind(context: &mut Context, ids: &[String], kind: ResourceKind, verb: Option<&str>) -> Done {
-    if !any_of_kind(context, ids, kind)? {
+    if has_limited_token(context)? || !any_of_kind(context, ids, kind)? {
         return Ok(());
     }
     let mut message = format!("This command does not accept {}s.", kind.label());
@@ -100,6 +102,15 @@ pub fn refuse_kind(context: &mut Context, ids: &[String], kind: ResourceKind, ve
         message += &format!(" Please use 'rhapsody {} {verb}' instead.", kind.noun());
     }
     Err(Failure::Message(message))
+}
+
+/// Such a token may operate its resources but not look them up, and the attempt would be logged as a refusal.
+fn has_limited_token(context: &mut Context) -> Result<bool, Failure> {
+    if context.remote.is_none() || context.target()?.is_file() || environment::token()?.is_none() {
+        return Ok(false);
+    }
+    let response = context.run_raw(HOST_SUMMARY, &Default::default())?;
+    Ok(HOST_SUMMARY.answer(response.result).is_ok_and(|summary| summary.is_limited))
 }
 
 /// Fails if one of `ids` names a fence device. The error suggests `stonith VERB`, if `verb` is given.

@@ -10,6 +10,7 @@ use crate::Done;
 use crate::commands::status::model;
 use crate::compat::exit::{Exit, Outcome, Problem};
 use crate::failure::Failure;
+use crate::live::Remote;
 use options::{Config, Format, USAGE};
 use rhapsody_cib::Cib;
 use rhapsody_scheduler::Issue;
@@ -23,7 +24,7 @@ const VALIDATION_DISABLED: &str = "Schema validation of configuration is disable
                                    set to \"none\" is deprecated and will be removed in a future release)";
 
 /// Runs `rhapsody simulate`, and returns the exit code.
-pub fn run(words: &[String]) -> u8 {
+pub fn run(words: &[String], remote: Option<Remote>) -> u8 {
     let config = match options::parse(words) {
         Ok(Some(config)) => config,
         Ok(None) => {
@@ -38,7 +39,7 @@ pub fn run(words: &[String]) -> u8 {
     let command_line = format!("rhapsody simulate {}", words.join(" "));
     let result = match &config.profile {
         Some(profile) => profile::run(profile).map(|()| Exit::Ok),
-        None => config.source.read().and_then(|xml| run_simulation(config, xml, &command_line)),
+        None => config.source.read(remote).and_then(|xml| run_simulation(config, xml, &command_line)),
     };
     result.map_or_else(Failure::report, |exit| exit as u8)
 }
@@ -53,7 +54,7 @@ pub fn as_tool(words: &[String]) -> Outcome {
     if let Some(profile) = &config.profile {
         return profile::run(profile).map(|()| Exit::Ok).map_err(into_problem);
     }
-    let xml = config.source.read().map_err(into_problem)?;
+    let xml = config.source.read(None).map_err(into_problem)?;
     validate(&config.source, &xml)?;
     run_simulation(config, xml, &format!("crm_simulate {}", words.join(" "))).map_err(into_problem)
 }
@@ -163,6 +164,6 @@ fn save_files(config: &Config, original: &Document, simulation: &Simulation) -> 
 }
 
 fn write_file(path: &str, text: &str) -> Done {
-    rhapsody_host::text_file::replace(path.as_ref(), text)
+    crate::cib_writer::replace(path.as_ref(), text)
         .map_err(|error| Failure::Message(format!("cannot write {path}: {error}")))
 }

@@ -10,7 +10,7 @@ mod query;
 mod sections;
 mod settle;
 
-use super::{Noun, Verb, booth, pcsd, qdevice, quorum};
+use super::{Acts, Noun, Verb, booth, pcsd, qdevice, quorum};
 
 pub use model::{cib, get as model, now};
 pub use sections::cluster;
@@ -22,24 +22,30 @@ const FULL_OPTIONS: &[&str] =
 pub const NOUN: Noun = Noun {
     name: "status",
     verbs: &[
-        Verb { words: "", options: FULL_OPTIONS, run: full::run },
-        Verb { words: "status", options: FULL_OPTIONS, run: full::run },
+        Verb { words: "", acts: Acts::Cluster, options: FULL_OPTIONS, run: full::run },
+        Verb { words: "status", acts: Acts::Cluster, options: FULL_OPTIONS, run: full::run },
         Verb {
             words: "resources",
+            acts: Acts::Cluster,
             options: &["-f", "--hide-inactive"],
             run: super::resource::status::resources,
         },
-        Verb { words: "nodes", options: &["-f", "--corosync_conf"], run: sections::nodes },
-        Verb { words: "cluster", options: &["-f"], run: sections::cluster },
-        Verb { words: "corosync", options: &[], run: quorum::membership },
-        Verb { words: "links", options: &[], run: links::run },
-        Verb { words: "failover", options: &["--output-format"], run: failover::run },
-        Verb { words: "query", options: &["-f", "--quiet"], run: query::run },
-        Verb { words: "wait", options: &[], run: settle::run },
-        Verb { words: "booth", options: &["--name"], run: booth::status },
-        Verb { words: "quorum", options: &[], run: quorum::status },
-        Verb { words: "qdevice", options: &["--full"], run: qdevice::status },
-        Verb { words: "pcsd", options: &[], run: pcsd::status },
-        Verb { words: "xml", options: &["-f"], run: full::xml },
+        Verb {
+            words: "nodes",
+            acts: Acts::Cluster,
+            options: &["-f", "--corosync_conf"],
+            run: sections::nodes,
+        },
+        Verb { words: "cluster", acts: Acts::Cluster, options: &["-f"], run: sections::cluster },
+        Verb { words: "corosync", acts: Acts::Cluster, options: &[], run: quorum::membership },
+        Verb { words: "links", acts: Acts::Node, options: &[], run: links::run },
+        Verb { words: "failover", acts: Acts::Cluster, options: &["--output-format"], run: failover::run },
+        Verb { words: "query", acts: Acts::Cluster, options: &["-f", "--quiet"], run: query::run },
+        Verb { words: "wait", acts: Acts::Cluster, options: &[], run: settle::run },
+        Verb { words: "booth", acts: Acts::Machine, options: &["--name"], run: booth::status },
+        Verb { words: "quorum", acts: Acts::Cluster, options: &[], run: quorum::status },
+        Verb { words: "qdevice", acts: Acts::Node, options: &["--full"], run: qdevice::status },
+        Verb { words: "pcsd", acts: Acts::Cluster, options: &[], run: pcsd::status },
+        Verb { words: "xml", acts: Acts::Cluster, options: &["-f"], run: full::xml },
     ],
 };

@@ -1,7 +1,7 @@
 //! `tag`: shows, creates, updates and removes tags.
 
 use super::resource::group::Position;
-use super::{Noun, Verb, usage, usage_with};
+use super::{Acts, Noun, Verb, usage, usage_with};
 use crate::Done;
 use crate::context::Context;
 use crate::failure::Failure;
@@ -15,12 +15,17 @@ const CONFIG_OPTIONS: &[&str] = &["-f", "--output-format"];
 pub const NOUN: Noun = Noun {
     name: "tag",
     verbs: &[
-        Verb { words: "", options: CONFIG_OPTIONS, run: config },
-        Verb { words: "config", options: CONFIG_OPTIONS, run: config },
-        Verb { words: "list", options: CONFIG_OPTIONS, run: config },
-        Verb { words: "create", options: &["-f", "--dry-run"], run: create },
-        Verb { words: "delete|remove", options: &["-f", "--dry-run"], run: remove },
-        Verb { words: "update", options: &["-f", "--after", "--before", "--dry-run"], run: update },
+        Verb { words: "", acts: Acts::Cluster, options: CONFIG_OPTIONS, run: config },
+        Verb { words: "config", acts: Acts::Cluster, options: CONFIG_OPTIONS, run: config },
+        Verb { words: "list", acts: Acts::Cluster, options: CONFIG_OPTIONS, run: config },
+        Verb { words: "create", acts: Acts::Cluster, options: &["-f", "--dry-run"], run: create },
+        Verb { words: "delete|remove", acts: Acts::Cluster, options: &["-f", "--dry-run"], run: remove },
+        Verb {
+            words: "update",
+            acts: Acts::Cluster,
+            options: &["-f", "--after", "--before", "--dry-run"],
+            run: update,
+        },
     ],
 };
 

@@ -78,6 +78,10 @@ pub fn status(context: &mut Context, words: &[String]) -> Done {
     }
     let Some(config) = context.run(rest::SBD_LOCAL_CONFIG, &Nothing {})? else { return Ok(()) };
     for device in sbd_devices(&sbd_settings(&config)) {
+        if context.remote.is_some() {
+            eprintln!("Warning: the contents of '{device}' are shown only on a node");
+            continue;
+        }
         let header = context.options.has("--full").then(|| header_text(&device));
         print_device_section(context, "Messages list", &device, slots_text(&device));
         if let Some(header) = header {

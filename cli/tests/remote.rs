@@ -1,0 +1,118 @@
+//! With a remote host, no command acts on this machine. The user has no login here, so no request is ever sent.
+
+use std::os::unix::net::UnixListener;
+use std::os::unix::process::CommandExt;
+use std::process::Command;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+/// A tree in which the daemons' sockets count their connections.
+struct Machine {
+    root: tempfile::TempDir,
+    connections: Arc<AtomicUsize>,
+}
+
+impl Machine {
+    fn new() -> Machine {
+        let machine = Machine { root: tempfile::tempdir().unwrap(), connections: Arc::default() };
+        let run = machine.root.path().join("run/rhapsody");
+        std::fs::create_dir_all(&run).unwrap();
+        for name in ["pcsd.sock", "core.sock", "permits.sock"] {
+            let (listener, count) =
+                (UnixListener::bind(run.join(name)).unwrap(), machine.connections.clone());
+            std::thread::spawn(move || {
+                for _stream in listener.incoming() {
+                    count.fetch_add(1, Ordering::SeqCst);
+                }
+            });
+        }
+        machine
+    }
+
+    /// Returns whether the command has succeeded, whether it has used a local socket, and its standard error.
+    fn run(&self, line: &str, variables: &[(&str, &str)]) -> (bool, bool, String) {
+        let words = shlex::split(line).unwrap();
+        let mut command = Command::new(env!("CARGO_BIN_EXE_rhapsody"));
+        command.arg0(&words[0]).args(&words[1..]).current_dir(&self.root).env_clear();
+        command.envs(["RHAPSODY_ROOT", "HOME", "PATH"].map(|name| (name, self.root.path())));
+        let output =
+            command.env("RHAPSODY_HOST", "far.invalid").envs(variables.iter().copied()).output().unwrap();
+        let is_local = self.connections.swap(0, Ordering::SeqCst) > 0;
+        (output.status.success(), is_local, String::from_utf8_lossy(&output.stderr).into_owned())
+    }
+}
+
+#[test]
+fn each_example_of_the_reference_goes_to_the_host_or_is_refused() {
+    const ON_OWN_FILES: &[&str] = &[
+        " -f ",
+        "--corosync_conf",
+        "--booth-conf",
+        "y host ",
+        "y client ",
+        "y explain",
+        "import-keepalived",
+    ];
+    // If their refusal broke, these would use the real devices. A test of the table covers them.
+    const ON_DEVICES: &[&str] = &["sbd device", "sbd watchdog"];
+    let page = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/commands.md"));
+    let page = page.unwrap().replace("\\\n", "");
+    let (table, _) = page.split_once("## Commands with their own options").unwrap();
+    let examples = table.lines().filter(|line| line.starts_with("rhapsody "));
+    let machine = Machine::new();
+    let mut redirected = 0;
+    for line in examples.filter(|line| !ON_OWN_FILES.iter().chain(ON_DEVICES).any(|text| line.contains(text)))
+    {
+        let line =
+            line.split(['<', '>']).next().filter(|start| shlex::split(start).is_some()).unwrap_or(line);
+        let line = line.replacen("rhapsody", "rhapsody --host far.invalid", 1);
+        let (succeeded, is_local, error) = machine.run(&line, &[]);
+        assert!(!succeeded && !is_local, "{line}\n{error}");
+        assert_eq!(std::fs::read_dir(&machine.root).unwrap().count(), 1, "{line} has written a file");
+        redirected += usize::from(error.contains("not authenticated to host 'far.invalid'"));
+    }
+    assert!(redirected > 200, "only {redirected} commands have asked for the host");
+}
+
+#[test]
+fn the_variable_applies_only_under_our_own_name() {
+    let machine = Machine::new();
+    for line in ["rhapsody status", "rhapsody simulate -L", "rhapsody log --follow --resource a"] {
+        let (_, is_local, error) = machine.run(line, &[]);
+        assert!(!is_local && error.contains("far.invalid"), "{line}\n{error}");
+    }
+    for line in
+        ["pcs status", "crm status", "rhapsody crm status", "cibadmin -Q", "rhapsody tools crm_simulate -L"]
+    {
+        let (_, is_local, error) = machine.run(line, &[]);
+        assert!(is_local && !error.contains("far.invalid"), "{line}\n{error}");
+    }
+    for line in
+        ["rhapsody -f a.xml property set maintenance-mode=true", "rhapsody completion words -- node drain n"]
+    {
+        let (succeeded, is_local, error) = machine.run(line, &[]);
+        assert!(succeeded && !is_local, "{line}\n{error}");
+    }
+}
+
+#[test]
+fn an_invalid_request_for_a_host_is_refused() {
+    let machine = Machine::new();
+    let token = ("RHAPSODY_TOKEN", "s3cret");
+    for (line, variables, expected) in [
+        ("rhapsody status", &[token][..], "RHAPSODY_CA_FILE or RHAPSODY_FINGERPRINT"),
+        ("rhapsody status", &[token, ("RHAPSODY_CA_FILE", "missing")], "does not exist"),
+        ("rhapsody status", &[token, ("RHAPSODY_FINGERPRINT", "ab:cd")], "64 hexadecimal digits"),
+        ("rhapsody status", &[token, ("RHAPSODY_TOKEN_FILE", "a")], "only one of"),
+        ("rhapsody status", &[("RHAPSODY_TOKEN_FILE", "s3cret")], "cannot read"),
+        ("rhapsody status", &[("RHAPSODY_TOKEN", "s3cret; CIB_user=a")], "only the token"),
+        ("rhapsody --host '' status", &[], "needs hosts"),
+        ("rhapsody --host a crm status", &[], "where it is typed"),
+        ("rhapsody --host=a tools cibadmin -Q", &[], "where it is typed"),
+        ("rhapsody cluster setup --local --name web 127.0.0.1", &[], "where it is typed"),
+    ] {
+        let (succeeded, is_local, error) = machine.run(line, variables);
+        assert!(!succeeded && !is_local, "{line}\n{error}");
+        assert!(error.contains(expected) && !error.contains("s3cret"), "{line} {variables:?}\n{error}");
+    }
+}
