@@ -16,6 +16,7 @@ END"#;
 /// A ban sends the service to n3, or else to n2.
 const SCHEDULER: &str = r##"echo 'Transition Summary:'; case $(grep -c 'name="fail-count-web.*INFINITY') in
 0) echo '* Recover web ( n1 )';; 1) echo '* Move web ( n1 -> n3 )';; *) echo '* Move web ( n1 -> n2 )';; esac"##;
+const REPORTED: &str = "--fail --resource web --node n1";
 const HANGS: &str = "exec sleep 20";
 
 /// A node with the check `c` of `web`, which passes while the file `good` exists.
@@ -32,7 +33,7 @@ impl Node {
         node.install("attrd_updater", "echo \"$*\" >> updates");
         node.install("crm_attribute", "echo \"$8\" > budget; echo stored >> updates");
         node.write("run", "1");
-        node.install("crm_resource", "exit 1");
+        node.install("crm_resource", "test $1 = --fail && echo \"$*\" >> updates");
         node.install("crm_failcount", "echo value=0");
         node
     }
@@ -129,13 +130,37 @@ fn a_pass_after_the_restart_earns_no_second_one() {
 }
 
 #[test]
-fn a_restart_that_the_cluster_has_lost_is_ordered_again() {
+fn a_restart_that_the_cluster_has_lost_becomes_one_failure_of_the_service() {
     let node = Node::new("ServiceCheck", SCHEDULER);
     node.start_passing();
     assert!(!node.succeeds("monitor", "20000"));
     node.stop("1");
-    assert!(node.succeeds("start", "2000") && !node.succeeds("monitor", "20000"));
-    assert!(!node.updates().contains("INFINITY"), "{}", node.updates());
+    assert!(node.succeeds("start", "2000") && node.succeeds("monitor", "20000"));
+    node.stop("1");
+    node.start_passing();
+    assert!(node.succeeds("monitor", "20000"));
+    let updates = node.updates();
+    assert!(updates.matches(REPORTED).count() == 1 && !updates.contains("INFINITY"), "{updates}");
+}
+
+#[test]
+fn a_lost_restart_that_cannot_be_repeated_safely_becomes_a_move() {
+    let fences = CIB.replace(
+        "</resources>",
+        "</resources><op_defaults><nvpair name='on-fail' value='fence'/></op_defaults>",
+    );
+    let stops = SCHEDULER.replace("Recover", "Stop");
+    for (tool, script) in [("crm_resource", "exit 1"), ("cibadmin", &fences), ("crm_simulate", &stops)] {
+        let node = Node::new("ServiceCheck", SCHEDULER);
+        node.start_passing();
+        assert!(!node.succeeds("monitor", "20000"));
+        node.stop("1");
+        node.install(tool, script);
+        node.start_passing();
+        assert!(!node.succeeds("monitor", "20000"), "{tool}");
+        let updates = node.updates();
+        assert!(updates.contains("INFINITY") && !updates.contains(REPORTED), "{tool}: {updates}");
+    }
 }
 
 #[test]
@@ -149,7 +174,8 @@ fn a_late_restart_that_the_cluster_has_lost_needs_no_new_pause() {
     budget["ordered"]["remedy"] = "late_restart".into();
     node.write("budget", &budget.to_string());
     node.stop("1");
-    assert!(node.succeeds("start", "2000") && !node.succeeds("monitor", "20000"));
+    assert!(node.succeeds("start", "2000") && node.succeeds("monitor", "20000"));
+    assert!(node.updates().contains(REPORTED), "{}", node.updates());
 }
 
 #[test]

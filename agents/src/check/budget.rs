@@ -15,6 +15,8 @@ const PAUSE_MAX_MS: u64 = 60 * MINUTE_MS;
 pub const HOLD_MIN_MS: u64 = 10_000;
 /// Dependents that have waited in vain get this long to start, before a remedy stops them again.
 const RESPITE_MS: u64 = 10_000;
+/// The cluster gets this long to begin a restart that was ordered again.
+pub const REPEAT_WAIT_MS: u64 = 2 * MINUTE_MS;
 
 /// What the remedies have used since the last refill. All nodes share it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -38,6 +40,17 @@ pub struct Order {
     /// The run of the service that it ends.
     pub run: Run,
     pub at_ms: u64,
+    /// The cluster has lost this restart, and it was ordered again as a failure of the service itself.
+    #[serde(default)]
+    pub is_repeated: bool,
+}
+
+/// What to do about a restart that was ordered, and has not happened.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum FollowUp {
+    Repeat,
+    Wait,
+    GiveUp,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -160,7 +173,34 @@ impl Budget {
 
     /// Counts the ordered remedy and returns it, if the service has started again as `run`.
     pub fn settle(&mut self, run: &Run) -> Option<Remedy> {
-        let Order { remedy, run: earlier, .. } = self.ordered.take_if(|order| order.run != *run)?;
+        self.ordered.as_ref().filter(|order| order.run != *run)?;
+        self.count(run)
+    }
+
+    /// For a check that is down, after [`Self::settle`]. Each lost restart has stopped the dependents in vain, so it is
+    /// repeated only once.
+    pub fn follow_up(&self, results: &Results, now_ms: u64) -> Option<FollowUp> {
+        let order = self.ordered.as_ref().filter(|order| !matches!(order.remedy, Remedy::Move { .. }))?;
+        // The check has started again without its service, or the clock was set back and cannot tell.
+        let is_lost = !(results.started_at_ms..=now_ms).contains(&order.at_ms);
+        if now_ms < results.starting_until_ms {
+            None
+        } else if order.is_repeated {
+            Some(if now_ms.abs_diff(order.at_ms) < REPEAT_WAIT_MS {
+                FollowUp::Wait
+            } else {
+                FollowUp::GiveUp
+            })
+        } else if order.remedy == Remedy::LateRestart && results.has_passed() {
+            is_lost.then_some(FollowUp::GiveUp)
+        } else {
+            is_lost.then_some(FollowUp::Repeat)
+        }
+    }
+
+    /// Counts the ordered remedy and returns it, whether or not it has happened.
+    pub fn count(&mut self, run: &Run) -> Option<Remedy> {
+        let Order { remedy, run: earlier, .. } = self.ordered.take()?;
         match &remedy {
             Remedy::Move { to, .. } => self.tried.extend([to.clone(), earlier.node.clone()]),
             restart => {

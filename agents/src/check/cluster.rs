@@ -90,6 +90,12 @@ pub fn clean_up(resource: &str, node: &str, operation: Option<&str>) {
     logged(run_with_input("crm_resource", &args, "", QUESTION_TIMEOUT));
 }
 
+/// Records a failure of a resource, so that the cluster recovers it. Returns whether that worked.
+pub fn report_failure(resource: &str, node: &str) -> bool {
+    let args = ["--fail", "--resource", resource, "--node", node];
+    logged(run_with_input("crm_resource", &args, "", QUESTION_TIMEOUT)).is_some()
+}
+
 /// The nodes and values in the output of `attrd_updater --query`, which escapes nothing.
 fn parse_attributes(output: &str) -> impl Iterator<Item = (&str, &str)> {
     let pairs = output

@@ -34,6 +34,12 @@ pub fn fate(mut cib: Cib, service: &str, node: &str) -> Option<Fate> {
     })
 }
 
+/// Whether no default could answer a reported failure with anything but a restart, such as a fencing.
+pub fn only_restarts(cib: &Cib) -> bool {
+    let mut responses = cib.descendants(cib.root()).filter(|pair| cib.attr(*pair, "name") == Some("on-fail"));
+    responses.all(|pair| cib.attr(pair, "value") == Some("restart"))
+}
+
 pub fn moves_anything(cib: &Cib) -> Option<bool> {
     Some(actions(&cluster::simulate(cib)?).iter().any(|action| action.destination.is_some()))
 }

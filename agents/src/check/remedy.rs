@@ -5,9 +5,12 @@
 //! A failure of the check restarts the service. A move also needs a ban, which is a fail count of the check. pcsd lifts
 //! such bans as soon as they would keep the service off all nodes.
 //!
+//! Both engines forget the check's failure once the check has stopped, so an aborted transition can lose the restart. It
+//! is then ordered as a failure of the service, which lasts until the service has stopped.
+//!
 //! Without an answer from the cluster, nothing is done, and a later monitor asks again.
 
-use super::budget::{Budget, Decision, Fate, Options, Order, Remedy, Results, Run};
+use super::budget::{Budget, Decision, Fate, FollowUp, Options, Order, REPEAT_WAIT_MS, Remedy, Results, Run};
 use super::record::{Record, is_within, now_ms};
 use super::{Check, cluster, forecast};
 use rhapsody_cib::{Cib, nvpair};
@@ -15,6 +18,8 @@ use std::time::Duration;
 
 /// The operation in the name of a ban's fail count.
 const BAN_OPERATION: &str = "move_0";
+/// The operation with which `crm_resource --fail` is recorded.
+const REPORTED_FAILURE: &str = "asyncmon";
 /// A ban that is still needed is renewed at this age, well before the check's `failure-timeout`.
 const BAN_RENEWAL: Duration = Duration::from_secs(120);
 /// A service has come from the node where its check stopped less than this, and its time for starting, ago.
@@ -56,6 +61,13 @@ impl<'a> Situation<'a> {
     pub fn read(check: &'a Check<'a>) -> Option<Self> {
         let (service, node, cib) = (check.service()?, check.node()?, cluster::read_cib()?);
         let start = cluster::last_operation(&cib, node, service)?;
+        // A reported failure takes the place of the start in the history, and must not pass for a new run.
+        let time_s: u64 = cib.attr(start, "last-rc-change").and_then(|text| text.parse().ok()).unwrap_or(0);
+        if cib.attr(start, "operation") == Some(REPORTED_FAILURE)
+            && is_within(Duration::from_millis(REPEAT_WAIT_MS), time_s.saturating_mul(1000))
+        {
+            return None;
+        }
         let start =
             ["call-id", "last-rc-change"].map(|name| cib.attr(start, name).unwrap_or_default()).join("@");
         let (keeper, budget) = stored_budget(&cib, check.id()).unzip();
@@ -80,9 +92,9 @@ impl<'a> Situation<'a> {
             let passed_at_ms = record.results.started_at_ms;
             record.results = Results { passed_at_ms, starting_until_ms: 0, ..record.results };
         } else if self.is_ordered(&Remedy::LateRestart) && !record.results.has_passed() {
-            // The same, and the pause before that restart is over.
+            // The same, but a pass would make that restart needless.
             record.follows_remedy = true;
-            record.results = Results::default();
+            record.results.starting_until_ms = 0;
         }
     }
 
@@ -111,6 +123,9 @@ impl<'a> Situation<'a> {
     /// Prepares the remedy for a check that is down. Returns whether there is one, so that the check is to fail now.
     /// `restart` is the best that may come of a restart. `None`: the next monitor is to ask again.
     pub fn order_remedy(&mut self, record: &Record, restart: Fate) -> Option<bool> {
+        if restart == Fate::Stays && self.awaits_restart(record)? {
+            return Some(false);
+        }
         let origin = if record.follows_remedy { None } else { self.origin() };
         let mut options = Options { restart, can_move: true, can_return: origin.is_some() };
         // Forecasts are slow, so only the option that is chosen is verified. Each round takes one away.
@@ -163,6 +178,24 @@ impl<'a> Situation<'a> {
         avoided.iter().chain([&self.run.node]).all(|node| self.ban(node)).then_some(true)
     }
 
+    /// Repeats a lost restart, or else counts it, so that a move follows. Returns whether the restart may still come.
+    fn awaits_restart(&mut self, record: &Record) -> Option<bool> {
+        let Some(step) = self.budget.follow_up(&record.results, now_ms()) else { return Some(false) };
+        if step == FollowUp::Wait || cluster::is_unmanaged(self.service) {
+            return Some(true);
+        }
+        // The service's own failure does not expire with the check's, so it must cause nothing but the restart.
+        let is_repeated = step == FollowUp::Repeat
+            && forecast::only_restarts(&self.cib)
+            && forecast::fate(self.cib.clone(), self.service, &self.run.node)? == Fate::Stays
+            && cluster::report_failure(self.service, &self.run.node);
+        match self.budget.ordered.as_mut().filter(|_| is_repeated) {
+            Some(order) => (order.is_repeated, order.at_ms) = (true, now_ms()),
+            None => _ = self.budget.count(&self.run),
+        }
+        self.store().then_some(is_repeated)
+    }
+
     /// Stores the order, unless it is stored already: a change between the stops of the check and of its service would
     /// cancel the restart.
     fn note(&mut self, remedy: &Remedy, record: &Record) -> bool {
@@ -170,7 +203,12 @@ impl<'a> Situation<'a> {
             return true;
         }
         self.budget.needed_ms = record.needed_ms.unwrap_or(self.budget.needed_ms);
-        self.budget.ordered = Some(Order { remedy: remedy.clone(), run: self.run.clone(), at_ms: now_ms() });
+        self.budget.ordered = Some(Order {
+            remedy: remedy.clone(),
+            run: self.run.clone(),
+            at_ms: now_ms(),
+            is_repeated: false,
+        });
         self.store()
     }
 

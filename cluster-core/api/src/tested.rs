@@ -138,6 +138,21 @@ impl Switching {
     }
 }
 
+/// What a running node did after a device had reported its fencing.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct DeviceTest {
+    pub at: i64,
+    pub kept_running: bool,
+}
+
+impl DeviceTest {
+    pub fn new(at: i64, kept_running: bool) -> DeviceTest {
+        DeviceTest { at, kept_running }
+    }
+}
+
 /// What the nodes store and exchange of past fencings.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
@@ -149,9 +164,17 @@ pub struct FencingRecord {
     pub failures: BTreeMap<String, i64>,
     /// The last one of each service.
     pub takeovers: BTreeMap<String, Takeover>,
+    /// The last one by node and device. A pcsd of 0.5.0 drops them.
+    pub device_tests: BTreeMap<String, BTreeMap<String, DeviceTest>>,
 }
 
 impl FencingRecord {
+    /// The devices whose last test has left the node running, with its time.
+    pub fn ineffective_devices(&self, node: &str) -> Vec<(&String, i64)> {
+        let tests = self.device_tests.get(node).into_iter().flatten();
+        tests.filter(|(_, test)| test.kept_running).map(|(device, test)| (device, test.at)).collect()
+    }
+
     /// When the last requested fencing of the node has failed, if it has.
     pub fn failed_at(&self, node: &str) -> Option<i64> {
         self.failures
@@ -169,6 +192,12 @@ impl FencingRecord {
         }
         for (node, at) in other.failures {
             self.failures.entry(node).and_modify(|old| *old = at.max(*old)).or_insert(at);
+        }
+        for (node, tests) in other.device_tests {
+            let known = self.device_tests.entry(node).or_default();
+            for (device, new) in tests {
+                known.entry(device).and_modify(|old| *old = new.max(*old)).or_insert(new);
+            }
         }
         for (service, new) in other.takeovers {
             if self.takeovers.get(&service).is_none_or(|old| {

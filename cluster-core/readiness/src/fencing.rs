@@ -71,6 +71,12 @@ impl Devices {
         levels.into_iter().map(|level| level.into_iter().map(|member| member.device).collect()).collect()
     }
 
+    /// The levels whose devices are all enabled.
+    pub fn usable_levels(&self, cib: &Cib, target: &str) -> Vec<Vec<Device>> {
+        let enabled = |id: &String| self.enabled().iter().find(|device| device.id == *id).cloned();
+        self.levels(cib, target).iter().filter_map(|level| level.iter().map(enabled).collect()).collect()
+    }
+
     /// Whether the pseudo device for `stonith-watchdog-timeout` covers this node.
     pub fn fences_by_watchdog(&self, node: &str) -> bool {
         self.enabled().iter().any(|device| device.agent == WATCHDOG_AGENT && !device.excludes(node))

@@ -25,7 +25,7 @@ pub fn warning(id: impl Into<String>, text: impl Into<String>, fix: impl Into<St
 }
 
 /// Builds a finding that makes the cluster "not ready", unless it is acknowledged.
-fn error(id: impl Into<String>, text: impl Into<String>, fix: impl Into<String>) -> Finding {
+pub(crate) fn error(id: impl Into<String>, text: impl Into<String>, fix: impl Into<String>) -> Finding {
     Finding { error: true, ..warning(id, text, fix) }
 }
 

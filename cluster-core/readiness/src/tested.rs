@@ -4,12 +4,13 @@ mod advice;
 
 use crate::baseline::Baseline;
 use crate::fencing::Devices;
-use crate::findings::warning;
+use crate::findings::{error, warning};
 use crate::text::{date, list_with_and};
 use crate::{definitions, wholes};
 use rhapsody_api::readiness::{FailureKind, Finding, Readiness};
 use rhapsody_cib::Cib;
 use rhapsody_cib::digest::md5_hex;
+use rhapsody_fencing::devices::Device;
 use rhapsody_scheduler::Cluster;
 use std::collections::BTreeMap;
 
@@ -22,6 +23,11 @@ pub type LastRuns = BTreeMap<String, BTreeMap<String, LastRun>>;
 /// A digest of the devices and levels that fence the node. A test of other devices says nothing about these.
 pub fn devices_digest(cib: &Cib, cluster: &Cluster, node: &str) -> String {
     digest_of(&Devices::new(cib, cluster).levels(cib, node), &definitions(cib))
+}
+
+/// The node's fencing levels that can succeed. One with a disabled or missing device cannot.
+pub fn usable_levels(cib: &Cib, cluster: &Cluster, node: &str) -> Vec<Vec<Device>> {
+    Devices::new(cib, cluster).usable_levels(cib, node)
 }
 
 fn digest_of(levels: &[Vec<String>], definitions: &BTreeMap<String, String>) -> String {
@@ -100,8 +106,9 @@ fn nodes(base: &Baseline) -> BTreeMap<String, NodeFacts> {
     let definitions = if switchings.is_empty() { BTreeMap::new() } else { definitions(&base.cib) };
     let facts_of = |node: &str| {
         let mut facts = NodeFacts::default();
-        facts.failed_at = base.site.fencings.failed_at(node);
-        if let Some(last) = switchings.get(node) {
+        let refuted_at = ineffective_devices(base, node).into_iter().map(|(_, at)| at).max();
+        facts.failed_at = base.site.fencings.failed_at(node).max(refuted_at);
+        if let Some(last) = switchings.get(node).filter(|_| refuted_at.is_none()) {
             facts.fenced_at = Some(last.at);
             facts.devices_changed_since =
                 last.devices != digest_of(&base.devices.levels(&base.cib, node), &definitions);
@@ -109,6 +116,36 @@ fn nodes(base: &Baseline) -> BTreeMap<String, NodeFacts> {
         facts
     };
     base.votes.corosync().nodes.iter().map(|peer| (peer.name.clone(), facts_of(&peer.name))).collect()
+}
+
+/// The devices that have left the node running, and that would still be used. A later level is no help, because their
+/// success ends a fencing. Nor does a change of their parameters prove anything.
+fn ineffective_devices(base: &Baseline, node: &str) -> Vec<(String, i64)> {
+    let config = &base.state.cluster.config;
+    let is_used = |id: &String| {
+        config.settings.fencing
+            && config.node(node).is_some()
+            && base.devices.usable_levels(&base.cib, node).iter().flatten().any(|device| device.id == *id)
+    };
+    let recorded = base.site.fencings.ineffective_devices(node).into_iter();
+    recorded.filter(|(id, _)| is_used(id)).map(|(id, at)| (id.clone(), at)).collect()
+}
+
+fn not_switched(base: &Baseline, node: &str, device: &str, at: i64) -> Finding {
+    let (day, command) = (date(at), advice::test_command(base, node));
+    let has_others = base.devices.usable_levels(&base.cib, node).len() > 1;
+    let alone = if has_others { ", with the devices of its other levels disabled" } else { "" };
+    error(
+        format!("not-switched@{node}@{device}"),
+        format!(
+            "{node} kept running after its fencing on {day}, and {device} has not been seen to switch it since, so its \
+             services can run twice"
+        ),
+        format!(
+            "correct the plug and the action of {device}, which may have switched another machine; then reset {node} \
+             at a quiet time by '{command}' on another node{alone}"
+        ),
+    )
 }
 
 fn lacks_takeover(service: &ServiceFacts) -> bool {
@@ -155,5 +192,11 @@ pub(crate) fn findings(base: &Baseline) -> Vec<Finding> {
             "find the cause with 'rhapsody stonith history', and repair it; only a later test settles this",
         ))
     };
-    record.takeovers.iter().filter_map(finding).chain(record.failures.keys().filter_map(of_node)).collect()
+    let mut findings: Vec<Finding> = record.takeovers.iter().filter_map(finding).collect();
+    findings.extend(record.failures.keys().filter_map(of_node));
+    for node in record.device_tests.keys() {
+        let devices = ineffective_devices(base, node);
+        findings.extend(devices.iter().map(|(device, at)| not_switched(base, node, device, *at)));
+    }
+    findings
 }

@@ -87,6 +87,8 @@ pub struct NodeFencings {
     pub record: FencingRecord,
     /// It changes with each boot of the node.
     pub boot: Option<String>,
+    /// The age of that boot. A pcsd of 0.5.0 sends none.
+    pub uptime_ms: Option<u64>,
 }
 
 /// The request or response of an internal command between two nodes, as JSON in a format that is private to pcsd.

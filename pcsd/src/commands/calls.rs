@@ -10,6 +10,7 @@ use crate::auth::token_sync::WholeRecords;
 use crate::http::v1::idempotency::store as idempotency;
 use crate::state_files;
 use rhapsody_procedures::files::Entry;
+use rhapsody_readiness::tested::FencingRecord;
 use serde::{Deserialize, Serialize};
 
 pub use rhapsody_rest::readiness::CHECK_WITH_FACTS as CLUSTER_CHECK;
@@ -38,6 +39,7 @@ calls! {
     ALERT_TEST_PART: Json<Option<String>> => Json<Vec<alerts::Delivery>>;
     CHECK_PART: Json<checks::Trial> => Json<checks::Outcome>;
     CLUSTER_CHECK_COMPARE: Json<spares::Usages> => Json<spares::ByService>;
+    CLUSTER_CHECK_FENCED: Json<FencingRecord> => ();
     CLUSTER_CHECK_FILES: Json<state_files::Swap> => Json<state_files::Report>;
     CLUSTER_CHECK_RESULTS: Json<(probes::Results, spares::Alike)> => ();
     CLUSTER_CHECK_USAGE: Nothing => Json<spares::Usages>;

@@ -6,7 +6,9 @@ use super::start_progress::until_overdue;
 use super::{Ctx, Done, runner, sbd, stop_unless};
 use crate::peers::{self, PeerError, PeerRequest};
 use crate::{cluster_files, local_node};
+use futures_util::StreamExt;
 use futures_util::future::join_all;
+use futures_util::stream::FuturesUnordered;
 use indexmap::IndexSet;
 use rhapsody_api::{Report, messages};
 use rhapsody_engine::corosync_conf;
@@ -21,10 +23,16 @@ const STOP_TRIES: usize = 15;
 /// The start timeout for each [`START_GROUP`] nodes. Starting many nodes at once loads their shared infrastructure.
 const START_TIMEOUT_PER_GROUP: Duration = Duration::from_secs(60);
 const START_GROUP: usize = 8;
+/// How long `cluster disable --wait` tries by default, how often it begins a try, and how long each one may take.
+const DISABLE_WAIT: Duration = Duration::from_secs(15 * 60);
+const DISABLE_INTERVAL: Duration = Duration::from_millis(400);
+const DISABLE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The force flag with which this node stops its resources, but remains a member.
 const KEEP_MEMBERSHIP: &str = "KEEP_MEMBERSHIP";
 /// Part of the quorum text of a node on which the cluster does not run.
 const NOT_RUNNING_TEXT: &str = "Cannot initialize CMAP service";
+
+type Response = Result<String, PeerError>;
 
 /// Enables and starts nodes that have been added to a cluster. Failures are reported, but not rolled back.
 pub async fn enable_and_start(ctx: &Ctx, nodes: &[String], enable: bool, start: bool, wait: Wait) -> Done {
@@ -69,14 +77,23 @@ pub(super) fn selected_nodes(ctx: &Ctx, params: &Where) -> Done<Vec<String>> {
 /// Sends the same request to all nodes and reports each response, a success with the report code `success_code`.
 /// Returns whether all succeeded.
 pub async fn send_and_report(ctx: &Ctx, nodes: &[String], request: &PeerRequest, success_code: &str) -> bool {
+    report_all(ctx, peers::send_all(&ctx.app, nodes, request).await, request, success_code)
+}
+
+/// Some routes report a failure in the body of a successful response.
+fn check_body(text: String) -> Response {
+    if text.contains(r#""error""#) { Err(PeerError::Refused(text)) } else { Ok(text) }
+}
+
+fn report_all(
+    ctx: &Ctx,
+    responses: Vec<(String, Response)>,
+    request: &PeerRequest,
+    success_code: &str,
+) -> bool {
     let mut all_ok = true;
-    for (node, response) in peers::send_all(&ctx.app, nodes, request).await {
-        match response {
-            // Some routes report a failure in the body of a successful response.
-            Ok(text) if text.contains(r#""error""#) => {
-                ctx.report(unreachable_report(&node, &request.path, &PeerError::Refused(text)));
-                all_ok = false;
-            }
+    for (node, response) in responses {
+        match response.and_then(check_body) {
             Ok(text) => ctx.report(Report::info(messages::done_by_node(success_code, &text)).on_node(node)),
             Err(error) => {
                 ctx.report(unreachable_report(&node, &request.path, &error));
@@ -303,7 +320,40 @@ async fn set_enabled(ctx: &Ctx, params: &Where, enabled: bool) -> Done {
     } else {
         ("remote/cluster_disable", "CLUSTER_DISABLE_SUCCESS")
     };
-    stop_unless(send_and_report(ctx, &nodes, &PeerRequest::get(path, &ctx.user), success_code).await)
+    let request = PeerRequest::get(path, &ctx.user);
+    let Some(wait) = params.wait.time(DISABLE_WAIT).filter(|_| !enabled) else {
+        return stop_unless(send_and_report(ctx, &nodes, &request, success_code).await);
+    };
+    let request = request.with_timeout(ctx.request_timeout(DISABLE_TIMEOUT).min(wait));
+    let nodes: IndexSet<String> = nodes.into_iter().collect();
+    let responses = join_all(nodes.iter().map(|node| send_until_answered(ctx, node, &request, wait))).await;
+    stop_unless(report_all(ctx, nodes.into_iter().zip(responses).collect(), &request, success_code))
+}
+
+/// Repeats a request while the node is silent. The tries overlap, because a node in a fencing loop can be up for a
+/// shorter time than a lost try needs to fail.
+async fn send_until_answered(ctx: &Ctx, node: &String, request: &PeerRequest, wait: Duration) -> Response {
+    let (began, mut tries, mut error) = (Instant::now(), FuturesUnordered::new(), PeerError::TimedOut(wait));
+    let mut ticks = tokio::time::interval(DISABLE_INTERVAL);
+    ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    while !ctx.reports.is_abandoned() {
+        tokio::select! {
+            _ = ticks.tick(), if error.is_silence() && began.elapsed() < wait => {
+                tries.push(peers::send_all(&ctx.app, std::slice::from_ref(node), request));
+            }
+            Some(responses) = tries.next() => {
+                for (_, response) in responses {
+                    match response.and_then(check_body) {
+                        Ok(text) => return Ok(text),
+                        Err(new) if error.is_silence() => error = new,
+                        Err(_) => {}
+                    }
+                }
+            }
+            else => break,
+        }
+    }
+    Err(error)
 }
 
 /// Stops the cluster and removes its files, on this node or on all nodes.

@@ -68,19 +68,6 @@ duties! {
         off: "Set `retry-start=false` on the resource, and `fail_open=false` on its checks.",
         without_pcsd: "The other nodes take over. Without any pcsd, the service stays stopped until a cleanup.",
     }
-    EndFenceLoops "end-fence-loops": fence_loops::EndFenceLoops, wakes [Cib], limit SLOW, may ChangeCib {
-        does: "It bans a resource from a node on which it is not active. \
-            The node then rejoins and serves the rest, and the resource is no longer probed there. The status \
-            and an alert name the agent's reason, and the command that lifts the ban. [Fencing in \
-            detail](../internals/fencing.md#fencing-loops) has the rules.",
-        cause: "Its failed stop has got the node [fenced](../fencing.md) twice in a row, and it starts on another \
-            node. This needs the embedded engine. \
-            There is only a warning if the resource has run on that node meanwhile. A last node that has to \
-            fence itself can stay off.",
-        runs_on: "Any node.",
-        off: "It has no switch. `constraint delete` lifts the ban.",
-        without_pcsd: "The other nodes take over. Without any pcsd, the node is fenced after each boot.",
-    }
     RollBack "roll-back": resource::undo_log::RollBack, wakes [], limit QUICK, may ChangeCib {
         does: "It removes the temporary constraint of a command. The scheduler may then move the resource back.",
         cause: "A `resource move` or `relocate run` was interrupted. The tries last ten minutes.",
@@ -221,6 +208,14 @@ duties! {
         runs_on: "Each node.",
         off: "It has no switch.",
         without_pcsd: "The events are read from the journal later.",
+    }
+    WatchFencings "watch-fencings": fence_loops::WatchFencings, wakes [Cib], limit SLOW, may Observe {
+        does: "It has the journal read, so that the status can name a node that is \
+            [fenced again and again](../fencing.md#a-node-is-fenced-again-and-again).",
+        cause: "The first fencing.",
+        runs_on: "Each node.",
+        off: "It has no switch.",
+        without_pcsd: "The other nodes name the loop.",
     }
     FollowPeers "follow-peers": digests::FollowPeers, wakes [Digests], limit QUICK, may Observe {
         does: "It keeps one request open to each other pcsd, which answers when its records or its damaged files \

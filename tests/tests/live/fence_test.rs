@@ -99,8 +99,15 @@ mod long {
         let c = Cluster::boot_with("fence-test-really", 3, &["--cluster"]);
         c.ok("n1", "rhapsody stonith create switch fence_rhapsody_lab pcmk_reboot_action=status --wait");
         c.refused("n1", "rhapsody stonith test n3 --really --wait=60", &["did not reboot"]);
+        c.ok("n1", "rhapsody cluster start n3 --wait=60");
+        c.shows("n2", "rhapsody cluster check --no-probes || true", &["n3 kept running after its fencing"]);
         c.ok("n1", "rhapsody stonith update switch pcmk_reboot_action=off --wait");
         c.refused("n1", "rhapsody stonith test n3 --really --wait=2", &["not rejoined within 2 s"]);
         c.refused("n1", "rhapsody stonith test n2 --really", &["no quorum without n2"]);
+        // Neither the changed device nor the silence of n3 proves anything, but its new boot does.
+        c.shows("n2", "rhapsody cluster check || true", &["Not ready", "not-switched@n3@switch"]);
+        c.must(&["boot", "n3"]);
+        c.shows("n2", "rhapsody cluster check || true", &["n3: last switched"]);
+        c.ok("n2", "! rhapsody cluster check | grep not-switched");
     }
 }

@@ -74,10 +74,11 @@ mod long {
         // The fencing does not wait for the answer of n1's pcsd, and the lab's switch can be faster than that.
         let device = "power fence_rhapsody_lab pcmk_host_list='n1 n2 n3' pcmk_delay_base=2s";
         c.ok("n2", &format!("rhapsody stonith create {device} --wait=60"));
-        c.ok("n2", "rhapsody stonith fence n1 --off");
+        c.ok("n2", "rhapsody stonith fence n1");
         c.shows("n3", "rhapsody cluster check || true", &["n1: last switched", "n2, n3: no tested fencing"]);
         let record = || c.ok("n2", "cat /var/lib/rhapsody/pcsd/takeovers.json");
         let first = record();
+        c.must(&["crash", "n1"]);
         c.ok("n2", "rhapsody stonith fence n1 --off; rhapsody stonith test n3; rhapsody stonith history cleanup; sleep 5");
         assert_eq!(record(), first);
     }

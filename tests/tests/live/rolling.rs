@@ -87,7 +87,13 @@ fn no_role_is_moved_back_after_a_failure() {
     c.ok("n1", "rhapsody cluster stop --all && rhapsody cluster start --all --wait=60");
     c.shows("n1", "rhapsody status", &["A failed rehearsal", "Promoted: [ n1 ]"]);
     c.refused("n1", "rhapsody node drain --wait=1", &["a failed rehearsal holds db-clone"]);
-    c.ok("n2", "rhapsody cluster rehearse --end");
+    // Without its preference, only the advised commands bring the role back.
+    c.ok("n2", "rhapsody constraint delete home");
+    let (_, advice) = report.split_once("loses the writes").expect(&report);
+    for command in advice.split('\'').filter(|part| part.starts_with("rhapsody ")) {
+        c.ok("n2", command);
+    }
+    c.shows("n1", "rhapsody status wait 60 && rhapsody status", &["Promoted: [ n2 ]"]);
     let cib = c.ok("n1", "rhapsody cluster cib");
     assert!(!cib.contains("for-now") && !cib.contains("rhapsody-rehearsal"), "{cib}");
 }

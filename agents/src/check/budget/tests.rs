@@ -70,7 +70,8 @@ impl Cluster {
             (Decision::Wait | Decision::Report, _) => return,
             other => panic!("{other:?}"),
         };
-        self.budget.ordered = Some(Order { remedy, run: self.run.clone(), at_ms: self.now_ms });
+        self.budget.ordered =
+            Some(Order { remedy, run: self.run.clone(), at_ms: self.now_ms, is_repeated: false });
         if !loses_remedy {
             self.remedies.push((self.now_ms, decision, node.clone()));
             self.start_on(node);
@@ -175,8 +176,24 @@ fn a_restart_never_stops_the_service_and_a_late_one_never_moves_it() {
 
 #[test]
 fn dependents_wait_twice_the_needed_time_after_a_remedy() {
-    let order = Order { remedy: Remedy::Restart, run: Cluster::new(1).run, at_ms: BEGIN_MS };
+    let order =
+        Order { remedy: Remedy::Restart, run: Cluster::new(1).run, at_ms: BEGIN_MS, is_repeated: false };
     let hold_ms = |needed_ms, ordered| Budget { needed_ms, ordered, ..Budget::default() }.hold_ms(BEGIN_MS);
     assert_eq!([3_000, 8_000].map(|ms| hold_ms(ms, Some(order.clone()))), [Some(10_000), Some(16_000)]);
     assert_eq!(hold_ms(8_000, None), None);
+}
+
+#[test]
+fn a_lost_restart_is_repeated_once() {
+    let follow_up = |remedy, is_repeated, started_at_ms, now_ms| {
+        let order = Order { remedy, run: Cluster::new(1).run, at_ms: 50, is_repeated };
+        let results = Results { started_at_ms, passed_at_ms: started_at_ms, ..Results::default() };
+        Budget { ordered: Some(order), ..Budget::default() }.follow_up(&results, now_ms)
+    };
+    assert_eq!(follow_up(Remedy::Restart, false, 40, 70), None, "the check has not stopped yet");
+    assert_eq!(follow_up(Remedy::Restart, false, 60, 70), Some(FollowUp::Repeat));
+    assert_eq!(follow_up(Remedy::Restart, false, 10, 20), Some(FollowUp::Repeat), "the clock was set back");
+    assert_eq!(follow_up(Remedy::Restart, true, 60, 70), Some(FollowUp::Wait));
+    assert_eq!(follow_up(Remedy::Restart, true, 40, 50 + REPEAT_WAIT_MS), Some(FollowUp::GiveUp));
+    assert_eq!(follow_up(Remedy::LateRestart, false, 60, 70), Some(FollowUp::GiveUp), "it has passed since");
 }

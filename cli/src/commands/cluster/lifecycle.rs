@@ -42,7 +42,14 @@ pub fn enable(context: &mut Context, words: &[String]) -> Done {
 }
 
 pub fn disable(context: &mut Context, words: &[String]) -> Done {
-    let request = select_nodes(context, words)?;
+    let mut request = select_nodes(context, words)?;
+    request.wait = context.wait()?;
+    // A report of pcsd would come only after the change.
+    if context.options.has("--wait") {
+        eprintln!(
+            "Warning: The cluster does not see a node that stays out. A service that starts there by itself would run twice"
+        );
+    }
     context.run(rest::CLUSTER_DISABLE, &request)
 }
 

@@ -39,7 +39,7 @@ impl fmt::Display for LeftOut {
     }
 }
 
-/// The beginning of the id of a ban by which pcsd has ended the repeated fencing of a node.
+/// The beginning of the id of a ban by which version 0.5.0 has ended the repeated fencing of a node.
 #[doc(hidden)]
 pub const FENCING_BAN_PREFIX: &str = "fencing-ban-";
 

@@ -1,7 +1,9 @@
 //! The warnings about planned work that the status shows.
 
-use super::{DRAIN, Drain, END_HOLD, Mode, Reason, Rehearsal, read_all, rehearsal, unfinished_reboot};
+use super::{DRAIN, Drain, Mode, Reason, Rehearsal, read_all, rehearsal, unfinished_reboot};
 use crate::preferences;
+use crate::rehearsal::way_back;
+use crate::view::View;
 use rhapsody_cib::Cib;
 use rhapsody_cib::time::format_local;
 use rhapsody_rest::rolling::{RebootStep, RollingReboot};
@@ -20,7 +22,7 @@ pub fn warnings(cib: &Cib) -> Vec<Warning> {
     warnings
         .extend(read_all::<Drain>(cib, DRAIN).iter().map(|(node, drain)| drain_warning(cib, node, drain)));
     warnings.extend(unfinished_reboot(cib).map(|run| reboot_warning(&run)));
-    warnings.extend(rehearsal(cib).map(|(_, record)| rehearsal_warning(record)));
+    warnings.extend(rehearsal(cib).map(|(_, record)| rehearsal_warning(cib, record)));
     warnings
 }
 
@@ -61,14 +63,17 @@ fn reboot_warning(run: &RollingReboot) -> Warning {
     warning("ROLLING_REBOOT_UNFINISHED", &text)
 }
 
-fn rehearsal_warning(record: Rehearsal) -> Warning {
+fn rehearsal_warning(cib: &Cib, record: Rehearsal) -> Warning {
+    // There is no clock here. At the rehearsal's own time, an expired failure only adds a needless cleanup.
+    let advise = |_| way_back::advice(&View::new(cib.clone(), record.reason.since), &record, true);
+    let advice = record.held.as_ref().and_then(advise).unwrap_or_default();
     let Rehearsal { reason, resource, node, constraints, held, .. } = record;
     let constraints: String = constraints.iter().map(|id| format!(", with the constraint {id}")).collect();
     // A rehearsal's `until` is the time of a takeover, and would be misread as its end.
     let reason = Reason { until: None, ..reason };
     let text = match held {
         Some(cause) => format!(
-            "A failed rehearsal ({reason}) holds {resource} away from its node{constraints}, because {cause}; {END_HOLD}"
+            "A failed rehearsal ({reason}) holds {resource} away from its node{constraints}, because {cause}. {advice}"
         ),
         None => format!("Rehearsal of {resource} on {node} ({reason}){constraints}"),
     };

@@ -9,7 +9,7 @@ use crate::consent::Consent;
 use crate::follow::{Pace, Progress, follow};
 use crate::gate::{self, Change, Kind, Step};
 use crate::preferences::{self, OF_REHEARSAL, Preference, Terms};
-use crate::records::{self, END_HOLD, REHEARSAL};
+use crate::records::{self, REHEARSAL};
 use crate::view::{Placement, View};
 use crate::{Comparison, Ctx, Done, comma_list, update_cib};
 use rhapsody_api::{Report, messages};
@@ -75,7 +75,7 @@ impl Mover<'_> {
         let away =
             comma_list(away.iter().map(|home| format!("{} is not promoted on {}", home.resource, home.node)));
         let failure = if is_held {
-            Some(format!("{away}, because {cause}; a constraint holds the role where it is, so {END_HOLD}"))
+            Some(format!("{away}, because {cause}; a constraint holds the role where it is"))
         } else if away.is_empty() && self.record.homes.is_subset(&view.placements()) {
             None
         } else {

@@ -3,7 +3,7 @@
 use super::clients::{self, Clients};
 use super::mover::{Leg, Mover, Options, Outward};
 use super::plan::{self, PlannedMove};
-use super::{admit, refuse, site_for_plan};
+use super::{admit, refuse, site_for_plan, way_back};
 use crate::follow::Pace;
 use crate::gate::{self, Change, Known, Step};
 use crate::preferences::{self, OF_REHEARSAL, Terms};
@@ -47,7 +47,12 @@ pub async fn there_and_back(
         Some(_) if ctx.is_abandoned() => Outward::Interrupted,
         Some(_) => Outward::Failed,
     };
-    let back = mover.restore(&before, outcome).await?;
+    let mut back = mover.restore(&before, outcome).await?;
+    if let Some(reason) = &mut back.failure {
+        let view = ctx.view().await?;
+        let is_held = records::rehearsal(&view.cib).is_some_and(|(_, record)| record.held.is_some());
+        reason.extend(way_back::advice(&view, &mover.record, is_held).map(|advice| format!(". {advice}")));
+    }
     if is_proof && back.failure.is_none() {
         ctx.record_runs(&report.from, &moved, true).await;
     }

@@ -7,6 +7,7 @@ use crate::follow::Progress;
 use crate::gate::Watch;
 use crate::preferences;
 use crate::records::{self, STANDBY_REASON};
+use crate::rehearsal::way_back;
 use crate::returning::{self, Hold};
 use crate::view::View;
 
@@ -100,4 +101,23 @@ fn a_hold_ends_when_its_role_has_failed_over() {
     assert_eq!(outlived(&held), 0);
     assert_eq!(outlived(&failed(&held, &["n1", "n2", "n3"], "monitor_5000")), 0, "it may be promoted again");
     assert_eq!(outlived(&failed(&held, &["n2"], "monitor_5000")), 1);
+}
+
+#[test]
+fn a_failed_rehearsal_names_the_loss_and_then_each_command() {
+    let home = cluster(DB, "");
+    let record = records::Rehearsal { node: "n2".to_owned(), homes: home.placements(), ..Default::default() };
+    assert_eq!(way_back::advice(&home, &record, false), None);
+    let advice = way_back::advice(&failed(&home, &["n1"], "start_0"), &record, true).unwrap();
+    let parts: Vec<&str> = advice.split('\'').collect();
+    assert!(parts[0].contains("loses the writes that n1 has not received from n2"), "{advice}");
+    assert_eq!(
+        Vec::from_iter(parts.into_iter().skip(1).step_by(2)),
+        [
+            "rhapsody cluster rehearse --end",
+            "rhapsody resource cleanup db node=n1",
+            "rhapsody resource move-with-constraint db-clone n1 --promoted --wait",
+            "rhapsody resource clear db-clone n1 --promoted",
+        ]
+    );
 }

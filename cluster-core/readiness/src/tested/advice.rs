@@ -56,6 +56,14 @@ pub fn next_test(base: &Baseline, readiness: &Readiness, tested: &Tested) -> (Op
     }
 }
 
+/// With Pacemaker, `stonith test` would need --force, which also overrides its guards.
+pub fn test_command(base: &Baseline, node: &str) -> String {
+    match base.is_embedded {
+        true => format!("rhapsody stonith test {} --really", quote(node)),
+        false => format!("rhapsody stonith fence {}", quote(node)),
+    }
+}
+
 fn cluster_obstacle(base: &Baseline, readiness: &Readiness, tested: &Tested) -> Option<String> {
     let (cluster, members) = (&base.state.cluster, base.state.members());
     let (config, observed) = (&cluster.config, &cluster.observed);
@@ -168,11 +176,7 @@ impl<'a> Target<'a> {
                 list_with_and(&self.replicas)
             ));
         }
-        // With Pacemaker, `stonith test` would need --force, which also overrides its guards.
-        let command = match base.is_embedded {
-            true => format!("rhapsody stonith test {} --really", quote(node)),
-            false => format!("rhapsody stonith fence {}", quote(node)),
-        };
+        let command = test_command(base, node);
         let effect = match self.moved.is_empty() {
             true => String::new(),
             false => format!(", and interrupts {}", list_with_and(&self.moved)),

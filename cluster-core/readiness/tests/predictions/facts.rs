@@ -1,7 +1,7 @@
 //! Tests the dated facts, the reach of the verdict, and which fencing is advised.
 
 use super::*;
-use rhapsody_readiness::tested::{LastRun, Switching, Takeover, devices_digest};
+use rhapsody_readiness::tested::{DeviceTest, LastRun, Switching, Takeover, devices_digest, usable_levels};
 
 /// The report just after the probes, if these nodes have been fenced for a test.
 fn report(cluster: &Cluster, fenced: &[&str], change: impl FnOnce(&mut Site)) -> String {
@@ -42,6 +42,21 @@ fn idle_nodes_are_tested_first_and_one_at_a_time() {
         last.ends_with("when they were last tried.") && last.contains("took over from the fenced n1"),
         "{last}"
     );
+}
+
+#[test]
+fn a_device_that_has_switched_nothing_is_a_problem_while_its_node_depends_on_it() {
+    let cluster = with_process();
+    let device = usable_levels(&cluster.cib(), &unpack(&cluster.cib(), NOW), "n2")[0][0].id.clone();
+    let after = |device: &str, kept_running| {
+        let tests = [(device.to_owned(), DeviceTest::new(NOW - 9, kept_running))];
+        report(&cluster, &["n2"], |site| _ = site.fencings.device_tests.insert("n2".to_owned(), tests.into()))
+    };
+    let refuted = after(&device, true);
+    has(&refuted, &["Not ready", "not-switched@n2@", "test n2 --really"]);
+    assert!(!refuted.contains("last switched"), "{refuted}");
+    has(&after(&device, false), &["Ready for", "n2: last switched"]);
+    has(&after("deleted", true), &["Ready for"]);
 }
 
 #[test]

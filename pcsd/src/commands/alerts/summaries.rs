@@ -235,19 +235,18 @@ impl Summaries {
     /// Queues a message for new fencing loops and bans, and returns whether there are any. The bans that existed when this
     /// pcsd began have had theirs.
     pub fn handle_fence_loops(&mut self, notices: Vec<Notice>) -> bool {
-        let handled = self.fence_loops.replace(notices.iter().map(|notice| notice.key.clone()).collect());
-        let is_new = |notice: &Notice| match &handled {
-            Some(handled) => !handled.contains(&notice.key),
-            None => !notice.is_ban(),
-        };
-        // No later message would repeat a ban, so the rate limit makes room for it.
-        if self.sent_ms.len() >= BURST_MAX && notices.iter().any(|notice| notice.is_ban() && is_new(notice)) {
-            self.sent_ms.pop_front();
-        }
+        let is_first = self.fence_loops.is_none();
+        // The keys stay, because a loop can look ended between two of its fencings.
+        let handled = self.fence_loops.get_or_insert_default();
+        let is_new = |notice: &Notice| handled.insert(notice.key.clone()) && !(is_first && notice.is_ban());
         let texts: Vec<String> =
             notices.into_iter().filter(is_new).map(|notice| notice.warning.text).collect();
         let has_news = !texts.is_empty();
         if has_news {
+            // No later message would repeat this one, so the rate limit makes room for it.
+            if self.sent_ms.len() >= BURST_MAX {
+                self.sent_ms.pop_front();
+            }
             self.enqueue("fencing-loop", News::default(), texts, json!({}));
         }
         has_news
@@ -365,19 +364,23 @@ mod tests {
     }
 
     #[test]
-    fn a_ban_is_sent_once_in_spite_of_the_rate_limit() {
+    fn a_fencing_loop_is_sent_once_in_spite_of_the_rate_limit() {
         let mut summaries = Summaries::new("web".to_owned(), 0);
         summaries.sent_ms.extend([0; BURST_MAX]);
         let mut sends = |keys: &[&str]| {
             let notice = |key: &&str| Notice {
                 key: key.to_string(),
-                warning: rhapsody_status::Warning { code: "FENCING_BAN", text: format!("{key} is banned") },
+                warning: rhapsody_status::Warning {
+                    code: if *key == "old" { "FENCING_BAN" } else { "FENCING_REPEATS" },
+                    text: format!("{key} loops"),
+                },
             };
             summaries.handle_fence_loops(keys.iter().map(notice).collect());
             summaries.next_message(0).map(|message| message.text)
         };
         assert_eq!(sends(&["old"]), None);
-        assert_eq!(sends(&["old", "db"]).unwrap(), "Cluster web: db is banned.");
+        assert_eq!(sends(&["old", "db"]).unwrap(), "Cluster web: db loops.");
+        assert_eq!(sends(&["old"]), None);
         assert_eq!(sends(&["old", "db"]), None);
     }
 

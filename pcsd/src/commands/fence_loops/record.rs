@@ -10,12 +10,10 @@ pub const BOOT_MS: u64 = 3_600_000;
 /// The journal's time of a fencing differs from the history's by no more than this.
 pub const SKEW_S: u64 = 5;
 /// A DC cannot record its own fencing. Its successor does, at most this much later.
-pub const LATE_S: u64 = 30;
+const LATE_S: u64 = 30;
 /// As many as the fencing history has.
 const CAUSES_MAX: usize = 100;
 const REASON_CHARS_MAX: usize = 200;
-/// The exit codes with which a monitor finds its resource running, promoted, or either of them degraded.
-const RUNNING: [i32; 4] = [0, 8, 190, 191];
 /// The `op-status` of an operation that has timed out.
 const TIMED_OUT: i32 = 2;
 
@@ -35,8 +33,6 @@ pub struct Record {
 struct Stay {
     /// The time of its first operation.
     began_ms: u64,
-    /// The resources that a probe has found running.
-    found: BTreeSet<String>,
     /// The agent's last words about a failure of each resource. A stop that fails after it often has none.
     complaints: BTreeMap<String, String>,
 }
@@ -51,30 +47,16 @@ pub struct FailedStop {
     pub reason: String,
     /// How often in a row it was followed by the fencing of the node.
     pub fencings: u32,
+    /// The time of the first of those.
+    pub began_ms: u64,
     /// The time of the last of those.
     pub fenced_ms: u64,
-    /// The journal shows only a new boot at that time, as for a DC that was back before it was missed.
-    pub is_unconfirmed: bool,
     /// When the node joined after that.
     pub returned_ms: Option<u64>,
-    /// What happened between the last two of those.
-    pub between: Interval,
-    /// The resources that a probe had found running on the node before the last of those.
-    pub found: BTreeSet<String>,
     /// The resource's last operation on the node has succeeded.
     pub has_recovered: bool,
-    /// What has happened since the last fencing.
-    since: Interval,
     /// Neither a fencing nor a successful operation has followed the stop.
     is_open: bool,
-}
-
-#[derive(Clone, Copy, Default)]
-pub struct Interval {
-    pub ran_there: bool,
-    pub started_elsewhere: bool,
-    /// The cluster was started on this node, so its journal may lack some operations.
-    pub has_gap: bool,
 }
 
 struct Cause {
@@ -91,11 +73,12 @@ impl Record {
     pub fn observe(&mut self, event: &Event) {
         match event.data() {
             data @ EventData::OperationDone { .. } => self.on_result(data, event.wall_ms),
-            EventData::Fenced { node } => self.on_fenced(node, event.wall_ms, false),
+            EventData::Fenced { node } => self.on_fenced(node, event.wall_ms),
+            // The journal shows only a new boot of a DC that was back before it was missed.
             EventData::PeerSuspected { node, ended_by: Some(Detection::NewBoot), .. }
                 if self.failed_stops.iter().any(|stop| stop.node == node && stop.is_open) =>
             {
-                self.on_fenced(node, event.wall_ms, true)
+                self.on_fenced(node, event.wall_ms)
             }
             EventData::ViewInstalled { members, before, .. } => {
                 self.absent.extend(before.unwrap_or_default());
@@ -107,7 +90,7 @@ impl Record {
             }
             EventData::Started { .. } => {
                 for stop in &mut self.failed_stops {
-                    (stop.since.has_gap, stop.is_open) = (true, false);
+                    stop.is_open = false;
                 }
             }
             _ => {}
@@ -115,17 +98,7 @@ impl Record {
     }
 
     fn on_result(&mut self, data: EventData, now_ms: u64) {
-        let EventData::OperationDone {
-            node,
-            resource,
-            operation,
-            interval_ms,
-            rc,
-            status,
-            failed,
-            reason,
-            ..
-        } = data
+        let EventData::OperationDone { node, resource, operation, rc, status, failed, reason, .. } = data
         else {
             return;
         };
@@ -133,20 +106,13 @@ impl Record {
         let stay =
             self.stays.entry(node.clone()).or_insert_with(|| Stay { began_ms: now_ms, ..Stay::default() });
         let is_started = !failed && matches!(operation.as_str(), "start" | "promote" | "migrate_from");
-        let is_found = operation == "monitor" && RUNNING.contains(&rc);
-        if is_found && interval_ms.unwrap_or(0) == 0 {
-            stay.found.insert(resource.to_owned());
-        }
         if is_started {
             stay.complaints.remove(resource);
         } else if let Some(reason) = reason.filter(|reason| failed && !reason.is_empty()) {
             stay.complaints.insert(resource.to_owned(), reason);
         }
         for stop in self.failed_stops.iter_mut().filter(|stop| stop.resource == resource) {
-            if stop.node != node {
-                stop.since.started_elsewhere |= is_started;
-            } else if operation != "notify" {
-                stop.since.ran_there |= is_started || is_found;
+            if stop.node == node && operation != "notify" {
                 stop.has_recovered = !failed;
                 stop.is_open &= failed;
                 if operation == "stop" && !failed {
@@ -175,20 +141,20 @@ impl Record {
         &mut self.failed_stops[index]
     }
 
-    fn on_fenced(&mut self, node: String, now_ms: u64, is_unconfirmed: bool) {
+    fn on_fenced(&mut self, node: String, now_ms: u64) {
         let stay = self.stays.remove(&node);
         let was_long = stay.as_ref().is_some_and(|stay| now_ms.saturating_sub(stay.began_ms) > BOOT_MS);
-        let found = stay.map(|stay| stay.found).unwrap_or_default();
         let mut cause = self.absent.remove(&node).then(|| "the node has left the membership".to_owned());
         for stop in self.failed_stops.iter_mut().filter(|stop| stop.node == node) {
             if was_long {
                 stop.fencings = 0;
             }
             if std::mem::take(&mut stop.is_open) {
+                if stop.fencings == 0 {
+                    stop.began_ms = now_ms;
+                }
                 stop.fencings = stop.fencings.saturating_add(1);
-                (stop.fenced_ms, stop.between) = (now_ms, std::mem::take(&mut stop.since));
-                (stop.is_unconfirmed, stop.returned_ms) = (is_unconfirmed, None);
-                stop.found.clone_from(&found);
+                (stop.fenced_ms, stop.returned_ms) = (now_ms, None);
                 cause = Some(format!("the stop of {} has failed there ({})", stop.resource, stop.reason));
             }
         }

@@ -1,9 +1,8 @@
-//! From the events of a journal to the ban.
+//! From the events of a journal to the warning.
 
 use super::*;
-use crate::commands::test_clusters::{DB, WEB, cluster, edited, location, settled};
+use crate::commands::test_clusters::{DB, WEB, cluster};
 use rhapsody_api::core::{Detection, Event, EventData};
-use rhapsody_procedures::View;
 
 const GROUP: &str = "<group id='g'><primitive id='link' class='ocf' provider='heartbeat' type='Dummy'/>\
                      <primitive id='web' class='ocf' provider='heartbeat' type='Dummy'/></group>";
@@ -58,104 +57,57 @@ fn journal(text: &str) -> Record {
     record
 }
 
-fn fencing(client: &str) -> FenceEvent {
-    let (target, action, client) = ("n3".into(), "reboot".into(), client.into());
-    FenceEvent { target, action, client, state: FenceState::Success, ..FenceEvent::default() }
-}
-
-/// The resource that is banned from n3 after this journal.
-fn banned(text: &str, view: &View) -> Option<String> {
+/// The notices five seconds after the last fencing of this journal.
+fn notices_of(text: &str, cib: &Cib) -> Vec<Notice> {
     let record = journal(text);
-    let stop = record.failed_stops().iter().find(|stop| stop.node == "n3").unwrap();
-    ban::target(stop, view, &[fencing("rhapsody-core")])
-}
-
-/// A cluster in which `resource` runs, but not on n3.
-fn running(resources: &str, resource: &str) -> View {
-    cluster(resources, &location(resource, "n3", "-INFINITY"))
-}
-
-fn stopped() -> View {
-    cluster(WEB, &["n1", "n2", "n3"].map(|node| location("web", node, "-INFINITY")).concat())
+    notice::notices(cib, record.failed_stops(), record.failed_stops()[0].fenced_ms + 5000)
 }
 
 #[test]
-fn the_second_fencing_bans_a_resource_that_runs_elsewhere() {
-    let view = running(WEB, "web");
-    assert_eq!(banned(BOOT, &view), None);
-    assert_eq!(banned(&format!("{BOOT}, n3 web monitor 1, n3 web stop 1"), &view), None, "not fenced yet");
-    assert_eq!(banned(&format!("{BOOT}, {BOOT}"), &view).unwrap(), "web");
-    let ran_before = format!("n3 web start 0, later, n3 web stop 1, n3 fenced, later, {BOOT}");
-    assert_eq!(banned(&ran_before, &view).unwrap(), "web");
-}
-
-#[test]
-fn a_fault_on_all_nodes_bans_none_and_is_reported() {
-    let (view, text) = (stopped(), format!("{BOOT}, n1 web start 1, {BOOT}"));
-    assert_eq!(banned(&text, &view), None);
-    let notices = ban::notices(&view.cib, journal(&text).failed_stops(), 80_000);
-    let expected = "n3 was fenced 2 times in a row, because the stop of web fails there (it has crashed).";
-    assert!(notices.len() == 1 && notices[0].warning.text.starts_with(expected));
-    let repaired = journal(&format!("{text}, n3 web monitor 7"));
-    assert!(ban::notices(&view.cib, repaired.failed_stops(), 90_000).is_empty());
-    assert_eq!(banned(&format!("{BOOT}, n1 web start 0, {BOOT}"), &view).unwrap(), "web");
-}
-
-#[test]
-fn nothing_is_banned_that_has_worked_there_or_may_have() {
-    let view = running(WEB, "web");
-    for between in [
-        "n3 web start 0",
-        "n3 web monitor 0",
-        "n3 web monitor 8",
-        "n3 web stop 0",
-        "n3 web start 0, n3 fenced",
-        "n3 web monitor 7, later",
-        // A power failure of the site has hit this node too.
-        "started",
+fn the_second_fencing_in_a_row_is_a_loop() {
+    let cib = cluster(&format!("{WEB}{DB}"), "").cib;
+    for (text, loops) in [
+        (BOOT.to_owned(), 0),
+        (format!("{BOOT}, n3 web stop 1"), 0),
+        (format!("{BOOT}, {BOOT}"), 1),
+        (format!("{BOOT}, {BOOT}").replace("web", "db:1"), 1),
+        (format!("{BOOT}, n3 web stop 1, n3 rebooted"), 1),
+        (format!("{BOOT}, started, {BOOT}"), 1),
+        (format!("{BOOT}, n3 web stop 0, {BOOT}"), 0),
+        (format!("{BOOT}, n3 web monitor 7, later, {BOOT}"), 0),
+        (format!("{BOOT}, {BOOT}, n3 web monitor 7"), 0),
     ] {
-        assert_eq!(banned(&format!("{BOOT}, {between}, {BOOT}"), &view), None, "{between}");
-    }
-    assert_eq!(banned(&format!("{BOOT}, {BOOT}, n3 web monitor 7"), &view), None, "repaired");
-    assert_eq!(banned(&format!("{BOOT}, started, {BOOT}, {BOOT}"), &view).unwrap(), "web");
-    let back = cluster(WEB, &location("web", "n3", "INFINITY"));
-    assert_eq!(banned(&format!("{BOOT}, n1 web start 0, {BOOT}"), &back), None, "active there");
-}
-
-#[test]
-fn only_fencing_by_the_embedded_core_bans() {
-    let record = journal(&format!("{BOOT}, {BOOT}"));
-    for client in ["stonith_admin", "pacemaker-controld.812"] {
-        assert_eq!(ban::target(&record.failed_stops()[0], &running(WEB, "web"), &[fencing(client)]), None);
+        assert_eq!(notices_of(&text, &cib).len(), loops, "{text}");
     }
 }
 
 #[test]
-fn a_clone_or_group_is_banned_whole_unless_that_would_hide_a_running_member() {
-    let twice = format!("{BOOT}, {BOOT}");
-    assert_eq!(banned(&twice.replace("web", "db:1"), &running(DB, "db-clone")).unwrap(), "db-clone");
-    assert_eq!(banned(&twice, &running(GROUP, "g")).unwrap(), "g");
-    let with_link = format!("{BOOT}, n3 link monitor 0, {BOOT}");
-    assert_eq!(banned(&with_link, &running(GROUP, "g")).unwrap(), "web");
-    let cloned = running(&format!("<clone id='c'>{GROUP}</clone>"), "c");
-    assert_eq!((banned(&twice, &cloned).as_deref(), banned(&with_link, &cloned)), (Some("c"), None));
+fn a_loop_is_named_with_its_reason_and_with_the_risk_before_the_command() {
+    let text = notices_of(&format!("{BOOT}, {BOOT}"), &cluster(WEB, "").cib).remove(0).warning.text;
+    assert!(text.starts_with(
+        "n3 was fenced 2 times in a row, because the stop of web fails there (it has crashed)."
+    ));
+    assert!(text.find("run twice").unwrap() < text.find("'rhapsody cluster disable n3 --wait'").unwrap());
 }
 
 #[test]
-fn a_ban_keeps_the_resource_away_and_names_its_reason_and_its_end() {
-    let record = journal(&format!("{BOOT}, {BOOT}"));
-    let view = cluster(GROUP, &location("g", "n3", "INFINITY"));
-    for resource in ["g", "web"] {
-        let view = settled(&view, |cib| ban::add(cib, resource, "n3"));
-        assert!(view.instances().filter(|instance| instance.node != "n3").count() == 2, "{resource}");
-    }
-    let view = edited(&view, |cib| ban::add(cib, "g", "n3"));
-    let notices = ban::notices(&view.cib, record.failed_stops(), 70_000);
+fn only_a_new_loop_has_a_new_key() {
+    let cib = cluster(WEB, "").cib;
+    let key = |more: &str| notices_of(&format!("{BOOT}, {BOOT}{more}"), &cib).remove(0).key;
+    assert_eq!(key(""), key(&format!(", n3 web monitor 7, {BOOT}")));
+    assert_ne!(key(""), key(&format!(", n3 web stop 0, {BOOT}, {BOOT}")));
+}
+
+#[test]
+fn a_stored_ban_names_its_reason_and_its_end() {
+    let ban = "<rsc_location id='fencing-ban-g-on-n3' rsc='g' node='n3' score='-INFINITY' resource-discovery='never'/>";
+    let notices = notices_of(&format!("{BOOT}, {BOOT}"), &cluster(GROUP, ban).cib);
     assert_eq!(
         Vec::from_iter(notices.iter().map(|notice| &notice.warning.text)),
         [
             "g is banned from n3, which was fenced repeatedly because the stop of web failed there (it has crashed). \
-          Repair it on n3, and then run 'rhapsody constraint delete fencing-ban-g-on-n3'"
+             The cluster would not notice a second copy there. \
+             Repair it on n3, and then run 'rhapsody constraint delete fencing-ban-g-on-n3'"
         ]
     );
 }
@@ -163,22 +115,13 @@ fn a_ban_keeps_the_resource_away_and_names_its_reason_and_its_end() {
 #[test]
 fn the_journal_explains_a_fencing() {
     let record = journal(BOOT);
-    let cause = |completed| record.cause(&FenceEvent { completed: Some(completed), ..fencing("") });
+    let fencing = || FenceEvent { target: "n3".into(), state: FenceState::Success, ..FenceEvent::default() };
+    let cause = |completed| record.cause(&FenceEvent { completed: Some(completed), ..fencing() });
     assert_eq!((cause(31), cause(90)), (Some("the stop of web has failed there (it has crashed)"), None));
 }
 
 #[test]
-fn the_fencing_of_a_dc_counts_if_the_history_confirms_it() {
-    let record = journal(&format!("{BOOT}, n3 web monitor 1, n3 web stop 1, n3 rebooted"));
-    let ended_at = |completed| FenceEvent { completed: Some(completed), ..fencing("rhapsody-core") };
-    let banned =
-        |completed| ban::target(&record.failed_stops()[0], &running(WEB, "web"), &[ended_at(completed)]);
-    assert_eq!((banned(52).as_deref(), banned(20)), (Some("web"), None));
-    assert!(record.cause(&ended_at(52)).is_some());
-}
-
-#[test]
-fn a_lifted_ban_is_no_loop() {
-    let (record, view) = (journal(&format!("{BOOT}, {BOOT}, n3 joined")), running(WEB, "web"));
-    assert_eq!([75_000, 200_000].map(|ms| ban::notices(&view.cib, record.failed_stops(), ms).len()), [1, 0]);
+fn a_loop_ends_when_its_node_stays_without_the_failure() {
+    let (record, cib) = (journal(&format!("{BOOT}, {BOOT}, n3 joined")), cluster(WEB, "").cib);
+    assert_eq!([75_000, 200_000].map(|ms| notice::notices(&cib, record.failed_stops(), ms).len()), [1, 0]);
 }

@@ -3,6 +3,7 @@
 use super::{Facts, sbd};
 use crate::app::App;
 use crate::commands::hosts::warn_unreachable;
+use crate::commands::readiness::fencings::boots;
 use crate::commands::{Ctx, Done, cib, cluster};
 use crate::{cluster_files, peers};
 use futures_util::{StreamExt, stream};
@@ -103,7 +104,10 @@ pub async fn query_devices(ctx: &Ctx, request: ProbeDevices, timeout_divisor: u6
         let job = move || Prober::new(&app, device, timeout_ms, timeout_divisor).probe_all(&here, targets);
         jobs.push(async move { tokio::task::spawn_blocking(job).await.unwrap_or_default() });
     }
-    Ok(Probed { probes: stream::iter(jobs).buffered(CONCURRENT_DEVICES).concat().await, boot: boot_id() })
+    Ok(Probed {
+        probes: stream::iter(jobs).buffered(CONCURRENT_DEVICES).concat().await,
+        boot: boots::own(&ctx.app.paths).0,
+    })
 }
 
 /// Identifies this boot. A container has its host's boot id, so the start time of init is added.

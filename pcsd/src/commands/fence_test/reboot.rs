@@ -3,8 +3,8 @@
 use super::{Facts, probe, risks, sbd};
 use crate::commands::Ctx;
 use crate::commands::quorum_view::QuorumView;
-use crate::commands::readiness::fencings::fence_and_record;
-use rhapsody_api::core::{FenceAction, Quorum};
+use crate::commands::readiness::fencings::{Seen, fence_for_test};
+use rhapsody_api::core::Quorum;
 use rhapsody_cib::Cib;
 use rhapsody_conf::Conf;
 use rhapsody_engine::node_state;
@@ -12,12 +12,15 @@ use rhapsody_fencing::devices::Device;
 use rhapsody_rest::fencing::{ProbeDevices, TestedNode};
 use rhapsody_rest::state::Members;
 use std::time::{Duration, Instant};
+use tokio::task::JoinHandle;
 
 /// How long to wait for the node to rejoin, unless the request says otherwise.
 const WAIT_DEFAULT_S: u64 = 600;
 const WAIT_MAX_S: u64 = 86_400;
 /// A node must stay online this long, because the CIB may still show its state from before the fencing.
 const STABLE_PERIOD: Duration = Duration::from_secs(2);
+/// The node's pcsd may answer this much later than the node has to rejoin.
+const ANSWER_MARGIN: Duration = Duration::from_secs(20);
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Whether the cluster keeps quorum if it loses the node `without`.
@@ -58,26 +61,54 @@ pub async fn run(
     }
 
     let began = Instant::now();
-    fence_and_record(&ctx.app, node, FenceAction::Reboot).await.map_err(|error| error.to_string())?;
+    let observation =
+        fence_for_test(&ctx.app, node, boot_before.clone()).await.map_err(|error| error.to_string())?;
     let fenced_ms = began.elapsed().as_millis() as u64;
     tested.fenced_after_ms = Some(fenced_ms);
     warn_of_slow_devices(ctx, facts, &devices, node, fenced_ms);
 
     let wait_s = wait_s.unwrap_or(WAIT_DEFAULT_S).min(WAIT_MAX_S);
-    let rejoined = await_rejoin(ctx, node, &before, Duration::from_secs(wait_s)).await.ok_or_else(|| {
-        format!(
-            "it was fenced, but has not rejoined within {wait_s} s; check its power and its log, and that \
-             the cluster starts at boot ('cluster enable')"
-        )
-    })?;
-    tested.rejoined_after_ms = Some((rejoined - began).as_millis() as u64);
+    let wait = Duration::from_secs(wait_s);
+    let rejoin = async {
+        let rejoined = await_rejoin(ctx, node, &before, wait).await.ok_or_else(|| {
+            format!(
+                "it was fenced, but has not rejoined within {wait_s} s; check its power and its log, and that \
+                 the cluster starts at boot ('cluster enable')"
+            )
+        })?;
+        tested.rejoined_after_ms = Some((rejoined - began).as_millis() as u64);
+        Ok::<(), String>(())
+    };
     // Rejoining does not prove a reboot: a node that learns that it was declared fenced also leaves and rejoins.
-    let cuts_power = devices.iter().any(|device| !device.unfences);
-    if cuts_power && boot_before.is_some() && boot_before == boot_id_of(ctx, node).await {
-        tested.can_be_fenced = false;
-        return Err("the device reported success, but the node did not reboot".to_owned());
+    let reboot = async {
+        match await_observation(ctx, observation, wait + ANSWER_MARGIN).await {
+            Some(Seen::KeptRunning) => {
+                tested.can_be_fenced = false;
+                Err("the device reported success, but the node did not reboot".to_owned())
+            }
+            None if boot_before.is_some() => {
+                Err("its rhapsody-pcsd has not answered since, so it is unknown whether it has rebooted"
+                    .to_owned())
+            }
+            // A node without a pcsd has had a warning, and stays untested for `cluster check`.
+            _ => Ok(()),
+        }
+    };
+    tokio::try_join!(rejoin, reboot).map(drop)
+}
+
+async fn await_observation(
+    ctx: &Ctx,
+    mut observation: JoinHandle<Option<Seen>>,
+    timeout: Duration,
+) -> Option<Seen> {
+    let deadline = Instant::now() + timeout;
+    while Instant::now() < deadline && !ctx.reports.is_abandoned() {
+        if let Ok(seen) = tokio::time::timeout(POLL_INTERVAL, &mut observation).await {
+            return seen.ok()?;
+        }
     }
-    Ok(())
+    None
 }
 
 /// The devices of the first fencing level that has passed the test.

@@ -134,7 +134,7 @@ fn risks_of_paf_at_boot(app: &App, candidates: &[Candidate]) -> Vec<Finding> {
     let fenced_at_boot = |Candidate { id, .. }: &Candidate| {
         let text = format!(
             "The cluster starts at boot, and the agent of {id} cannot stop a server that has lost its power. Such a \
-             node is fenced at each boot. The embedded engine ends that after two boots, if {id} runs on another node"
+             node is fenced at each boot"
         );
         let fix = "run 'rhapsody cluster disable --all', so that such a node stays out until it is repaired";
         warning(format!("fenced-at-boot@{id}"), text, fix)

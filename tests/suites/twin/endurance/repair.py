@@ -107,8 +107,8 @@ def end_planned_work(cluster: EnduringCluster) -> None:
         cluster.attempt("n1", "rhapsody cluster reboot cancel")
     if "rehearse --end" in status:
         cluster.attempt("n1", "rhapsody cluster rehearse --end")
-    for ban in set(re.findall(r"rhapsody constraint delete fencing-ban-[\w-]+", status)):
-        cluster.attempt("n1", ban)
+    for command in set(re.findall(r"rhapsody cluster disable n\d --wait", status)):
+        cluster.attempt("n1", f"{command}=90")
     for node in sorted(set(re.findall(r"rhapsody node return (n\d)", status))):
         clean_up(cluster)
         cluster.attempt("n1", f"rhapsody node return {node} --wait=90")

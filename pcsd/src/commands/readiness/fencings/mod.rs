@@ -2,20 +2,21 @@
 //!
 //! Each surviving pcsd records what it sees, and the probes merge the records.
 
+pub mod boots;
 mod switching;
 #[cfg(test)]
 mod tests;
 mod tracker;
 
-pub use switching::fence_and_record;
+pub use switching::{Seen, fence_and_record, fence_for_test};
 pub use tracker::Tracker;
 
 use super::blocking;
 use super::store::Stored;
 use crate::app::App;
-use crate::commands::fence_test::probe::boot_id;
+use crate::commands::calls::{CLUSTER_CHECK_FENCED, Json};
 use crate::commands::{Ctx, Done};
-use crate::peers;
+use crate::{cluster_files, peers};
 use rhapsody_host::Paths;
 use rhapsody_procedures::View;
 use rhapsody_procedures::runner::Cluster as _;
@@ -32,8 +33,24 @@ impl Stored for FencingRecord {
 /// Handles a peer's request for this node's record.
 pub async fn own_record(ctx: &Ctx, _: Nothing) -> Done<NodeFencings> {
     let mut own = NodeFencings::default();
-    (own.record, own.boot) = (update(&ctx.app, |_| {}).await, boot_id());
+    own.record = update(&ctx.app, |_| {}).await;
+    (own.boot, own.uptime_ms) = boots::own(&ctx.app.paths);
     Ok(own)
+}
+
+/// Handles a peer's result of a fencing.
+pub async fn receive(ctx: &Ctx, request: Json<FencingRecord>) -> Done {
+    merge(&ctx.app, vec![request.json]).await;
+    Ok(())
+}
+
+/// Stores the result of a fencing on all nodes. One that does not answer gets it with the next probes.
+async fn share(ctx: &Ctx, result: FencingRecord) {
+    merge(&ctx.app, vec![result.clone()]).await;
+    let (here, mut others) = (cluster_files::own_name(&ctx.app), cluster_files::node_names(&ctx.app));
+    others.retain(|node| *node != here);
+    let (request, timeout) = (Json::from(result), super::probes::SHARE_TIMEOUT);
+    peers::call_all(&ctx.app, &others, CLUSTER_CHECK_FENCED, &request, &ctx.user, timeout).await;
 }
 
 /// Merges the records of the nodes that answer into this node's, and returns the result.
@@ -77,6 +94,7 @@ pub async fn follow(ctx: &Ctx, tracker: &mut Tracker, view: Arc<View>, now: i64)
             *last = takeover.replacing(last);
         }
         record.failures.retain(|node, _| view.node(node).is_some());
+        record.device_tests.retain(|node, _| view.node(node).is_some());
         record.switchings.retain(|node, _| view.node(node).is_some());
         record.takeovers.retain(|name, _| view.cluster.config.resource_or_instance(name).is_some());
     })

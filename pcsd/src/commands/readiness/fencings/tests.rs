@@ -1,10 +1,12 @@
-//! Tests of the tracker, on simulated clusters.
+//! Tests of the tracker, on simulated clusters, and of the record.
 
 use super::Tracker;
+use super::switching::{concerned_devices, narrow};
 use crate::commands::test_clusters::*;
 use rhapsody_api::core::{FenceEvent, FenceState};
+use rhapsody_fencing::devices::Device;
 use rhapsody_procedures::View;
-use rhapsody_readiness::tested::{FencingRecord, Takeover};
+use rhapsody_readiness::tested::{DeviceTest, FencingRecord, Takeover};
 use std::collections::BTreeMap;
 
 fn fencing() -> FenceEvent {
@@ -92,5 +94,48 @@ fn a_merge_keeps_the_later_takeover_and_else_the_failure() {
             first.merge(second);
             assert_eq!(first, winner);
         }
+    }
+}
+
+#[test]
+fn a_test_concerns_only_the_devices_that_may_have_been_used() {
+    let device = |id: &str| Device {
+        id: id.to_owned(),
+        agent: format!("fence_{id}"),
+        params: BTreeMap::new(),
+        unfences: false,
+    };
+    for (text, logged, doubted, proved) in [
+        ("a", None, "a", "a"),
+        ("a b+c", Some("c"), "b c", "b c"),
+        ("a b", None, "a b", ""),
+        ("a watchdog", None, "a", "a"),
+        ("a+scsi", None, "a", "a scsi"),
+        ("a scsi", None, "", ""),
+        ("a scsi", Some("a"), "a", "a"),
+    ] {
+        let mut levels: Vec<Vec<Device>> =
+            text.split(' ').map(|level| level.split('+').map(device).collect()).collect();
+        narrow(&mut levels, logged);
+        let concerned = |kept_running| Vec::from_iter(concerned_devices(&levels, kept_running)).join(" ");
+        assert_eq!([true, false].map(concerned), [doubted, proved], "{text}");
+    }
+}
+
+#[test]
+fn only_a_later_test_of_the_same_device_and_node_clears_it() {
+    let record = |node: &str, device: &str, at, kept_running| {
+        let mut record = FencingRecord::default();
+        record
+            .device_tests
+            .insert(node.to_owned(), [(device.to_owned(), DeviceTest::new(at, kept_running))].into());
+        record
+    };
+    for (node, device, at, left) in
+        [("n1", "a", 6, 0), ("n1", "a", 5, 1), ("n1", "b", 6, 1), ("n2", "a", 6, 1)]
+    {
+        let mut merged = record(node, device, at, false);
+        merged.merge(record("n1", "a", 5, true));
+        assert_eq!(merged.ineffective_devices("n1").len(), left);
     }
 }

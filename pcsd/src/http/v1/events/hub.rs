@@ -6,7 +6,7 @@ use crate::app::App;
 use crate::commands::fence_loops::Record;
 use crate::duties::{Id, Job, Next, Work, observer};
 use crate::http::v1::lock;
-use rhapsody_api::core::{Event, EventData};
+use rhapsody_api::core::Event;
 use rhapsody_engine::Subscription;
 use rhapsody_story::failover::{Failover, Tracker};
 use std::collections::VecDeque;
@@ -114,14 +114,11 @@ impl Hub {
     }
 
     /// Sends an event of the engine to the listeners, followed by the starts and ends of failovers that it implies.
-    fn publish(&self, app: &App, mut event: Event) {
+    fn publish(&self, mut event: Event) {
         // It is set first, so that an event which causes a panic is not replayed.
         *lock(&self.last) = Position::from(&event);
         crate::event_filter::mask_attribute(&mut event);
         lock(&self.fencings).observe(&event);
-        if matches!(event.data(), EventData::Fenced { .. } | EventData::PeerSuspected { .. }) {
-            app.duties.wake(Id::EndFenceLoops);
-        }
         self.expire_failover(event.wall_ms);
         let failovers = self.track(event.wall_ms, |tracker| tracker.observe(&event));
         self.push(event.into());
@@ -129,7 +126,7 @@ impl Hub {
     }
 
     /// Publishes the subscription's events until it ends.
-    async fn follow(&self, app: &App, mut subscription: Subscription) {
+    async fn follow(&self, mut subscription: Subscription) {
         let replayed = *lock(&self.last);
         loop {
             match tokio::time::timeout(TICK, subscription.recv()).await {
@@ -137,7 +134,7 @@ impl Hub {
                 // event is skipped only if neither its time nor its number is new: a restart resets the numbers, and the
                 // clock may be set back.
                 Ok(Some(event)) if event.wall_ms <= replayed.wall_ms && event.number <= replayed.number => {}
-                Ok(Some(event)) => self.publish(app, event),
+                Ok(Some(event)) => self.publish(event),
                 Ok(None) => return,
                 Err(_idle) => self.expire_failover(now_ms()),
             }
@@ -180,7 +177,7 @@ impl Work for FollowEvents {
         let own_app = app.clone();
         self.0 = app.duties.wake_after(Id::FollowEvents, async move {
             let hub = &own_app.v1.events;
-            hub.follow(&own_app, subscription).await;
+            hub.follow(subscription).await;
             hub.push(ClusterEvent::gap(now_ms(), "the connection to the cluster on this node ended"));
             tokio::time::sleep(TICK).await;
         });
@@ -196,7 +193,7 @@ fn replay_journal(app: &App) {
     // that the whole journal is never in memory at once.
     app.engine().journal(&period_s, &|event| {
         if Position::from(event) > after {
-            app.v1.events.publish(app, event.clone());
+            app.v1.events.publish(event.clone());
         }
         false
     });

@@ -46,39 +46,39 @@ fn cycle_power_of_site(c: &Cluster) {
 
 #[test]
 #[ignore = "takes long: make test-long"]
-fn a_group_is_banned_until_it_is_repaired() {
+fn a_loop_is_reported_once_and_ended_by_its_advice() {
     let Some(c) = site("loop-group", "embedded") else { return };
     let messages = receive_messages(&c);
     for command in [
         "resource create first ocf:rhapsody:Dummy --group db --disabled",
         "resource create store ocf:site:store op monitor interval=10s --group db",
-        "resource create other ocf:rhapsody:Dummy",
         "constraint location db prefers n2=50",
-        "constraint location other prefers n2=50",
         "resource enable first --wait=60",
     ] {
         c.ok("n1", &format!("rhapsody {command}"));
     }
     c.shows("n2", "ls /run/store", &["/run/store"]);
     c.must(&["crash", "n2"]);
-    let ban = "db is banned from n2, which was fenced repeatedly because the stop of store failed there (it has crashed)";
-    await_warning(&c, "n1", ban);
-    let is_steady = |v: &rhapsody_tests::View| v.running("other") == ["n2"] && v.running("store") == ["n1"];
-    c.see("n1", "n2 serves the rest", 120, is_steady);
-    await_warning(&c, "n2", ban);
-    let reason = "reason='the stop of store has failed there (it has crashed)'";
-    c.shows("n2", "rhapsody stonith history", &[reason, reason, "reason='peer is no longer", "3 events"]);
-    c.shows("client", &messages, &[ban]);
-    assert_eq!(c.ok("client", &messages).lines().filter(|line| line.contains("is banned")).count(), 1);
+    let warning = "times in a row, because the stop of store fails there (it has crashed)";
+    await_warning(&c, "n1", warning);
+    c.shows(
+        "n1",
+        "rhapsody stonith history",
+        &["reason='the stop of store has failed there (it has crashed)'"],
+    );
+    c.shows("client", &messages, &[warning]);
+    let command = "rhapsody cluster disable n2 --wait";
+    await_warning(&c, "n1", command);
+    c.ok("n1", command);
+    until("a boot without the cluster", Duration::from_secs(120), || {
+        let out =
+            c.on("n2", "systemctl is-active rhapsody-pcsd && sleep 5 && ! systemctl is-active rhapsody-core");
+        if out.code == 0 { Ok(()) } else { Err(out.all()) }
+    });
+    c.see("n1", "the takeover", 120, |v| v.running("store") == ["n1"]);
+    assert_eq!(c.ok("client", &messages).lines().filter(|line| line.contains(warning)).count(), 1);
 
-    // The ban outlasts a power failure of the site, in which n1 has no store to lose.
-    c.ok("n1", "rhapsody resource disable store --wait=60");
-    cycle_power_of_site(&c);
-    await_warning(&c, "n1", ban);
-    c.ok("n1", "rhapsody resource enable store");
-    c.see("n1", "the site is back", 120, is_steady);
-
-    c.ok("n2", "rm /srv/open && rhapsody constraint delete fencing-ban-db-on-n2");
+    c.ok("n2", "rm /srv/open && rhapsody cluster start --wait=60");
     c.see("n1", "the group returns", 120, |v| v.running("store") == ["n2"]);
     c.ok("n1", "! rhapsody status | grep -E 'banned|fenced'");
     std::fs::remove_file(c.temp("messages")).unwrap();
@@ -86,7 +86,7 @@ fn a_group_is_banned_until_it_is_repaired() {
 
 #[test]
 #[ignore = "takes long: make test-long"]
-fn a_fault_on_all_nodes_bans_none() {
+fn a_fault_on_all_nodes_needs_only_its_repair() {
     let Some(c) = site("loop-site", "embedded") else { return };
     c.ok("n1", "rhapsody resource create store ocf:site:store op monitor interval=10s clone --wait=60");
     cycle_power_of_site(&c);
