@@ -123,7 +123,16 @@ impl LocalHost {
         let program = std::env::current_exe().unwrap_or_else(|_| PathBuf::from("rhapsody"));
         let file = self.file.as_deref().unwrap_or(Path::new(""));
         let mut command = Command::new(&program);
-        match command.args(["tools", name]).args(words).env("CIB_file", file).stdout(stdout).status() {
+        let force =
+            (crate::cib_writer::is_forced() && crate::cib_writer::is_own_copy(file)).then_some("--force");
+        match command
+            .args(["tools", name])
+            .args(words)
+            .args(force)
+            .env("CIB_file", file)
+            .stdout(stdout)
+            .status()
+        {
             Ok(status) => status.code().and_then(|code| u8::try_from(code).ok()).unwrap_or(1),
             Err(error) => {
                 eprintln!("ERROR: {} cannot be run: {error}", program.display());
@@ -144,6 +153,10 @@ impl rhapsody_crm::Host for LocalHost {
         }
         self.is_reviewed.set(true);
         guards::objections(before, after).into_iter().map(|objection| objection.message).collect()
+    }
+
+    fn force(&mut self) {
+        crate::cib_writer::force();
     }
 
     fn read(&mut self) -> Result<Cib, String> {

@@ -82,6 +82,15 @@ pub fn create(app: &App) -> anyhow::Result<Vec<u8>> {
     tar.finish()
 }
 
+/// Packs only the files that a restore requires.
+pub fn create_minimal(cib: &Cib, corosync_conf: &str) -> anyhow::Result<Vec<u8>> {
+    let mut tar = Tar::new();
+    tar.add(VERSION_FILE, VERSION.to_string().as_bytes(), 0o644)?;
+    tar.add(CIB, cib.to_xml().as_bytes(), 0o600)?;
+    tar.add(CONF, corosync_conf.as_bytes(), 0o600)?;
+    tar.finish()
+}
+
 fn uidgid_files(paths: &Paths) -> anyhow::Result<BTreeMap<String, Vec<u8>>> {
     let directory = paths.corosync_uidgid();
     let mut by_name = BTreeMap::new();
@@ -176,7 +185,7 @@ impl Backup {
         self.text(CONF)
     }
 
-    fn cib(&self) -> String {
+    pub fn cib(&self) -> String {
         self.text(CIB)
     }
 

@@ -110,6 +110,37 @@ async fn a_backup_makes_another_host_the_same_node() {
 }
 
 #[tokio::test]
+async fn a_cib_is_restored_only_if_it_is_valid_and_for_all_nodes() {
+    let pcsd = Pcsd::start();
+    let token = pcsd.token().await;
+    make_node(&pcsd.root);
+    let invalid = cib(9)
+        .replace("<configuration/>", "<configuration><resources><primitive/></resources></configuration>");
+    for (xml, local, why) in
+        [("<cib".to_owned(), false, "cannot be read"), (invalid, false, "invalid"), (cib(9), true, "--local")]
+    {
+        let params = json!({"tarball": BASE64_STANDARD.encode(xml), "local": local});
+        let refused = messages(&pcsd.run_command(&token, "rhapsody.config.restore", params).await);
+        assert!(refused.contains(why), "{refused}");
+    }
+}
+
+#[tokio::test]
+async fn a_change_of_a_stopped_node_does_not_revive_a_store_from_before_pacemaker() {
+    let pcsd = Pcsd::start();
+    let token = pcsd.token().await;
+    make_node(&pcsd.root);
+    let xml = "<cib><configuration><crm_config><cluster_property_set id='o'><nvpair id='n' name='cluster-name' value='a'/>\
+               </cluster_property_set></crm_config></configuration></cib>";
+    put(&pcsd.root, "var/lib/rhapsody/cib/5.xml", &Stored { xml: xml.into(), ..Stored::default() }.render());
+    put(&pcsd.root, "var/lib/pacemaker/cib/cib.xml", "<primitive/>");
+    put(&pcsd.root, "var/lib/pacemaker/cib/cib.xml.sig", "a digest");
+    let refused =
+        messages(&pcsd.run_command(&token, "cluster_property.remove_cluster_name", json!({})).await);
+    assert!(refused.contains("Pacemaker has run"), "{refused}");
+}
+
+#[tokio::test]
 async fn a_certificate_is_replaced_without_a_restart() {
     let pcsd = Pcsd::start();
     let token = pcsd.token().await;

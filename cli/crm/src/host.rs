@@ -50,6 +50,9 @@ pub trait Host {
     fn objections(&self, _before: &Cib, _after: &Cib) -> Vec<String> {
         Vec::new()
     }
+    /// Records that the user forces the changes of this session.
+    #[doc(hidden)]
+    fn force(&mut self) {}
     /// Reads the current configuration and status.
     fn read(&mut self) -> Result<Cib, String>;
     /// Replaces the configuration with the result of `change`, which is called again after a concurrent update.

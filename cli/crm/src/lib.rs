@@ -67,6 +67,9 @@ pub fn run(words: &[String], host: &mut dyn Host) -> u8 {
     match command_line::parse(words, &mut settings) {
         Ok(Invocation::Run(arguments)) => {
             settings.wait |= settings.is_on("wait");
+            if settings.force {
+                host.force();
+            }
             run_shell(Shell::new(host, settings), &arguments)
         }
         Ok(Invocation::Print(text)) => {

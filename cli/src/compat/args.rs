@@ -2,6 +2,7 @@
 //! and unambiguous prefixes of long names. A required value may begin with a dash (`-v -INFINITY`).
 
 use super::exit::Problem;
+use crate::cib_writer;
 use crate::suggest::hint;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{ArgAction, ArgMatches, Command};
@@ -48,7 +49,10 @@ pub struct Args {
 
 impl Args {
     pub fn parse(table: &[Opt], words: &[String]) -> Result<Args, Problem> {
-        let table = with_text_fancy(table);
+        let mut table = with_text_fancy(table);
+        if forces_own_copy(words) && !table.iter().any(|(_, name, _)| *name == "force") {
+            table.push((NO_LETTER, "force", Arg::No));
+        }
         let matches =
             clap_command(&table).try_get_matches_from(words).map_err(|error| usage_error(&error, &table))?;
         let args = Args {
@@ -57,6 +61,9 @@ impl Args {
         };
         if args.has("version") && table.contains(&VERSION) {
             return Err(Problem::version_requested());
+        }
+        if args.has("force") {
+            cib_writer::force();
         }
         Ok(args)
     }
@@ -98,6 +105,13 @@ pub fn long_options(table: &[Opt]) -> String {
 
 fn long_names(table: &[Opt]) -> Vec<String> {
     table.iter().map(|(_, name, _)| format!("--{name}")).collect()
+}
+
+/// Whether `--force` is given, and `CIB_file` or an option's value is the core's copy of the CIB.
+fn forces_own_copy(words: &[String]) -> bool {
+    words.iter().any(|word| word == "--force")
+        && (std::env::var_os("CIB_file").is_some_and(cib_writer::is_own_copy)
+            || words.iter().filter_map(|word| word.rsplit('=').next()).any(cib_writer::is_own_copy))
 }
 
 /// Adds [`TEXT_FANCY`] to the options of a tool that has output formats.

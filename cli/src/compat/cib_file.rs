@@ -10,6 +10,10 @@ use std::path::Path;
 
 /// Replaces the contents and keeps the inode: pcs reads the result through the descriptor that it created the file with.
 pub fn overwrite(path: &Path, text: &str) -> io::Result<()> {
+    crate::cib_writer::write(path, text, overwrite_plain)
+}
+
+fn overwrite_plain(path: &Path, text: &str) -> io::Result<()> {
     if !path.is_file() {
         return text_file::replace(path, text);
     }

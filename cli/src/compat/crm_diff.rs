@@ -40,24 +40,29 @@ pub fn run(words: &[String]) -> Outcome {
     if args.has("cib") && args.has("no-version") {
         return Err(Problem::usage("-u/--no-version incompatible with -c/--cib"));
     }
-    let Some(original) = xml_argument(&args, "original", "original-string") else {
+    let Some(original) = xml_argument(&args, "original", "original-string")? else {
         return Err(Problem::usage("Either --original or --original-string must be specified"));
     };
     if let Some(path) = args.value("patch") {
         return print_patched(&original, &read_input(path)?, words);
     }
-    let Some(new) = xml_argument(&args, "new", "new-string") else {
+    let Some(new) = xml_argument(&args, "new", "new-string")? else {
         return Err(Problem::usage("Either --new, --new-string, or --patch must be specified"));
     };
     print_difference(&original, &new, &args, words)
 }
 
 /// Returns the value of `string_option`, or else the content of the file that `file_option` names.
-fn xml_argument(args: &Args, file_option: &str, string_option: &str) -> Option<String> {
+fn xml_argument(args: &Args, file_option: &str, string_option: &str) -> Result<Option<String>, Problem> {
+    let input_name = if file_option == "new" { "target" } else { file_option };
     match args.value(string_option) {
-        Some(text) => Some(text.to_owned()),
-        // An unreadable file becomes empty text, which is then reported as invalid XML.
-        None => args.value(file_option).map(|path| read_input(path).unwrap_or_default()),
+        Some(text) => Ok(Some(text.to_owned())),
+        // Pacemaker gives an unreadable file the exit code of invalid XML.
+        None => args
+            .value(file_option)
+            .map(read_input)
+            .transpose()
+            .map_err(|problem| parse_error(input_name, problem.text)),
     }
 }
 

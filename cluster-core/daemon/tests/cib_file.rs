@@ -68,6 +68,11 @@ fn running(number: u8, nodes: usize) -> Cluster {
     cluster
 }
 
+fn await_warning(cluster: &Cluster, is_expected: bool) {
+    await_members(cluster, 1, 1);
+    until(|| (cluster.cib(1).to_xml().contains("cib.xml.ignored") == is_expected).then_some(()));
+}
+
 fn rename(paths: &Paths) {
     let conf = fs::read_to_string(paths.corosync_conf()).unwrap();
     fs::write(paths.corosync_conf(), conf.replace("cluster_name: ", "cluster_name: new")).unwrap();
@@ -123,7 +128,7 @@ fn nothing_but_a_wipe_resets_a_node() {
     });
     survives("a deletion before the stop", &|cluster| {
         // The status names the other file, which the last start has not used.
-        until(|| cluster.cib(1).to_xml().contains("kept as cib.xml.ignored").then_some(()));
+        until(|| cluster.cib(1).to_xml().contains("cib.xml.ignored.2").then_some(()));
         delete_copy(cluster, 1);
         stop(cluster, 1);
     });
@@ -152,10 +157,12 @@ fn the_old_configuration_starts_neither_after_pacemaker_nor_after_a_wipe_of_a_ru
     prepare(&cluster, 1, 70, RESOURCE);
     fs::write(paths.pacemaker_cib().join("cib.xml.sig"), "a digest").unwrap();
     assert!(refusal(&cluster).contains("Pacemaker has run"));
-    assert!(cib_copy::is_signed_by_pacemaker(&paths));
     fs::remove_file(paths.stop_record()).unwrap();
+    assert!(refusal(&cluster).contains("Pacemaker has run"));
+    fs::remove_file(paths.pacemaker_cib().join("cib.xml.sig")).unwrap();
     cluster.start(1);
     assert_eq!(mark(&cluster, 1), "61");
+    await_warning(&cluster, true);
 
     let wiped =
         [paths.corosync_conf(), paths.corosync_authkey()].map(|path| (fs::read(&path).unwrap(), path));
@@ -218,4 +225,42 @@ fn prepared_files_on_most_nodes_lose_to_a_cluster_that_has_run() {
     await_members(&cluster, 1, 2);
     cluster.start(3);
     (1..=3).for_each(|node| assert_eq!(mark(&cluster, node), "61"));
+    until(|| (cluster.cib(3).to_xml().matches("cib.xml.ignored").count() == 2).then_some(()));
+}
+
+#[test]
+fn an_unused_file_is_reported_until_it_is_applied_or_deleted_but_a_lagging_copy_is_not() {
+    let mut cluster = running(83, 1);
+    let paths = paths(&cluster, 1);
+    let (copy, kept) = (cib_copy::path(&paths), paths.pacemaker_cib().join("cib.xml.ignored"));
+    let old = fs::read_to_string(&copy).unwrap();
+    until(|| cluster.set_property(1, MARK, "62").ok());
+    cluster.crash(1);
+    fs::write(&copy, &old).unwrap();
+    cluster.start(1);
+    assert_eq!(mark(&cluster, 1), "62");
+    assert!(!kept.exists());
+
+    // After a clean stop, someone has put that file back. The warning outlasts a restart.
+    stop(&cluster, 1);
+    fs::write(&copy, &old).unwrap();
+    cluster.start(1);
+    until(|| fs::read_to_string(paths.journal()).ok().filter(|log| log.contains("checkpoint diff")));
+    stop(&cluster, 1);
+    cluster.start(1);
+    await_warning(&cluster, true);
+    until(|| cluster.set_property(1, MARK, "61").ok());
+    await_warning(&cluster, false);
+    fs::remove_file(&kept).unwrap();
+
+    let edit = || fs::write(&copy, old.replace("value=\"61\"", "value=\"63\"")).unwrap();
+    let lose_store = || fs::remove_dir_all(paths.state()).unwrap();
+    for event in [&edit as &dyn Fn(), &lose_store] {
+        cluster.crash(1);
+        event();
+        cluster.start(1);
+        await_warning(&cluster, true);
+        fs::remove_file(&kept).unwrap();
+        await_warning(&cluster, false);
+    }
 }

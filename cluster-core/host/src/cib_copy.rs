@@ -44,8 +44,12 @@ pub fn is_foreign(paths: &Paths) -> bool {
     path(paths).exists() && (is_signed_by_pacemaker(paths) || has_other_text())
 }
 
-fn signature(paths: &Paths) -> Option<Vec<u8>> {
-    fs::read(paths.pacemaker_cib().join(SIGNATURE_NAME)).ok()
+pub(crate) fn signature_path(paths: &Paths) -> PathBuf {
+    paths.pacemaker_cib().join(SIGNATURE_NAME)
+}
+
+pub(crate) fn signature(paths: &Paths) -> Option<Vec<u8>> {
+    fs::read(signature_path(paths)).ok()
 }
 
 pub fn is_signed_by_pacemaker(paths: &Paths) -> bool {
@@ -60,7 +64,7 @@ pub fn write(paths: &Paths, xml: &str) -> Result<bool> {
     create_directory(paths)?;
     if signature(paths).as_deref() != Some(NO_SIGNATURE.as_bytes()) {
         save_foreign_files(paths)?;
-        let signature = paths.pacemaker_cib().join(SIGNATURE_NAME);
+        let signature = signature_path(paths);
         files::write_whole(&signature, NO_SIGNATURE.as_bytes(), 0o600)?;
         give_to_cluster_user(paths, &signature);
     }
@@ -78,6 +82,7 @@ pub fn write_beside(paths: &Paths, name: &str, text: &str) -> Result<()> {
 /// Removes the copies, and moves other programs' files away, so that the next cluster does not start from them.
 pub fn remove(paths: &Paths) -> Result<()> {
     save_foreign_files(paths)?;
+    crate::unused_cib::reported(paths).iter().try_for_each(|file| crate::unused_cib::stop_reporting(file))?;
     cib_files(paths)?.iter().try_for_each(|name| files::remove(&paths.pacemaker_cib().join(name)).map(drop))
 }
 

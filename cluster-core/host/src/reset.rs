@@ -128,7 +128,7 @@ fn entries_by_number(directory: &Path) -> Result<Vec<PathBuf>> {
     Ok(entries)
 }
 
-fn number(path: &Path) -> Option<u64> {
+pub(crate) fn number(path: &Path) -> Option<u64> {
     path.file_stem()?.to_str()?.parse().ok()
 }
 

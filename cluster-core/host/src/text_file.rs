@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 
 const PRIVATE_MODE: u32 = 0o600;
 
-/// Reads a text with the size limit of a CIB; see [`rhapsody_text::input`].
+/// Reads a CIB, which may be compressed, within its size limit; see [`rhapsody_text::input`].
 pub fn read(path: &Path) -> Result<String> {
     input::file(path, Kind::Cib)
 }
@@ -24,7 +24,13 @@ pub fn read_settings(path: impl AsRef<Path>) -> Result<String> {
 /// way, because of permissions or hard links, is written in place. So is an empty file: it has nothing to lose, and a
 /// program such as pcs creates one for our output, and reads that through the descriptor that it has kept.
 pub fn replace(path: &Path, text: &str) -> Result<()> {
-    replace_with(path, text.as_bytes(), Content::Ordinary)
+    replace_bytes(path, text.as_bytes())
+}
+
+/// Like [`replace`], for a compressed text.
+#[doc(hidden)]
+pub fn replace_bytes(path: &Path, bytes: &[u8]) -> Result<()> {
+    replace_with(path, bytes, Content::Ordinary)
 }
 
 /// Like [`replace`], for a backup or another file with secrets. Only its owner can read it, and it is on the disk before

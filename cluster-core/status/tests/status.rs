@@ -137,6 +137,26 @@ fn a_reset_is_reported_with_the_command_that_undoes_it() {
 }
 
 #[test]
+fn an_unused_cib_file_is_to_be_applied_only_to_a_whole_and_empty_cluster() {
+    let shown = |resources: &str, other_node: &str| {
+        let xml = format!(
+            r##"<cib have-quorum="1"><configuration><nodes><node id="1" uname="n1"/>{other_node}</nodes>
+            <resources>{resources}</resources></configuration><status><node_state id="1" uname="n1" {ONLINE}>
+            <transient_attributes id="1"><instance_attributes id="t"><nvpair id="u" name="#unused-cib-files"
+            value="0 /old;299000 /new"/></instance_attributes></transient_attributes></node_state></status></cib>"##
+        );
+        let shown = text(&Status::new(&Cib::parse(&xml).unwrap(), 300_000));
+        for part in ["3 days ago", "16 minutes ago", "diff live /old", "diff live /new", "deleting it"] {
+            assert!(shown.contains(part), "{shown}");
+        }
+        shown
+    };
+    assert!(shown("", "").contains("cib-push /old"));
+    assert!(!shown(VIP, "").contains("cib-push"));
+    assert!(!shown("", r#"<node id="2" uname="n2"/>"#).contains("cib-push"));
+}
+
+#[test]
 fn a_lost_configuration_is_reported_with_its_file() {
     let lost = format!(
         r##"{ONLINE}><transient_attributes id="2"><instance_attributes id="t"><nvpair id="l" name="#lost-configuration"

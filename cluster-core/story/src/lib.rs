@@ -10,11 +10,15 @@
 
 mod attribute;
 pub mod failover;
+#[doc(hidden)]
+pub mod log;
 mod log_line;
 pub mod notice;
 mod operation;
 #[cfg(test)]
 mod tests;
+#[doc(hidden)]
+pub mod unused_cib;
 
 pub use log_line::{Line, Priority};
 

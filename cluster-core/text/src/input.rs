@@ -12,11 +12,13 @@ const CIB_BYTES_MAX: u64 = 512 << 20;
 const COMMANDS_BYTES_MAX: u64 = 64 << 20;
 const SETTINGS_BYTES_MAX: u64 = 1 << 20;
 const CHUNK_BYTES: u64 = 256 << 10;
+const BZIP2_MAGIC: &[u8] = b"BZh";
 
 /// The kind of input, which decides its size limit and whether CRLF is preserved.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
-    /// A CIB or a part of one. CRLF is preserved, because the file may be written back.
+    /// A CIB or a part of one. It may be compressed with bzip2, as the saved inputs of transitions are. CRLF is
+    /// preserved, because the file may be written back.
     Cib,
     /// A batch, a crm script or the JSON of `apply`. Every line ends with LF.
     Commands,
@@ -38,7 +40,7 @@ impl Kind {
 /// Reads a file, which may also be a device or a pipe.
 pub fn file(path: impl AsRef<Path>, kind: Kind) -> io::Result<String> {
     let (file, size) = open(path.as_ref(), kind.bytes_max())?;
-    decode_text(read_bounded(file, size, kind.bytes_max(), Content::Text)?, kind)
+    read_text(file, size, kind, kind.bytes_max())
 }
 
 /// As [`file`]; `None` if the file does not exist.
@@ -61,7 +63,13 @@ pub fn stdin(kind: Kind) -> io::Result<String> {
 
 /// Reads and decodes a text from any reader.
 pub fn stream(from: impl Read, kind: Kind) -> io::Result<String> {
-    decode_text(read_bounded(from, 0, kind.bytes_max(), Content::Text)?, kind)
+    read_text(from, 0, kind, kind.bytes_max())
+}
+
+/// Whether `path` is a regular file that a reader of a CIB decompresses.
+#[doc(hidden)]
+pub fn is_compressed(path: &Path) -> bool {
+    path.is_file() && File::open(path).and_then(read_magic).is_ok_and(|magic| magic == BZIP2_MAGIC)
 }
 
 /// Reads a binary file, such as a key or an archive.
@@ -84,6 +92,27 @@ pub fn stdin_line() -> io::Result<String> {
     }
     let line = String::from_utf8(bytes).map_err(|_| Error::new(ErrorKind::InvalidData, "it is not UTF-8"))?;
     Ok(line.trim_start_matches(decode::BOM).trim_end_matches(['\r', '\n']).to_owned())
+}
+
+/// The limit applies after decompression.
+fn read_text(mut from: impl Read, size_hint: usize, kind: Kind, bytes_max: u64) -> io::Result<String> {
+    let magic = read_magic(&mut from)?;
+    // A terminal would wait for more input if it were read again after its end.
+    let has_ended = magic.len() < BZIP2_MAGIC.len();
+    let whole = magic.as_slice().chain(from.take(if has_ended { 0 } else { u64::MAX }));
+    let bytes = if kind == Kind::Cib && magic == BZIP2_MAGIC {
+        read_bounded(bzip2::read::MultiBzDecoder::new(whole), 0, bytes_max, Content::Text)
+            .map_err(|error| Error::new(error.kind(), format!("decompression failed: {error}")))?
+    } else {
+        read_bounded(whole, size_hint, bytes_max, Content::Text)?
+    };
+    decode_text(bytes, kind)
+}
+
+fn read_magic(from: impl Read) -> io::Result<Vec<u8>> {
+    let mut magic = Vec::new();
+    from.take(BZIP2_MAGIC.len() as u64).read_to_end(&mut magic)?;
+    Ok(magic)
 }
 
 fn decode_text(bytes: Vec<u8>, kind: Kind) -> io::Result<String> {
@@ -153,6 +182,37 @@ mod tests {
             assert_eq!(read(bytes).unwrap_err().to_string(), "it is larger than the limit of 1 MiB");
         }
         assert_eq!(binary_file("/dev/zero", 4096).unwrap_err().kind(), ErrorKind::FileTooLarge);
+    }
+
+    fn compress(text: &str) -> Vec<u8> {
+        binary_stream(bzip2::read::BzEncoder::new(text.as_bytes(), bzip2::Compression::fast()), u64::MAX)
+            .unwrap()
+    }
+
+    #[test]
+    fn the_limit_of_a_compressed_cib_applies_to_its_text() {
+        let read = |bytes: usize| read_text(&compress(&"a".repeat(bytes))[..], 0, Kind::Cib, 1000);
+        assert_eq!(read(1000).unwrap().len(), 1000);
+        assert_eq!(read(1001).unwrap_err().kind(), ErrorKind::FileTooLarge);
+    }
+
+    #[test]
+    fn a_compressed_cib_is_read_whole_or_not_at_all() {
+        // Parallel compressors write several streams.
+        let parts = [compress("<cib>"), compress("</cib>")].concat();
+        assert_eq!(stream(&parts[..], Kind::Cib).unwrap(), "<cib></cib>");
+        let packed = compress("<cib/>");
+        for at in BZIP2_MAGIC.len()..packed.len() {
+            assert!(stream(&packed[..at], Kind::Cib).is_err(), "cut at {at}");
+            let mut damaged = packed.clone();
+            damaged[at] ^= 0x10;
+            assert!(
+                stream(&damaged[..], Kind::Cib).ok().is_none_or(|text| text == "<cib/>"),
+                "changed at {at}"
+            );
+        }
+        assert_eq!(stream(&b"BZ"[..], Kind::Cib).unwrap(), "BZ");
+        assert_eq!(stream(&b"BZh-token"[..], Kind::Settings).unwrap(), "BZh-token");
     }
 
     #[test]

@@ -1,4 +1,5 @@
 //! Reads and decodes users' input files, and escapes their text for output. Start reading at [`input`].
+//! Hidden items are for our other crates, and can change.
 //!
 //! - [`input`]: the reader for every input file and standard input, with size limits
 //! - [`typography`]: names the dashes, quotes and spaces that web pages and word processors substitute

@@ -39,6 +39,11 @@ fn store(ctx: &Ctx, old: &Cib, mut new: Cib) -> Done {
         acl_filter::check_change(&ctx.app, &ctx.user, old, old, &new)
             .map_err(|denied| ctx.stop(messages::not_authorized_by_acls(denied)))?;
     }
+    // A change would make an outdated store look current.
+    if ctx.app.engine().capabilities().engine == rhapsody_engine::EngineKind::Embedded {
+        rhapsody_host::last_engine::check(&ctx.app.paths)
+            .map_err(|text| ctx.stop(messages::cluster_request_failed(text)))?;
+    }
     let mut version = old.version();
     version.epoch += 1;
     new.set_version(version);

@@ -8,12 +8,11 @@ use crate::{acl_filter, cluster_files};
 use indexmap::IndexMap;
 use rhapsody_api::messages;
 use rhapsody_cib::Cib;
-use rhapsody_host::files;
+use rhapsody_host::text_file;
 use rhapsody_rest as rest;
 use rhapsody_rest::Nothing;
 use rhapsody_rest::journal::{InputOf, Kept as StoredInputs};
 use std::fmt::Display;
-use std::io::Read;
 use std::path::Path;
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -89,13 +88,11 @@ async fn local_input(ctx: &Ctx, name: &str) -> Done<String> {
     Ok(visible.ok_or_else(|| cib::nothing_visible(ctx))?.to_xml())
 }
 
-/// Decompresses an input, up to the size limit for files.
 fn read_input(directory: &Path, name: &str) -> std::io::Result<String> {
     if !is_input(name) {
         return Err(std::io::ErrorKind::NotFound.into());
     }
-    let file = std::fs::File::open(directory.join(name))?;
-    std::io::read_to_string(bzip2::read::BzDecoder::new(file).take(files::FILE_BYTES_MAX))
+    text_file::read(&directory.join(name))
 }
 
 #[cfg(test)]

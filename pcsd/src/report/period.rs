@@ -2,9 +2,9 @@
 
 use super::{Files, MISSING_EVENTS_FILE, without_secrets};
 use rhapsody_engine::files::{modified, names_in, tail};
-use rhapsody_host::files::FILE_BYTES_MAX;
+use rhapsody_host::text_file;
 use std::collections::{BTreeSet, VecDeque};
-use std::io::{Read, Write};
+use std::io::Write;
 use std::ops::RangeInclusive;
 use std::path::Path;
 
@@ -89,8 +89,7 @@ pub fn scheduler_inputs(directory: &Path, period: &Period, known_secrets: &mut B
 
 /// Decompresses a CIB, hides its secrets, and compresses it again.
 fn redact_input(path: &Path, known_secrets: &mut BTreeSet<String>) -> std::io::Result<Vec<u8>> {
-    let decoder = bzip2::read::BzDecoder::new(std::fs::File::open(path)?);
-    let xml = std::io::read_to_string(decoder.take(FILE_BYTES_MAX))?;
+    let xml = text_file::read(path)?;
     let mut encoder = bzip2::write::BzEncoder::new(Vec::new(), bzip2::Compression::fast());
     encoder.write_all(without_secrets(&xml, known_secrets).as_bytes())?;
     encoder.finish()
@@ -129,7 +128,7 @@ mod tests {
     #[test]
     fn a_damaged_scheduler_input_is_left_out() {
         let temp = tempfile::tempdir().unwrap();
-        std::fs::write(temp.path().join("pe-input-1.bz2"), "damaged").unwrap();
+        std::fs::write(temp.path().join("pe-input-1.bz2"), "BZh9damaged").unwrap();
         let now = rhapsody_host::unix_seconds();
         assert!(scheduler_inputs(temp.path(), &(now - 60..=now + 1), &mut BTreeSet::new()).is_empty());
     }

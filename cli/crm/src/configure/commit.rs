@@ -60,6 +60,9 @@ fn commit_changes(shell: &mut Shell, force: bool) -> CommandResult {
     stop_active(shell, &resources)?;
 
     let (work, host) = work_and_host(shell)?;
+    if force {
+        host.force();
+    }
     host.write(&|current| work.merge_onto(current))?;
     // Base further changes on the configuration as it was committed.
     *work = WorkingCopy::new(host.read()?);

@@ -21,7 +21,7 @@ pub fn show(context: &mut Context, words: &[String]) -> Done {
         context.line(text.trim_end());
         return Ok(());
     };
-    rhapsody_host::text_file::replace(path.as_ref(), &format!("{}\n", text.trim_end()))
+    crate::cib_writer::replace(path.as_ref(), &format!("{}\n", text.trim_end()))
         .map_err(|error| Failure::Message(format!("Unable to write to file '{path}', {error}")))
 }
 

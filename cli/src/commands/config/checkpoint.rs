@@ -2,7 +2,7 @@
 
 use super::{export, show};
 use crate::Done;
-use crate::commands::{cluster, usage};
+use crate::commands::{cluster, simulate, usage};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::options::Options;
@@ -144,8 +144,10 @@ pub fn diff(context: &mut Context, words: &[String]) -> Done {
     if before == after {
         return Err(Failure::message("cannot diff a checkpoint against itself"));
     }
-    let before = Side::read(context, before)?;
-    let after = Side::read(context, after)?;
+    // pcs's diff of checkpoints omits them, but a standby may be all that was changed in a file.
+    let with_node_attributes = words.iter().any(|word| word.contains('/'));
+    let before = Side::read(context, before, with_node_attributes)?;
+    let after = Side::read(context, after, with_node_attributes)?;
     context.line(format!("Differences between {} (-) and {} (+):", before.title, after.title));
     for line in difference(&before.lines, &after.lines) {
         context.line(line);
@@ -160,14 +162,35 @@ struct Side {
 }
 
 impl Side {
-    /// `word` is the number of a checkpoint, or `live`.
-    fn read(context: &mut Context, word: &str) -> Result<Side, Failure> {
+    /// `word` is the number of a checkpoint, `live`, or the path of a CIB file.
+    fn read(context: &mut Context, word: &str, with_node_attributes: bool) -> Result<Side, Failure> {
         let (title, cib) = match word {
             "live" => ("live configuration".to_owned(), cluster::cib_text(context)?),
+            path if path.contains('/') => {
+                (path.to_owned(), simulate::read_file(path.as_ref()).map_err(Failure::Message)?)
+            }
             number => (format!("checkpoint {number}"), read_checkpoint(context, number)?),
         };
-        Ok(Side { title, lines: config_lines(&cib)? })
+        let mut lines = config_lines(&cib)?;
+        if with_node_attributes {
+            lines.extend(node_attribute_lines(&parse(&cib)?));
+        }
+        Ok(Side { title, lines })
     }
+}
+
+fn node_attribute_lines(cib: &Cib) -> Vec<String> {
+    let mut lines = Vec::new();
+    for node in cib.nodes().into_iter().flat_map(|nodes| cib.children(nodes)) {
+        for pair in cib.descendants(node).filter(|element| cib.name(*element) == "nvpair") {
+            let [node, name, value] =
+                [(node, "uname"), (pair, "name"), (pair, "value")].map(|(element, attribute)| {
+                    printable::line(cib.attr(element, attribute).unwrap_or_default())
+                });
+            lines.push(format!("Node {node}: {name}={value}"));
+        }
+    }
+    lines
 }
 
 /// Restores the CIB of a checkpoint under a new, higher version.
@@ -248,6 +271,14 @@ mod tests {
         let after = cib("<primitive id='a'/>", "true").replace("<cib ", "<cib update-user='joe' ");
         let (before, after) = (parse(&cib("", "false")).unwrap(), parse(&after).unwrap());
         assert_eq!(describe(Some(&before), &after), " by joe: a added, properties changed");
+    }
+
+    #[test]
+    fn a_standby_has_a_line() {
+        let nodes = "<nodes><node id='1' uname='n1'><instance_attributes id='a'>\
+                     <nvpair id='s' name='standby' value='on'/></instance_attributes></node></nodes>";
+        let cib = parse(&cib("", "true").replace("<nodes/>", nodes)).unwrap();
+        assert_eq!(node_attribute_lines(&cib), ["Node n1: standby=on"]);
     }
 
     #[test]

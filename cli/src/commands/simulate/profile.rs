@@ -1,12 +1,11 @@
 //! `simulate --profile DIR`: measures the scheduler's time for each CIB in a directory.
 
-use super::source::read_decompressed;
 use crate::Done;
 use crate::commands::status::model;
 use crate::failure::Failure;
 use rhapsody_scheduler::simulate::read_cib;
 use rhapsody_scheduler::{Options, schedule_document};
-use std::fs::{self, File};
+use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -48,7 +47,7 @@ fn xml_files(directory: &Path) -> io::Result<Vec<PathBuf>> {
 
 /// Returns the total time of `repeat` runs of the scheduler. Reading and parsing the file is not included.
 fn time_scheduler(path: &Path, repeat: u32) -> Result<Duration, String> {
-    let xml = File::open(path).and_then(read_decompressed).map_err(|error| error.to_string())?;
+    let xml = rhapsody_host::text_file::read(path).map_err(|error| error.to_string())?;
     let doc = read_cib(xml)?;
     let now = model::now();
     let start = Instant::now();

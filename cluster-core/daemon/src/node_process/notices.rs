@@ -9,6 +9,7 @@ use rhapsody_options::{
     AUTHKEY_ATTRIBUTE, IGNORED_OPTIONS_ATTRIBUTE, WITNESS_ATTRIBUTE, WITNESS_DISK_ATTRIBUTE,
 };
 use rhapsody_protocol::{EventData, Request};
+use rhapsody_story::unused_cib::{self, UnusedCib};
 
 /// Names the file of a configuration that lost in a merge. The status shows it until this node restarts.
 const LOST_CONFIGURATION_ATTRIBUTE: &str = "#lost-configuration";
@@ -24,6 +25,8 @@ pub struct Notices {
     pub sbd_disks: Option<String>,
     /// Why this process has started without the prepared `cib.xml`.
     pub unusable_cib_file: Option<String>,
+    /// The files that the log has named.
+    unused_cib_files: Vec<UnusedCib>,
     /// The authkey on this disk is not the one in use.
     pub has_other_key_on_disk: bool,
     /// The time since which this node's disk or a connected peer has had another key than the one in use.
@@ -68,6 +71,7 @@ impl Shell {
         let has_key_mismatch = self.notices.track_key_mismatch(now_ms, has_peer_on_former_key);
         let alert_attributes = std::mem::take(&mut self.alerts.notices);
         self.update_witness_problem();
+        self.update_unused_cib_files();
         let node = self.driver.node();
         let attributes = [
             (WITNESS_ATTRIBUTE, self.notices.witness_problem.clone()),
@@ -80,6 +84,7 @@ impl Shell {
             (DISKS_ATTRIBUTE, self.notices.sbd_disks.clone()),
             (RESET_ATTRIBUTE, self.workers.before_reset()),
             (UNUSABLE_CIB_FILE_ATTRIBUTE, self.notices.unusable_cib_file.clone()),
+            (unused_cib::ATTRIBUTE, unused_cib::to_attribute(&self.notices.unused_cib_files)),
         ];
         for (name, value) in alert_attributes {
             self.set_attribute_if_changed(&name, value);
@@ -114,6 +119,16 @@ impl Shell {
     pub fn set_attribute_if_changed(&mut self, name: &str, value: Option<String>) {
         if self.driver.node().own_attribute(name) != value.as_deref() {
             self.set_attribute(name, value);
+        }
+    }
+
+    /// Publishes an event for each file that is newly unused.
+    fn update_unused_cib_files(&mut self) {
+        let files = self.workers.unused_cib_files();
+        let logged = std::mem::replace(&mut self.notices.unused_cib_files, files.clone());
+        for file in files.iter().filter(|file| !logged.contains(file)) {
+            let text = file.warning(&self.setup.name, rhapsody_host::unix_seconds() as i64);
+            self.publish_warning(text, EventData::ConfigDamaged);
         }
     }
 

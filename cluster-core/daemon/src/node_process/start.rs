@@ -26,7 +26,7 @@ use crate::store::{fence_history, incarnation, prepared};
 use crate::{clock, links, log, sys, systemd, threads, witness};
 use anyhow::Context;
 use base64::prelude::{BASE64_STANDARD, Engine};
-use rhapsody_host::{Paths, Process, files, reset};
+use rhapsody_host::{Paths, Process, files, last_engine, reset};
 use rhapsody_node::driver::{Driver, OWN_KEYS, Resumed};
 use rhapsody_node::links::PeerLinks;
 use rhapsody_node::{Config, Document, Start};
@@ -50,6 +50,7 @@ struct Prepared {
     addresses: Addresses,
     resumed: Resumed,
     store: Store,
+    cib_file: prepared::Found,
     conf_store: ConfStore,
     stand_in: Option<StandIn>,
     feeder: Option<FeederLink>,
@@ -64,6 +65,10 @@ impl Shell {
         let stand_in = StandIn::find(&paths);
         create_directories(&paths)?;
         reset::set_aside_if_wiped(&paths).context("cannot set the configuration of this wiped node aside")?;
+        // A detached node has been ours all along, and its resources still run.
+        if stand_in.is_none() {
+            last_engine::check(&paths).map_err(anyhow::Error::msg)?;
+        }
         prepared::refuse_ambiguous_start(&paths)?;
         let mut setup = Setup::read_at_start(&paths, node_name.as_deref())?;
         // This is checked before connecting to the executor, which would afterwards treat the failure as a crash and
@@ -80,7 +85,8 @@ impl Shell {
         let discovery = discovery::search(&paths, &mut setup, &to_loop)?;
         let (mut store, mut recovered) = Store::open(&paths.cib())?;
         let is_store_empty = recovered.document.is_none();
-        let unusable_cib_file = prepared::take(&paths, &mut store, &mut recovered)?;
+        let cib_file = prepared::take(&paths, &mut store, &mut recovered)?;
+        let unusable_cib_file = cib_file.problem.clone();
         let last_quorate = recovered.document.as_ref().and_then(Document::last_quorate_corosync_conf);
         let conf_store = ConfStore::open(&paths, &mut setup, last_quorate.as_ref());
         let stored = Start { lost: recovered.lost, ..read_stored_state(&paths, &setup, recovered.document)? };
@@ -95,6 +101,7 @@ impl Shell {
             addresses,
             resumed,
             store,
+            cib_file,
             conf_store,
             stand_in,
             feeder,
@@ -107,6 +114,10 @@ impl Shell {
         log::info(format!("node {name} of cluster '{cluster_name}', incarnation {incarnation}"));
         for file_name in recovered.set_aside {
             let text = format!("stored configuration was damaged: set aside as {file_name}");
+            shell.publish_warning(text, EventData::ConfigDamaged);
+        }
+        if let Some(reason) = &unusable_cib_file {
+            let text = format!("this node starts without /var/lib/pacemaker/cib/cib.xml: {reason}");
             shell.publish_warning(text, EventData::ConfigDamaged);
         }
         shell.notices.unusable_cib_file = unusable_cib_file;
@@ -136,6 +147,7 @@ impl Shell {
             addresses,
             resumed,
             store,
+            cib_file,
             conf_store,
             stand_in,
             feeder,
@@ -154,7 +166,7 @@ impl Shell {
             socket::listen(&paths.core_socket(), &setup.name, recent_events.clone(), to_loop.clone())?;
         permits::listen(&paths.permit_socket(), to_loop.clone())?;
         let snapshots = Snapshots::start(clients.clone(), to_loop.clone())?;
-        let workers = Workers::start(&paths, &setup.name, store, conf_store, locations, &to_loop)?;
+        let workers = Workers::start(&paths, &setup.name, store, cib_file, conf_store, locations, &to_loop)?;
         watch_signals(signals, to_loop.clone())?;
         let service_events = watch_services(locations, to_loop.clone());
         if paths.root().is_none() && locations.systemd_runs {

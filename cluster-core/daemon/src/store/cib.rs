@@ -113,6 +113,21 @@ impl Store {
         self.current.as_ref().map(|current| current.document.xml.clone())
     }
 
+    /// When the current version was written.
+    pub fn written(&self) -> Option<std::time::SystemTime> {
+        let name = Series::Version.file_name(self.current.as_ref()?.number);
+        self.directory.join(name).metadata().ok()?.modified().ok()
+    }
+
+    /// The intact versions, newest first.
+    pub fn history(&self) -> impl Iterator<Item = Document> {
+        let numbers = numbers(&self.directory, Series::Version).unwrap_or_default();
+        numbers
+            .into_iter()
+            .rev()
+            .filter_map(|number| read(&self.directory.join(Series::Version.file_name(number))).ok())
+    }
+
     /// Saves a configuration that lost in a merge. Returns the file name.
     pub fn keep_loser(&mut self, origin: &str, document: &Document) -> anyhow::Result<String> {
         let number = numbers(&self.directory, Series::Loser)?.last().map_or(1, |last| last + 1);

@@ -10,3 +10,4 @@ pub mod log_file;
 mod old_events;
 pub mod prepared;
 pub mod transitions;
+pub mod unused;

@@ -1,18 +1,19 @@
 //! Deals with the `cib.xml` that a start finds. A node without a stored configuration begins with one that another
-//! program has prepared; any other node ignores it.
+//! program has prepared; any other node keeps it as [unused](super::unused).
 
 use super::cib::{Recovered, Store};
+use super::unused::Settings;
 use crate::log;
 use anyhow::{Context, anyhow, bail};
 use rhapsody_cib::{Cib, VALIDATE_WITH, Version, unsupported};
 use rhapsody_host::reset::StopRecord;
-use rhapsody_host::{Paths, cib_copy, text_file};
+use rhapsody_host::{Paths, cib_copy, text_file, unused_cib};
 use rhapsody_node::Document;
 use rhapsody_node::membership::view::ViewId;
 use rhapsody_node::replica::config::{Configuration, PersistentState};
+use std::os::unix::fs::MetadataExt;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-/// The name under which the last ignored file is kept.
-const IGNORED: &str = "cib.xml.ignored";
 /// No real view lacks a proposer.
 const BEFORE_FIRST_VIEW: ViewId = ViewId { counter: 1, proposer: 0 };
 
@@ -23,12 +24,8 @@ pub fn refuse_ambiguous_start(paths: &Paths) -> anyhow::Result<()> {
         return Ok(());
     };
     let (file, stop_record) = (cib_copy::path(paths), paths.stop_record());
-    let doubt = if cib_copy::is_signed_by_pacemaker(paths) {
-        // Installing Pacemaker starts it too, but without resources.
-        let text =
-            "Pacemaker has run resources here since the last stop (to stay with it, disable rhapsody-core)";
-        read(paths).is_ok_and(|cib| has_resources(&cib)).then_some(text)
-    } else if record.has_other_conf(paths) && cib_copy::is_foreign(paths) && read(paths).is_ok() {
+    let is_prepared = || cib_copy::is_foreign(paths) && !cib_copy::is_signed_by_pacemaker(paths);
+    let doubt = if record.has_other_conf(paths) && is_prepared() && read(paths).is_ok() {
         Some("corosync.conf and cib.xml were both replaced")
     } else {
         record
@@ -48,37 +45,49 @@ fn has_resources(cib: &Cib) -> bool {
     cib.resources().is_some_and(|section| cib.children(section).next().is_some())
 }
 
-/// Stores a prepared file as the first configuration. Returns the reason, for the status, if it cannot be used.
-pub fn take(paths: &Paths, store: &mut Store, recovered: &mut Recovered) -> anyhow::Result<Option<String>> {
+/// What a start has made of `cib.xml`.
+#[derive(Default)]
+pub struct Found {
+    /// Why the file could not be used or kept, for the status.
+    pub problem: Option<String>,
+    /// The file with which the node begins, and its time. It can still lose to the configuration of its peers.
+    pub taken: Option<(Settings, SystemTime)>,
+    /// The node lacks its last configuration, so that of its peers may turn out to equal an unused file.
+    pub awaits_peers: bool,
+}
+
+/// Stores a prepared file as the first configuration, or else keeps a file that has something which the store lacks.
+pub fn take(paths: &Paths, store: &mut Store, recovered: &mut Recovered) -> anyhow::Result<Found> {
     let path = cib_copy::path(paths);
+    let mut found =
+        Found { awaits_peers: recovered.document.is_none() || recovered.lost, ..Found::default() };
     if paths.switch_state().exists() || !path.exists() {
-        return Ok(None);
+        return Ok(found);
     }
     let is_new = recovered.document.is_none() && !recovered.lost && !paths.added().exists();
     if !is_new || !cib_copy::is_foreign(paths) {
-        let is_prepared = cib_copy::is_foreign(paths) && read(paths).is_ok();
-        let kept = keep_ignored(paths, recovered.document.as_ref())
-            .filter(|_| is_prepared && StopRecord::read(paths).is_some());
-        return Ok(kept.map(|kept| {
-            format!("the node has a stored configuration, which the file does not replace; {kept}")
-        }));
+        if !is_known(paths, store, recovered.document.as_ref()) {
+            found.problem = keep(paths).err();
+        }
+        return Ok(found);
     }
-    let problem = match read(paths).and_then(first_configuration) {
+    match read(paths).and_then(first_configuration) {
         Ok(document) => {
             store.write(&document)?;
+            found.taken =
+                Settings::of(&document.xml).zip(path.metadata().and_then(|file| file.modified()).ok());
             recovered.document = Some(document);
             log::info(format!("this node has no stored configuration, and begins with {}", path.display()));
-            None
         }
         Err(error) => {
-            log::error(format!("this node starts without {}: {error:#}", path.display()));
-            Some(format!("{error:#}"))
+            let (Ok(kept) | Err(kept)) = keep(paths);
+            found.problem = Some(format!("{error:#}; {kept}"));
         }
-    };
+    }
     if let Err(error) = cib_copy::save_foreign_files(paths) {
         log::warning(format!("cannot save {}: {error}", path.display()));
     }
-    Ok(problem)
+    Ok(found)
 }
 
 fn read(paths: &Paths) -> anyhow::Result<Cib> {
@@ -87,39 +96,44 @@ fn read(paths: &Paths) -> anyhow::Result<Cib> {
     Cib::parse(&text).map_err(|error| anyhow!("{error}"))
 }
 
-/// Saves a file that has something which the store lacks, because the next copy overwrites it. Returns a text on where it is.
-fn keep_ignored(paths: &Paths, stored: Option<&Document>) -> Option<String> {
-    let text = cib_copy::read(paths).ok()??;
-    let is_known = stored.is_some_and(|stored| match StopRecord::read(paths) {
-        Some(_) => text == cib_copy::render(&stored.xml),
-        // After a crash, the copy may lag behind.
-        None => cib_copy::is_own(&text),
-    });
-    if is_known || text.is_empty() || cib_copy::is_signed_by_pacemaker(paths) {
-        return None;
-    }
-    let kept = match cib_copy::write_beside(paths, IGNORED, &text) {
-        Ok(()) => format!("it is kept as {IGNORED}"),
-        Err(error) => format!("it cannot be kept: {error}"),
-    };
-    let path = cib_copy::path(paths);
-    log::warning(format!(
-        "{} differs from the stored configuration, and is not used; {kept}",
-        path.display()
-    ));
-    Some(kept)
+/// Saves the file, because the next copy overwrites it. Either result is a text on where it is.
+fn keep(paths: &Paths) -> Result<String, String> {
+    let kept = unused_cib::keep(paths).map_err(|error| format!("it cannot be kept: {error}"))?;
+    let text = format!("it is kept as {}", kept.display());
+    log::info(format!("{} is not used; {text}", cib_copy::path(paths).display()));
+    Ok(text)
 }
 
-/// Gives the file the rank of a change that a new node has made without quorum. It then wins over an empty node, and
-/// loses to every configuration that a quorum has used, whatever the versions are.
-fn first_configuration(mut cib: Cib) -> anyhow::Result<Document> {
-    let empty = Configuration::new(Cib::empty(), ViewId::default(), None);
+/// Whether the file has the stored configuration, or merely was not brought up to date before a crash.
+fn is_known(paths: &Paths, store: &Store, stored: Option<&Document>) -> bool {
+    let Ok(text) = text_file::read(&cib_copy::path(paths)) else { return false };
+    let is_copy_of = |document: &Document| text == cib_copy::render(&document.xml);
+    let Some(stored) = stored else { return text.is_empty() };
+    if text.is_empty() || is_copy_of(stored) || Settings::of(&text) == Settings::of(&stored.xml) {
+        return true;
+    }
+    if StopRecord::read(paths).is_some() {
+        return false;
+    }
+    // Unlike the time of its content, that of the inode shows when a file was put back.
+    let touched = cib_copy::path(paths).metadata().ok().and_then(|file| {
+        Some(UNIX_EPOCH + Duration::new(file.ctime().try_into().ok()?, file.ctime_nsec().try_into().ok()?))
+    });
+    let is_untouched = touched.is_some() && touched < store.written();
+    let is_older_copy = cib_copy::is_own(&text)
+        && Cib::parse(&text).is_ok_and(|cib| cib.version().base() < (stored.admin_epoch, stored.epoch));
+    (is_untouched && (is_older_copy || cib_copy::is_signed_by_pacemaker(paths)))
+        || store.history().any(|earlier| is_copy_of(&earlier))
+}
+
+/// Gives another program's file the frame of our own.
+pub(super) fn adapt(cib: &mut Cib) {
     let root = cib.root();
     for name in ["have-quorum", "dc-uuid", "execution-date"] {
         cib.remove_attr(root, name);
     }
     // `pcs -f` creates a file with an old schema. The later ones of a major version only add to it.
-    let schemas = cib.schema_number().zip(empty.cib.schema_number());
+    let schemas = cib.schema_number().zip(Cib::empty().schema_number());
     if schemas.is_some_and(|(theirs, ours)| theirs.0 == ours.0 && theirs < ours) {
         cib.set_attr(root, "validate-with", VALIDATE_WITH);
     }
@@ -127,6 +141,13 @@ fn first_configuration(mut cib: Cib) -> anyhow::Result<Document> {
     if cib.status().is_none() {
         cib.append(root, "status");
     }
+}
+
+/// Gives the file the rank of a change that a new node has made without quorum. It then wins over an empty node, and
+/// loses to every configuration that a quorum has used, whatever the versions are.
+fn first_configuration(mut cib: Cib) -> anyhow::Result<Document> {
+    let empty = Configuration::new(Cib::empty(), ViewId::default(), None);
+    adapt(&mut cib);
     if let Some(error) = cib.errors().first() {
         bail!("{error}");
     }

@@ -4,7 +4,7 @@ use anyhow::{Context, bail};
 use rhapsody_api::engine::Checkpoint;
 use rhapsody_cib::Cib;
 use rhapsody_cib::stored::{RESTORED_META, Stored, StoredError};
-use rhapsody_host::{Paths, cib_copy, files, reset};
+use rhapsody_host::{Paths, cib_copy, files, reset, unused_cib};
 use std::fs::DirEntry;
 use std::path::PathBuf;
 use std::time::UNIX_EPOCH;
@@ -96,6 +96,7 @@ fn add_after(paths: &Paths, xml: &str, previous: Option<Stored>) -> anyhow::Resu
         Ok(cib) => cib,
         Err(error) => bail!("the CIB cannot be read: {error}"),
     };
+    keep_changed_copy(paths).context("cannot keep the changed cib.xml")?;
     let existing = list(paths)?;
     let mut version = cib.version();
     if let Some(previous) = &previous
@@ -121,6 +122,18 @@ fn add_after(paths: &Paths, xml: &str, previous: Option<Stored>) -> anyhow::Resu
     // The record of the stop is about the former copy, and the new one is not synced.
     if reset::StopRecord::read(paths).is_some() && reset::StopRecord::write(paths).is_err() {
         files::remove(&paths.stop_record())?;
+    }
+    Ok(())
+}
+
+/// Keeps a `cib.xml` that was changed since the stop. It is about to be replaced, so the next start would not find it.
+fn keep_changed_copy(paths: &Paths) -> std::io::Result<()> {
+    if reset::StopRecord::read(paths).is_some()
+        && !paths.switch_state().exists()
+        && let (Ok(Some(text)), Ok(Some(stored))) = (cib_copy::read(paths), newest_stored(paths))
+        && text != cib_copy::render(&stored.xml)
+    {
+        unused_cib::keep(paths)?;
     }
     Ok(())
 }
@@ -184,6 +197,18 @@ mod tests {
         assert!(newest(&paths).unwrap().unwrap().contains(r#"label="first""#));
         let error = format!("{:#}", read(&paths, 10).unwrap_err());
         assert!(error.contains("10.xml: the header line is missing"), "{error}");
+    }
+
+    #[test]
+    fn an_added_configuration_does_not_overwrite_an_edited_copy() {
+        let (_temp, paths) = store();
+        std::fs::write(paths.incarnation(), "1").unwrap();
+        reset::StopRecord::write(&paths).unwrap();
+        add(&paths, &cib(8, "second")).unwrap();
+        assert!(unused_cib::reported(&paths).is_empty());
+        std::fs::write(cib_copy::path(&paths), "edited").unwrap();
+        add(&paths, &cib(9, "third")).unwrap();
+        assert_eq!(std::fs::read_to_string(&unused_cib::reported(&paths)[0]).unwrap(), "edited");
     }
 
     #[test]

@@ -5,6 +5,7 @@ use crate::types::Warning;
 use rhapsody_scheduler::Cluster;
 use rhapsody_scheduler::config::Node;
 use rhapsody_scheduler::observe::NodeState;
+use rhapsody_story::unused_cib;
 use std::collections::BTreeMap;
 
 /// The node's configuration lost a conflict. The value names the file in which it was saved.
@@ -31,6 +32,7 @@ pub fn node_warnings(cluster: &Cluster) -> Vec<Warning> {
     warnings.extend(damaged_configuration(cluster));
     warnings.extend(reset_nodes(cluster));
     warnings.extend(unusable_cib_files(cluster));
+    warnings.extend(unused_cib_files(cluster));
     warnings.extend(differing_corosync_conf(cluster));
     warnings.extend(edited_corosync_conf(cluster));
     warnings.extend(failed_links(cluster));
@@ -97,6 +99,27 @@ fn unusable_cib_files(cluster: &Cluster) -> impl Iterator<Item = Warning> {
         let text = format!("{name} has started without its /var/lib/pacemaker/cib/cib.xml: {reason}");
         Some(Warning::new("CIB_FILE_UNUSABLE", text))
     })
+}
+
+fn unused_cib_files(cluster: &Cluster) -> Vec<Warning> {
+    // An absent node may have the cluster's configuration, which the file would then replace.
+    let is_empty = cluster.config.resources.is_empty()
+        && cluster.observed.quorate
+        && nodes_with_states(cluster).all(|(_, state)| state.online);
+    let mut warnings = Vec::new();
+    for (node, state) in nodes_with_states(cluster) {
+        for file in unused_cib::from_attribute(state.attr(unused_cib::ATTRIBUTE).unwrap_or_default()) {
+            let mut text = file.warning(&node.name, cluster.now);
+            if is_empty {
+                let path = file.path;
+                text += &format!(
+                    ". The cluster is empty; 'rhapsody cluster cib-push {path} --config --force' applies it"
+                );
+            }
+            warnings.push(Warning::new("CIB_FILE_UNUSABLE", text));
+        }
+    }
+    warnings
 }
 
 fn differing_corosync_conf(cluster: &Cluster) -> Option<Warning> {

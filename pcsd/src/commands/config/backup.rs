@@ -1,6 +1,7 @@
 //! `config backup`, which packs this node's files into a tarball, and `config restore`, which installs one on all
 //! nodes.
 
+use super::cib_file;
 use crate::backup::{self, Backup};
 use crate::commands::{Ctx, Done, runner};
 use anyhow::anyhow;
@@ -17,11 +18,18 @@ pub async fn backup(ctx: &Ctx, _: Nothing) -> Done<String> {
     Ok(BASE64_STANDARD.encode(bytes))
 }
 
-/// Restores a tarball on all of its nodes, or with `local` on this one.
+/// Restores a tarball on all of its nodes, or with `local` on this one. A CIB may stand in for the tarball.
 pub async fn restore(ctx: &Ctx, params: Restore) -> Done {
     let failed = |error| ctx.stop(messages::config_restore_failed(error));
     let bytes = BASE64_STANDARD.decode(params.tarball.trim());
     let bytes = bytes.map_err(|_| failed(anyhow!("the tarball is not valid base64")))?;
+    let bytes = match cib_file::as_xml(&bytes) {
+        Some(_) if params.local => {
+            return Err(failed(anyhow!("a CIB can only be given to all nodes; omit --local")));
+        }
+        Some(xml) => cib_file::to_tarball(ctx, &xml).await.map_err(failed)?,
+        None => bytes,
+    };
     let backup = Backup::parse(&bytes).map_err(failed)?;
     if params.local {
         return backup.restore(&ctx.app, backup::Scope::Node).map_err(failed);

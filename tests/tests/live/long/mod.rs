@@ -8,4 +8,5 @@ mod keepalived;
 mod permits;
 mod reported_services;
 mod services;
+mod two_configurations;
 mod watchdog;

@@ -36,11 +36,12 @@ impl Workers {
         paths: &Paths,
         node_name: &str,
         store: Store,
+        cib_file: crate::store::prepared::Found,
         conf_store: ConfStore,
         locations: &AgentLocations,
         to_loop: &SyncSender<LoopEvent>,
     ) -> std::io::Result<Workers> {
-        let cib_copy = cib_copy::CibCopy::start(paths.clone(), store.current_xml())?;
+        let cib_copy = cib_copy::CibCopy::start(paths.clone(), store.current_xml(), cib_file)?;
         Ok(Workers {
             persist: persist::start(paths.clone(), store, conf_store, cib_copy.clone(), to_loop.clone())?,
             cib_copy,
@@ -81,6 +82,10 @@ impl Workers {
     /// The file of the configuration that a reset has set aside.
     pub fn before_reset(&self) -> Option<String> {
         self.cib_copy.before_reset()
+    }
+
+    pub fn unused_cib_files(&self) -> Vec<rhapsody_story::unused_cib::UnusedCib> {
+        self.cib_copy.unused()
     }
 
     /// Writes a cache file, without sync and without reporting errors.

@@ -104,6 +104,9 @@ impl Worker {
         match self.store.keep_loser(origin, document) {
             Ok(name) => {
                 log::warning(format!("configuration of {origin} lost in a merge; kept as {name}"));
+                if self.cib_copy.report_if_prepared(&document.xml) {
+                    return ControlFlow::Continue(());
+                }
                 self.report(LoopEvent::LoserSaved { name })
             }
             Err(error) => {
