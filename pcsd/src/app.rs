@@ -81,7 +81,7 @@ impl App {
         let known_hosts = KnownHosts::new(paths.known_hosts(), spare);
         let host = paths.host_name();
         Ok(Arc::new(App {
-            tls: Tls::load(&paths, &host)?,
+            tls: Tls::load(&paths, &host, &settings.addresses)?,
             host,
             tokens: Tokens::load(&paths, settings.tokens.clone())?,
             api_tokens: ApiTokens::new(&paths),

@@ -4,9 +4,11 @@ use rhapsody_host::addresses::LocalAddress;
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
-/// Collects the names and addresses without DNS, which could delay the start.
-pub fn all(host: &str) -> Vec<String> {
-    let addresses = addresses().into_iter().collect();
+/// Collects the names and addresses without DNS, which could delay the start. pcsd may be `listening` on an address
+/// that no interface lists, as most of 127.0.0.0/8.
+pub fn all(host: &str, listening: &[IpAddr]) -> Vec<String> {
+    let listening = listening.iter().copied().filter(|address| !address.is_unspecified());
+    let addresses = addresses().into_iter().chain(listening).collect();
     let mut subjects = names(host, &addresses, &read("/etc/hosts"), &read("/etc/resolv.conf"));
     subjects.extend(addresses.iter().map(IpAddr::to_string));
     subjects.into_iter().collect()
@@ -65,6 +67,12 @@ mod tests {
 
     fn only(address: &str) -> BTreeSet<IpAddr> {
         BTreeSet::from([address.parse().unwrap()])
+    }
+
+    #[test]
+    fn a_configured_address_counts_unless_it_stands_for_all() {
+        let subjects = all("n1", &["127.1.2.3", "0.0.0.0"].map(|text| text.parse().unwrap()));
+        assert!(subjects.contains(&"127.1.2.3".to_owned()) && !subjects.contains(&"0.0.0.0".to_owned()));
     }
 
     #[test]

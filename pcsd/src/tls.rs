@@ -7,6 +7,7 @@ use rhapsody_tls::Authority;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
+use std::net::IpAddr;
 use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
@@ -37,13 +38,14 @@ struct Pair {
 }
 
 impl Tls {
-    /// Loads this host's key and certificate, and generates them if neither exists.
-    pub fn load(paths: &Paths, host: &str) -> anyhow::Result<Tls> {
+    /// Loads this host's key and certificate, and generates them if neither exists. `listening` has the addresses of
+    /// the settings.
+    pub fn load(paths: &Paths, host: &str, listening: &[IpAddr]) -> anyhow::Result<Tls> {
         let (certificate_path, key_path) = (paths.pcsd_certificate(), paths.pcsd_key());
         let Pair { certificate, key } = match (read_nonempty(&key_path)?, read_nonempty(&certificate_path)?) {
             (Some(key), Some(certificate)) => Pair { certificate, key },
             (None, None) => {
-                let pair = generate(host)?;
+                let pair = generate(host, listening)?;
                 files::write_whole(&paths.certificate_never_served(), b"", 0o600)?;
                 write(paths, &pair.certificate, &pair.key)?;
                 tracing::info!("generated a new key and certificate for {host}");
@@ -231,9 +233,9 @@ fn server_config(certificate: &[u8], key: &[u8]) -> anyhow::Result<rustls::Serve
 }
 
 /// Generates a self-signed pair.
-fn generate(host: &str) -> anyhow::Result<Pair> {
+fn generate(host: &str, listening: &[IpAddr]) -> anyhow::Result<Pair> {
     let key = rcgen::KeyPair::generate()?;
-    let mut params = rcgen::CertificateParams::new(crate::host_names::all(host))?;
+    let mut params = rcgen::CertificateParams::new(crate::host_names::all(host, listening))?;
     params.distinguished_name = rcgen::DistinguishedName::new();
     params.distinguished_name.push(rcgen::DnType::OrganizationName, "rhapsody");
     params.distinguished_name.push(rcgen::DnType::OrganizationalUnitName, "pcsd");
@@ -247,16 +249,16 @@ mod tests {
     use super::*;
 
     fn load_error(paths: &Paths) -> String {
-        Tls::load(paths, "n1").err().map(|error| format!("{error:#}")).unwrap()
+        Tls::load(paths, "n1", &[]).err().map(|error| format!("{error:#}")).unwrap()
     }
 
     #[test]
     fn only_a_matching_certificate_and_key_replace_the_pair() {
         let temp = tempfile::tempdir().unwrap();
         let paths = Paths::below(temp.path());
-        let tls = Tls::load(&paths, "n1").unwrap();
-        let Pair { certificate, key } = generate("n1").unwrap();
-        let other_key = generate("n1").unwrap().key;
+        let tls = Tls::load(&paths, "n1", &[]).unwrap();
+        let Pair { certificate, key } = generate("n1", &[]).unwrap();
+        let other_key = generate("n1", &[]).unwrap().key;
         let before = tls.pair().unwrap();
         for (certificate, key) in [(&certificate, &other_key), (&key, &certificate), (&Vec::new(), &key)] {
             assert!(tls.replace(certificate, key).is_err());
@@ -265,14 +267,14 @@ mod tests {
         tls.replace(&certificate, &key).unwrap();
         assert_eq!(tls.pair().unwrap().0.as_bytes(), certificate);
         assert_ne!(fingerprint(before.0.as_bytes()), fingerprint(&certificate));
-        Tls::load(&paths, "n1").unwrap();
+        Tls::load(&paths, "n1", &[]).unwrap();
     }
 
     #[test]
     fn renewed_files_are_served_unless_they_are_incomplete_or_out_of_date() {
         let temp = tempfile::tempdir().unwrap();
         let paths = Paths::below(temp.path());
-        let tls = Tls::load(&paths, "n1").unwrap();
+        let tls = Tls::load(&paths, "n1", &[]).unwrap();
         let (first, key) = (tls.fingerprint(), rcgen::KeyPair::generate().unwrap());
         let install = |from, until| {
             let mut params = rcgen::CertificateParams::new(["n1".to_owned()]).unwrap();
@@ -284,7 +286,7 @@ mod tests {
         assert!(install(2000, 3000).unwrap_err().contains("does not belong"));
         std::fs::write(paths.pcsd("pcsd.key"), key.serialize_pem()).unwrap();
         assert!(install(2000, 2001).unwrap_err().ends_with("expired at 2001-01-01T00:00:00Z"));
-        Tls::load(&paths, "n1").expect("an expired certificate must not prevent a start");
+        Tls::load(&paths, "n1", &[]).expect("an expired certificate must not prevent a start");
         assert!(install(2999, 3000).unwrap_err().ends_with("not valid before 2999-01-01T00:00:00Z"));
         assert_eq!(tls.fingerprint(), first);
         install(2000, 3000).unwrap();
@@ -295,9 +297,9 @@ mod tests {
     fn a_pair_is_made_once_and_kept() {
         let temp = tempfile::tempdir().unwrap();
         let paths = Paths::below(temp.path());
-        Tls::load(&paths, "n1").unwrap();
+        Tls::load(&paths, "n1", &[]).unwrap();
         let first = std::fs::read(paths.pcsd("pcsd.crt")).unwrap();
-        Tls::load(&paths, "n1").unwrap();
+        Tls::load(&paths, "n1", &[]).unwrap();
         assert_eq!(std::fs::read(paths.pcsd("pcsd.crt")).unwrap(), first);
     }
 
@@ -305,14 +307,14 @@ mod tests {
     fn a_damaged_or_incomplete_pair_prevents_a_start_until_it_is_removed() {
         let temp = tempfile::tempdir().unwrap();
         let paths = Paths::below(temp.path());
-        Tls::load(&paths, "n1").unwrap();
+        Tls::load(&paths, "n1", &[]).unwrap();
         std::fs::write(paths.pcsd("pcsd.key"), "rubbish").unwrap();
         let error = load_error(&paths);
         assert!(error.contains("pcsd.key") && error.contains("PEM private key"), "{error}");
         std::fs::remove_file(paths.pcsd("pcsd.key")).unwrap();
         assert!(load_error(&paths).contains("is not;"));
         std::fs::write(paths.pcsd("pcsd.crt"), "").unwrap();
-        Tls::load(&paths, "n1").unwrap();
+        Tls::load(&paths, "n1", &[]).unwrap();
     }
 
     /// A handshake in memory with a client that pins the certificate.
@@ -352,7 +354,7 @@ mod tests {
     #[test]
     fn version_1_certificate_is_served_and_verified() {
         let (certificate, key) = (include_bytes!("../testdata/v1.crt"), include_bytes!("../testdata/v1.key"));
-        let other_key = generate("n1").unwrap().key;
+        let other_key = generate("n1", &[]).unwrap().key;
         server_config(certificate, key).unwrap();
         assert!(server_config(certificate, &other_key).unwrap_err().to_string().contains("does not belong"));
         for version in [&rustls::version::TLS12, &rustls::version::TLS13] {

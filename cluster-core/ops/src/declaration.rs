@@ -14,7 +14,7 @@ pub enum Effect {
     Read,
     /// The CIB, in one change. Implies `audited` and `preview`.
     Cib,
-    /// corosync.conf. Implies `audited`, `alone` and `claims: Claim::Conf`.
+    /// corosync.conf. Implies `audited`, `alone`, `schedules` and `claims: Claim::Conf`.
     Conf,
     /// Hosts, services or the state of the running cluster. Implies `audited`.
     Action,
@@ -134,6 +134,13 @@ declaration! {
     secret_result,
     /// A read of the status, which even a token that is limited to some resources may run.
     for_any_token,
+    /// The command waits by itself if its request has `wait`, which `?wait=` of `/v1` sets.
+    #[doc(hidden)]
+    own_wait,
+    /// The cluster may act after the command has ended. `?wait=` of `/v1` waits for that, if the cluster then runs on the
+    /// answering node.
+    #[doc(hidden)]
+    schedules,
 }
 
 impl Declaration {
@@ -144,7 +151,7 @@ impl Declaration {
             Effect::Read => plain,
             Effect::Internal => plain.internal(),
             Effect::Cib => plain.audited().preview(),
-            Effect::Conf => plain.audited().alone().claims(Claim::Conf),
+            Effect::Conf => plain.audited().alone().schedules().claims(Claim::Conf),
             Effect::Action => plain.audited(),
         }
     }

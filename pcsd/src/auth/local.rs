@@ -47,6 +47,11 @@ pub fn exists(paths: &Paths, user: &str) -> bool {
     load(paths).is_ok_and(|users| users.users.contains_key(user))
 }
 
+/// Whether the accounts can be read, and lack this one.
+pub fn is_absent(paths: &Paths, user: &str) -> bool {
+    load(paths).is_ok_and(|users| !users.users.contains_key(user))
+}
+
 /// Returns a value that changes with the password, or `None` if the account is unknown or locked.
 pub fn salted_hash(paths: &Paths, user: &str) -> Option<String> {
     let account = load(paths).ok()?.users.remove(user).filter(|account| !account.locked)?;

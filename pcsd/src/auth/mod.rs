@@ -152,6 +152,16 @@ pub fn uses_pam(paths: &Paths) -> bool {
     paths.is_system() && paths.pam_service().exists() && pam::available()
 }
 
+/// Says how to create the superuser's account, if this host has neither that nor PAM.
+pub fn missing_account(paths: &Paths) -> Option<String> {
+    (!uses_pam(paths) && local::is_absent(paths, SUPERUSER)).then(|| {
+        format!(
+            "{} has no account {SUPERUSER} yet; create it there with 'rhapsody-pcsd passwd {SUPERUSER}'",
+            paths.host_name()
+        )
+    })
+}
+
 /// Checks passwords, with throttling and limited concurrency.
 pub struct Logins {
     paths: Paths,

@@ -27,6 +27,12 @@ static EVENT_READERS: tokio::sync::Semaphore = tokio::sync::Semaphore::const_new
 
 /// Reports an error of the engine, and stops the command.
 pub fn refused(ctx: &Ctx, error: &EngineError) -> Stop {
+    // The engine advises a start, which cannot work before a setup.
+    if matches!(error, EngineError::NotRunning)
+        && matches!(ctx.app.paths.corosync_conf().try_exists(), Ok(false))
+    {
+        return ctx.stop(messages::cluster_not_set_up());
+    }
     let report = Report::error(error.message());
     let forceable = *error == EngineError::Core(CoreError::NoQuorum);
     ctx.fail(if forceable { report.forceable("FORCE") } else { report })

@@ -41,7 +41,7 @@ pub async fn auth(ctx: &Ctx, params: Auth) -> Done {
             Ok(Some(host)) => {
                 added.insert(name, Some(host));
             }
-            Ok(None) => ctx.report(Report::error(messages::incorrect_credentials()).on_node(name)),
+            Ok(None) => ctx.report(Report::error(refused_login(ctx)).on_node(name)),
             Err(error @ PeerError::Changed { .. }) => {
                 ctx.report(unreachable_report(&name, "remote/auth", &error).forceable("FORCE"));
             }
@@ -50,6 +50,15 @@ pub async fn auth(ctx: &Ctx, params: Auth) -> Done {
     }
 
     add(ctx, added).await
+}
+
+/// Only the caller of `host auth`, who administers this host, learns of a missing account. A login never does.
+fn refused_login(ctx: &Ctx) -> rhapsody_api::Message {
+    let mut refusal = messages::incorrect_credentials();
+    if let Some(advice) = crate::auth::missing_account(&ctx.app.paths) {
+        refusal.message += &format!(" ({advice})");
+    }
+    refusal
 }
 
 /// Returns the pins of those hosts that have one. With `force` there are none, so that a changed certificate is accepted.
@@ -200,6 +209,13 @@ async fn log_in(
             Ok(Some(peers::Grant { token, fingerprint })) => {
                 let dest_list = host.destinations(&name);
                 return Ok(Some(Host { dest_list, token, cert_sha256: Some(fingerprint) }));
+            }
+            Err(PeerError::Unreachable(reason))
+                if destination.addr == name && name.parse::<std::net::IpAddr>().is_err() =>
+            {
+                last_error = PeerError::Unreachable(format!(
+                    "{reason}; if the name does not resolve, write '{name} addr=ADDRESS'"
+                ));
             }
             Err(error) => last_error = error,
         }

@@ -60,3 +60,25 @@ async fn a_change_has_its_values_and_no_secret() {
     let stored = std::fs::read_to_string(pcsd.root.join("var/log/rhapsody/audit.jsonl")).unwrap();
     assert!(!stored.contains("tiger") && !pcsd.log().contains("tiger"));
 }
+
+#[tokio::test]
+async fn the_plain_route_has_the_lines_of_its_period_and_subject() {
+    let pcsd = Pcsd::start();
+    let admin = Api::superuser(&pcsd).await;
+    admin.new_token("shop", "read", "1h").await;
+    for (query, count) in [
+        ("", 1),
+        ("since=1h&all=true", 1),
+        ("until=1h", 0),
+        ("resource=shop", 1),
+        ("resource=db", 0),
+        ("node=absent", 0),
+    ] {
+        let (status, log) = admin.call(&format!("GET /v1/log?{query}")).await;
+        assert_eq!((status, log["lines"].as_array().map(Vec::len)), (200, Some(count)), "{query}: {log}");
+    }
+    assert_eq!(admin.call("GET /v1/log").await.1["lines"][0]["text"], lines(&admin).await[0]);
+    for query in ["since=soon", "since=1h&until=2h", "node=", "from=1h"] {
+        assert_eq!(admin.call(&format!("GET /v1/log?{query}")).await.0, 400, "{query}");
+    }
+}

@@ -3,13 +3,25 @@
 use super::*;
 use crate::fake_core::FakeCore;
 
-/// Requests for a stopped cluster of three hosts, and for a fake core.
+/// Requests for a stopped cluster of three hosts, for a new host, and for a fake core.
 const STOPPED: &str = include_str!("repeat_stopped.txt");
+const SETUP: &str = include_str!("repeat_setup.txt");
 const RUNNING: &str = include_str!("repeat_running.txt");
 /// Requests that need a real cluster. The live tests send them.
 const LIVE: &str = include_str!("../../../tests/tests/live/repeat.txt");
 /// The only routes outside `/v1/commands` that need a key.
-const NEED_A_KEY: [&str; 3] = ["move_resource", "restart_resource", "fence_node"];
+const NEED_A_KEY: [&str; 10] = [
+    "move_resource",
+    "move_group",
+    "move_clone",
+    "restart_resource",
+    "restart_group",
+    "restart_clone",
+    "ban_resource",
+    "ban_group",
+    "ban_clone",
+    "fence_node",
+];
 
 /// Each line is `METHOD PATH BODY`. A path without a slash is a command's name. A line with `$` is a shell command.
 fn requests(text: &str) -> impl Iterator<Item = (&str, String, &str)> {
@@ -50,7 +62,7 @@ async fn every_change_is_tested_or_says_that_it_needs_a_key() {
                 is_idempotent || command.is_some() || NEED_A_KEY.contains(&name),
                 "{name} needs a check in pcsd/src/commands/repetition.rs, or a place in NEED_A_KEY"
             );
-            let mut tested = [STOPPED, RUNNING, LIVE].into_iter().flat_map(requests);
+            let mut tested = [STOPPED, SETUP, RUNNING, LIVE].into_iter().flat_map(requests);
             if is_idempotent
                 && !tested.any(|(verb, path, _)| {
                     verb.eq_ignore_ascii_case(method) && is_instance_of(template, &path)
@@ -113,4 +125,18 @@ async fn a_repetition_changes_nothing_in_a_stopped_cluster() {
     let conf =
         || std::fs::read_to_string(hosts[0].root.join("etc/corosync/corosync.conf")).unwrap_or_default();
     repeat_each(&Api::superuser(&hosts[0]).await, &text, conf).await;
+}
+
+#[tokio::test]
+async fn plain_routes_form_a_cluster_and_a_repetition_changes_nothing() {
+    let pcsd = Pcsd::start();
+    let text = SETUP.replace("PASSWORD", PASSWORD).replace("PORT", &pcsd.port.to_string());
+    let conf = || std::fs::read_to_string(pcsd.root.join("etc/corosync/corosync.conf")).unwrap_or_default();
+    let api = Api::superuser(&pcsd).await;
+    let advice = async || api.call("POST /v1/commands/rhapsody.status").await.1["detail"].to_string();
+    assert!(advice().await.contains("'rhapsody cluster setup'"));
+    repeat_each(&api, &text, conf).await;
+    assert!(advice().await.contains("'rhapsody cluster start'"));
+    let (status, answer) = api.call("POST /v1/cluster/stop?wait=5").await;
+    assert_eq!(status, 200, "a stopped node has nothing to wait for: {answer}");
 }

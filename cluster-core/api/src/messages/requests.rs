@@ -10,6 +10,13 @@ pub fn cluster_not_running() -> Message {
     Message::new(code::CLUSTER_NOT_RUNNING, text)
 }
 
+#[doc(hidden)]
+pub fn cluster_not_set_up() -> Message {
+    let text = "the cluster is not running on this node, which has no corosync.conf; \
+                'rhapsody host auth' and 'rhapsody cluster setup' create a new cluster";
+    Message::new(code::CLUSTER_NOT_RUNNING, text)
+}
+
 pub fn cluster_not_ready(reason: &str) -> Message {
     prefixed_reason(code::CLUSTER_NOT_READY, "the cluster is not ready yet: ", reason)
 }

@@ -113,6 +113,9 @@ fn render_content(title: &str, message: &Value) -> Markup {
     html! {
         @for (media_type, content) in fields(&message["content"]) {
             h3 { (title) " (" (media_type) ")" }
+            @for (_, example) in fields(&content["examples"]) {
+                p { (text(&example["summary"])) ": " code { (example["value"].to_string()) } }
+            }
             div { (render_schema(content.get("x-data-schema").unwrap_or(&content["schema"]))) }
         }
     }

@@ -109,7 +109,7 @@ impl Execution<'_> {
     async fn run_and_wait(&self, mut params: Value, mut wait_s: Option<u64>) -> Result<Outcome, Problem> {
         // An operation of `rhapsody_ops` waits by itself, and also checks that its resources reached their state. It
         // gets the timeout as its parameter `wait`, which leaves nothing to wait for here.
-        if rhapsody_ops::declaration(self.name).is_some()
+        if (self.command.own_wait || rhapsody_ops::declaration(self.name).is_some())
             && let Some(fields) = params.as_object_mut()
         {
             fields.extend(wait_s.take().map(|seconds| ("wait".to_owned(), seconds.into())));
@@ -121,19 +121,33 @@ impl Execution<'_> {
         // An expectation in the sink signals to the command that its caller will wait. The command then replaces this
         // empty one with the states that its resources should reach.
         *self.sink.expectation() = wait_s.map(|_| Expectation::nothing());
-        let result = self.run_command(params).await.ok_or_else(|| self.problem())?;
-        if let Some(seconds) = wait_s {
-            let expectation = self.sink.expectation().take().unwrap_or_else(Expectation::nothing);
-            let ctx = self.context();
-            Box::pin(expectation.wait(&ctx, Wait::seconds(seconds))).await.map_err(|_| self.problem())?;
-        }
+        let Some(result) = self.run_command(params).await else {
+            let mut problem = self.problem();
+            // Nodes are awaited only after they have been started.
+            let is_awaited = |report: &Report| report.message.code == "WAIT_FOR_NODE_STARTUP_STARTED";
+            problem.changed |= !is_fulfilled && problem.reports.iter().any(is_awaited);
+            return Err(problem);
+        };
         let changed = match self.command.effect {
             Effect::Read => false,
             Effect::Cib => self.sink.versions().changed,
             Effect::Conf => conf_before != Some(read_conf()),
             _ => !is_fulfilled || self.sink.versions().changed,
         };
+        if let Some(seconds) = wait_s
+            && !(self.command.schedules && self.is_stopped_here().await)
+        {
+            let expectation = self.sink.expectation().take().unwrap_or_else(Expectation::nothing);
+            let ctx = self.context();
+            let waited = Box::pin(expectation.wait(&ctx, Wait::seconds(seconds))).await;
+            waited.map_err(|_| Problem { changed, ..self.problem() })?;
+        }
         Ok(self.outcome(changed, None, result))
+    }
+
+    async fn is_stopped_here(&self) -> bool {
+        let app = self.app.clone();
+        tokio::task::spawn_blocking(move || !app.engine().is_running()).await.unwrap_or(false)
     }
 
     async fn is_fulfilled(&self, params: &Value) -> bool {

@@ -3,7 +3,7 @@
 use super::dispatch::{Call, HandlerResult};
 use super::problem::{self, Problem};
 use super::route::{Action, Body, Route, declaration};
-use super::{cluster_file, events, idempotency, schema, table, tasks::Task, view};
+use super::{cluster_file, events, examples, idempotency, schema, table, tasks::Task, view};
 use crate::commands::{self, repetition};
 use crate::http::{HTML, JSON};
 use crate::permissions::Access;
@@ -131,6 +131,15 @@ fn operation(route: &Route, generator: &mut SchemaGenerator) -> Value {
         operation["requestBody"] = body;
     }
     operation["responses"] = responses;
+    let examples = examples::of(&route.name);
+    if !examples.is_empty() {
+        let message = if route.method == Method::GET {
+            &mut operation["responses"]["200"]
+        } else {
+            &mut operation["requestBody"]
+        };
+        message["content"][JSON]["examples"] = examples.into();
+    }
     operation
 }
 

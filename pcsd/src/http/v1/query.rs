@@ -23,6 +23,8 @@ enum Values {
     /// `true` or `false`.
     Flag,
     Seconds,
+    /// Any text that is not empty, such as this one.
+    Text(&'static str),
     OneOf(&'static [&'static str]),
     /// Kinds of event, separated by commas. Only such a parameter may be repeated.
     EventKinds,
@@ -46,11 +48,24 @@ pub const ROLE: Parameter = parameter(
     Values::OneOf(&["started", "promoted", "unpromoted"]),
     "The role that counts as healthy: by default `promoted` in a promotable clone, and otherwise `started`.",
 );
+pub const SINCE: Parameter = parameter(
+    "since",
+    Values::Text("2h"),
+    "An age, or a time such as `2030-01-31T18:00Z`. The default is a day before `until`.",
+);
+pub const UNTIL: Parameter =
+    parameter("until", Values::Text("10min"), "An age or a time. The default is now.");
+pub const NODE: Parameter = parameter("node", Values::Text("n1"), "Only the lines of or about this node.");
+pub const RESOURCE: Parameter =
+    parameter("resource", Values::Text("www"), "Only the lines about this resource, or about its members.");
+pub const ALL: Parameter = parameter("all", Values::Flag, "Merge the logs of all nodes.");
 
 impl Parameter {
     fn check(&self, value: &str) -> Result<(), String> {
         match self.values {
             Values::Flag => check_one_of(value, &["true", "false"]),
+            Values::Text(example) if value.is_empty() => Err(format!("expected a value such as {example}")),
+            Values::Text(_) => Ok(()),
             Values::OneOf(words) => check_one_of(value, words),
             Values::Seconds
                 if duration_s(value).is_some_and(|seconds| (1..=SECONDS_MAX).contains(&seconds)) =>
@@ -67,6 +82,7 @@ impl Parameter {
         let schema = match self.values {
             Values::Flag => json!({"type": "boolean"}),
             Values::Seconds => json!({"type": "integer", "minimum": 1, "maximum": SECONDS_MAX}),
+            Values::Text(example) => json!({"type": "string", "examples": [example]}),
             Values::OneOf(words) => json!({"type": "string", "enum": words}),
             Values::EventKinds => json!(generator.subschema_for::<Vec<EventKind>>()),
         };

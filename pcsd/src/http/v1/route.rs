@@ -193,8 +193,12 @@ impl Run {
     /// The query parameters that apply to the command.
     fn query(self) -> Vec<Parameter> {
         let mut query = Vec::new();
-        if declaration(self.command).preview {
-            query.extend([DRY_RUN, WAIT]);
+        let command = declaration(self.command);
+        if command.preview {
+            query.push(DRY_RUN);
+        }
+        if command.preview || command.own_wait || command.schedules {
+            query.push(WAIT);
         }
         // A body of fields can hold `force_flags` itself.
         if !matches!(self.body, Body::Fields) && self.takes_force_flags() {

@@ -2,7 +2,7 @@
 
 use super::route::{Action, Body, Route, Run, Subject, all_commands, declaration};
 use super::{
-    cluster_file, docs_page, events, health, lists, metrics, openapi, query, readiness, reads, schema,
+    cluster_file, docs_page, events, health, lists, log, metrics, openapi, query, readiness, reads, schema,
     summaries, tasks, why,
 };
 use crate::http::{HTML, JSON};
@@ -26,6 +26,9 @@ pub static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
         object_routes(),
         item_routes(),
         dedicated_command_routes(),
+        action_routes("resource", Subject::AnyResource),
+        action_routes("group", Subject::Object(Kind::Group)),
+        action_routes("clone", Subject::Object(Kind::Clone)),
         mode_routes(),
         other_routes(),
         generic_command_routes(),
@@ -143,6 +146,14 @@ fn dedicated_command_routes() -> Vec<Route> {
             rest::CONFIG_PUT, Unchecked, Configuration, |_| json!({});
         PATCH "/v1/cluster" patch_cluster "Change options of corosync.conf":
             conf::CLUSTER_CONFIG_UPDATE, Unchecked, Fields, |_| json!({});
+        POST "/v1/hosts" authenticate_hosts "Let this node log in to hosts, before a setup or an addition":
+            rest::AUTH_AUTH_HOSTS, Unchecked, Fields, |_| json!({});
+        POST "/v1/cluster/setup" setup_cluster "Create a cluster of authenticated hosts":
+            rest::CLUSTER_SETUP, Unchecked, Fields, |_| json!({});
+        POST "/v1/cluster/enable" enable_cluster "Start the cluster at boot on this node, on some or on all":
+            rest::CLUSTER_ENABLE, Unchecked, Fields, |_| json!({});
+        POST "/v1/cluster/disable" disable_cluster "Do not start the cluster at boot on this node, on some or on all":
+            rest::CLUSTER_DISABLE, Unchecked, Fields, |_| json!({});
         POST "/v1/cluster/start" start_cluster "Start the cluster on this node, on some or on all":
             rest::CLUSTER_START, Unchecked, Fields, |_| json!({});
         POST "/v1/cluster/stop" stop_cluster "Stop the cluster on this node, on some or on all":
@@ -164,21 +175,11 @@ fn dedicated_command_routes() -> Vec<Route> {
             ops::CLUSTER_PROPERTY_SET_PROPERTIES, Object(Kind::Property), None,
             |id| json!({"cluster_properties": {id: ""}});
 
-        POST "/v1/resources/{id}/move" move_resource "Move a resource, group or clone, and leave no constraint":
-            rest::RESOURCE_MOVE_AUTOCLEAN, AnyResource, Fields, |id| json!({"resource_id": id});
-        POST "/v1/resources/{id}/restart" restart_resource "Restart a resource, group or clone":
-            rest::RESOURCE_RESTART, AnyResource, Fields, |id| json!({"resource_id": id});
-        POST "/v1/resources/{id}/cleanup" cleanup_resource "Forget the failures of a resource, group or clone":
-            rest::RESOURCE_CLEANUP, AnyResource, Fields, |id| json!({"resource": id});
         POST "/v1/resources/{id}/checks" add_check "Add a health check whose failure recovers the resource":
             ops::RESOURCE_CHECK_ADD, AnyResource, Fields, |id| json!({"resource_id": id});
         POST "/v1/resources/{id}/node-checks" add_node_check
             "Add a health check on every node that steers the resource":
             ops::RESOURCE_CHECK_STEER, AnyResource, Fields, |id| json!({"resource_id": id});
-        POST "/v1/resources/{id}/enable" enable_resource "Let a resource, group or clone run":
-            ops::RESOURCE_ENABLE, AnyResource, None, |id| json!({"resource_or_tag_ids": [id]});
-        POST "/v1/resources/{id}/disable" disable_resource "Keep a resource, group or clone stopped":
-            ops::RESOURCE_DISABLE, AnyResource, None, |id| json!({"resource_or_tag_ids": [id]});
 
         POST "/v1/nodes" add_nodes "Add authenticated hosts to the cluster":
             rest::CLUSTER_ADD_NODES, Unchecked, Fields, |_| json!({});
@@ -202,6 +203,36 @@ fn dedicated_command_routes() -> Vec<Route> {
         DELETE "/v1/tokens/{id}" revoke_token "Revoke the token on every node":
             rest::TOKEN_REVOKE, Unchecked, None, |id| json!({"name": id});
     }
+}
+
+/// The actions that resources, groups and clones share, such as `move_group` at `/v1/groups/{id}/move`.
+fn action_routes(noun: &str, subject: Subject) -> Vec<Route> {
+    let mut routes = command_routes! {
+        POST "move" move "Move IT, and leave no constraint":
+            rest::RESOURCE_MOVE_AUTOCLEAN, subject, Fields, |id| json!({"resource_id": id});
+        POST "ban" ban "Keep IT off a node, by a location constraint":
+            ops::RESOURCE_BAN, subject, Fields, |id| json!({"resource_id": id});
+        POST "clear" clear "Lift the bans of IT":
+            ops::RESOURCE_UNMOVE_UNBAN, subject, Fields, |id| json!({"resource_id": id});
+        POST "restart" restart "Restart IT":
+            rest::RESOURCE_RESTART, subject, Fields, |id| json!({"resource_id": id});
+        POST "cleanup" cleanup "Forget the failures of IT":
+            rest::RESOURCE_CLEANUP, subject, Fields, |id| json!({"resource": id});
+        POST "enable" enable "Let IT run":
+            ops::RESOURCE_ENABLE, subject, None, |id| json!({"resource_or_tag_ids": [id]});
+        POST "disable" disable "Keep IT stopped":
+            ops::RESOURCE_DISABLE, subject, None, |id| json!({"resource_or_tag_ids": [id]});
+    };
+    let object = match subject {
+        Subject::AnyResource => "a resource, group or clone".to_owned(),
+        _ => format!("the {noun}"),
+    };
+    for route in &mut routes {
+        route.path = format!("/v1/{noun}s/{{id}}/{}", route.path);
+        route.name = format!("{}_{noun}", route.name);
+        route.summary = route.summary.replace("IT", &object);
+    }
+    routes
 }
 
 /// Standby and maintenance. Only a request with a reason or an end is recorded, since ACLs may forbid that record.
@@ -259,6 +290,9 @@ fn other_routes() -> Vec<Route> {
         GET "/v1/resources/{id}/why" explain_resource
             "Explain where a resource, group or clone runs, or why it does not":
             serve!(why::get, JSON, Vec<Explanation>);
+        GET "/v1/log" get_log "Show the event log, the oldest line first":
+            serve!(log::get, JSON, log::EventLog),
+            with(query::SINCE), with(query::UNTIL), with(query::NODE), with(query::RESOURCE), with(query::ALL);
         GET "/v1/events" watch_events "Stream events, resuming after `Last-Event-ID`":
             serve!(events::serve, events::CONTENT_TYPE, String), with(query::KIND);
         GET "/v1/failovers" list_failovers "List recent failovers, the newest first":

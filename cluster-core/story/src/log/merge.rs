@@ -1,12 +1,14 @@
 //! Merges the journals of several nodes into one log.
 
-use rhapsody_api::core::{Event, Topic};
-use rhapsody_rest::journal::OfNode;
-use rhapsody_story::{Line, Story};
+use crate::{Line, Story};
+use rhapsody_protocol::{Event, Topic};
 use std::collections::BTreeMap;
 
 /// Equal lines from different nodes within this time, which allows for clock skew, count as one event.
 const DUPLICATE_WINDOW_MS: u64 = 5_000;
+
+/// The name of a node, and its events.
+type Journal<'a> = (&'a str, &'a [Event]);
 
 /// A line of the merged log.
 pub struct Entry<'a> {
@@ -24,11 +26,12 @@ struct Occurrence {
 
 /// Orders the lines of all journals by time. A line that several nodes have appears only once. Also returns the
 /// formatter of the first journal, with which `--follow` continues.
-pub fn merge(journals: &[OfNode]) -> (Vec<Entry<'_>>, Story) {
+pub fn merge<'a>(journals: impl Iterator<Item = Journal<'a>>) -> (Vec<Entry<'a>>, Story) {
+    let journals: Vec<Journal<'a>> = journals.collect();
     let mut formatters: Vec<Story> = journals.iter().map(|_| Story::default()).collect();
     let mut occurrences: BTreeMap<String, Occurrence> = BTreeMap::new();
     let mut entries: Vec<Entry<'_>> = Vec::new();
-    for (journal, event) in events_by_time(journals) {
+    for (journal, event) in events_by_time(&journals) {
         // A failover spans several nodes, so every formatter must see the event. Only its own journal's makes lines.
         for (other, formatter) in formatters.iter_mut().enumerate() {
             if other != journal {
@@ -43,7 +46,7 @@ pub fn merge(journals: &[OfNode]) -> (Vec<Entry<'_>>, Story) {
             // A command is logged only where it was run, so two nodes have run two.
             if !is_duplicate || event.data().topic() == Topic::Audit {
                 occurrences.insert(line.text.clone(), Occurrence { journal, wall_ms: event.wall_ms });
-                entries.push(Entry { node: &journals[journal].node, event, line });
+                entries.push(Entry { node: journals[journal].0, event, line });
             }
         }
         // The event may show that an earlier line was wrong, for example that a failover did not last. Replace that line.
@@ -57,10 +60,10 @@ pub fn merge(journals: &[OfNode]) -> (Vec<Entry<'_>>, Story) {
 }
 
 /// Returns the events to format, each with the index of its journal.
-fn events_by_time(journals: &[OfNode]) -> Vec<(usize, &Event)> {
+fn events_by_time<'a>(journals: &[Journal<'a>]) -> Vec<(usize, &'a Event)> {
     let mut events = Vec::new();
-    for (index, journal) in journals.iter().enumerate() {
-        let needed = journal.events.iter().filter(|event| is_needed(event, journals));
+    for (index, &(_, journal)) in journals.iter().enumerate() {
+        let needed = journal.iter().filter(|event| is_needed(event, journals));
         events.extend(needed.map(|event| (index, event)));
     }
     events.sort_by_key(|(_, event)| event.wall_ms);
@@ -71,17 +74,17 @@ fn events_by_time(journals: &[OfNode]) -> Vec<(usize, &Event)> {
 ///
 /// A journal also has events that happened on other nodes. With a single journal, all are shown. With several, such an
 /// event is dropped, unless it is about a resource and the journal of the node on which it happened is missing.
-fn is_needed(event: &Event, journals: &[OfNode]) -> bool {
+fn is_needed(event: &Event, journals: &[Journal<'_>]) -> bool {
     if !event.is_elsewhere() || journals.len() == 1 {
         return true;
     }
-    event.resource().is_some() && journals.iter().all(|journal| event.node() != Some(journal.node.as_str()))
+    event.resource().is_some() && journals.iter().all(|&(node, _)| event.node() != Some(node))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::commands::log::test_event;
+    use crate::log::test_event;
     use serde_json::json;
 
     #[test]
@@ -93,25 +96,25 @@ mod tests {
             "rc": 0, "exec_ms": 5,
         });
         let journals = [
-            OfNode {
-                node: "n1".into(),
-                events: vec![
+            (
+                "n1",
+                vec![
                     view(0, &["n1", "n2", "n3"]),
                     view(10_000, &["n1", "n3"]),
                     test_event(10_100, "transition", json!({"phase": "start"})),
                     test_event(10_500, "transition", json!({"phase": "end"})),
                 ],
-            },
-            OfNode {
-                node: "n3".into(),
-                events: vec![
+            ),
+            (
+                "n3",
+                vec![
                     view(1, &["n1", "n2", "n3"]),
                     view(10_001, &["n1", "n3"]),
                     test_event(10_200, "operation", started),
                 ],
-            },
+            ),
         ];
-        let (entries, _) = merge(&journals);
+        let (entries, _) = merge(journals.iter().map(|(node, events)| (*node, &events[..])));
         let lines: Vec<String> =
             entries.iter().map(|entry| format!("{} {}", entry.node, entry.line.text)).collect();
         assert_eq!(
