@@ -19,6 +19,7 @@ mod http;
 mod ip;
 mod metadata;
 mod ocf;
+mod stateful;
 mod tls;
 mod web_server;
 
@@ -37,6 +38,7 @@ const AGENTS: &[(&str, Agent)] = &[
     ("ocf:rhapsody:NodeCheck", Agent::Ocf(check::node_check)),
     ("ocf:rhapsody:Hook", Agent::Ocf(hook::run)),
     ("ocf:lab:WebServer", Agent::Ocf(web_server::run)),
+    ("ocf:lab:Stateful", Agent::Ocf(stateful::run)),
     ("alert:webhook", Agent::Alert(alert::webhook::send)),
     ("alert:mail", Agent::Alert(alert::mail::send)),
     ("stonith:fence_rhapsody_lab", Agent::Fence(fence::main)),
@@ -54,6 +56,7 @@ usage: rhapsody-agent ocf:rhapsody:IPaddr2 start|stop|monitor|validate-all|meta-
        rhapsody-agent ocf:rhapsody:ServiceCheck|NodeCheck start|stop|monitor|test|validate-all|meta-data
        rhapsody-agent ocf:rhapsody:Hook start|stop|monitor|validate-all|meta-data
        rhapsody-agent ocf:lab:WebServer start|stop|monitor|validate-all|meta-data
+       rhapsody-agent ocf:lab:Stateful start|stop|promote|demote|monitor|validate-all|meta-data
        rhapsody-agent alert:webhook|mail   (with CRM_alert_* variables)
        rhapsody-agent fence_rhapsody_lab [-o ACTION] [-n NODE]   (or key=value lines on stdin)
        rhapsody-agent list

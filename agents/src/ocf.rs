@@ -31,6 +31,7 @@ pub enum Exit {
     /// The parameters are invalid.
     Configured = 6,
     NotRunning = 7,
+    Promoted = 8,
 }
 
 /// A failed action: its exit code, and the exit reason for the operator.

@@ -41,6 +41,12 @@ pub fn run(action: &str, env: &Env) -> Outcome {
             print!("{}", metadata::TEXT);
             Ok(Exit::Success)
         }
+        "start" | "validate-all" if is_off_limits(env) => Err(Failure::configured(
+            "this lab shares the machine's network; try ocf:lab:WebServer, or give nic= to change a real interface",
+        )),
+        // The machine may have the address for itself.
+        "monitor" | "status" if is_off_limits(env) => Ok(Exit::NotRunning),
+        "stop" if is_off_limits(env) => Ok(Exit::Success),
         "start" => start(env),
         "stop" => stop(env),
         "monitor" | "status" => monitor(env),
@@ -50,6 +56,12 @@ pub fn run(action: &str, env: &Env) -> Outcome {
             Err(Failure::unimplemented("IPaddr2", action, supported))
         }
     }
+}
+
+/// Whether this is a node of a lab without namespaces, and the user has named none of the machine's interfaces.
+fn is_off_limits(env: &Env) -> bool {
+    let paths = rhapsody_host::Paths::from_env();
+    !paths.is_system() && paths.at("/run/rhapsody-lab").is_symlink() && env.get("nic").is_none()
 }
 
 fn start(env: &Env) -> Outcome {

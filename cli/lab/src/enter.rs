@@ -16,7 +16,9 @@ pub fn command(state: &State, name: &str) -> Result<Command> {
     if state.is_plain() {
         let mut command = plain::command(state, name)?;
         reset_environment(&mut command, state);
-        if name != CLIENT {
+        if name == CLIENT {
+            plain::tree::apply_to_client(&mut command, state);
+        } else {
             plain::tree::apply(&mut command, state, name);
         }
         return Ok(command);
@@ -29,6 +31,9 @@ pub fn command(state: &State, name: &str) -> Result<Command> {
         command = in_cgroup(&cgroup::node_group(&state.name, name)?, &command);
     }
     reset_environment(&mut command, state);
+    if name == CLIENT {
+        command.env("HOME", plain::tree::client_home(state));
+    }
     Ok(command)
 }
 

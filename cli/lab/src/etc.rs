@@ -12,6 +12,11 @@ use crate::state::State;
 pub fn set_host_names(etc: &Path, state: &State, node: &str) -> Result<()> {
     rustix::system::sethostname(node.as_bytes()).context("cannot set the host name")?;
     replace(&etc.join("hostname"), &format!("{node}\n"))?;
+    write_hosts(etc, state)
+}
+
+/// Writes /etc/hosts, with the names of all nodes.
+pub fn write_hosts(etc: &Path, state: &State) -> Result<()> {
     let mut hosts = String::from("127.0.0.1 localhost\n::1 localhost\n");
     for (name, node) in &state.nodes {
         hosts += &format!("{} {name}\n", node.address);

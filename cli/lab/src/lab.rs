@@ -113,6 +113,7 @@ impl Lab {
             LabKind::Namespaces => lab.create_network(&mut state)?,
             LabKind::Plain(_) => plain::create(&lab.dir, &mut state)?,
         }
+        plain::tree::prepare_client(&state)?;
         lab.start_supervisor(&mut state)?;
         lab.boot_all_nodes(&state)?;
         Ok(lab)

@@ -158,3 +158,30 @@ fn the_usual_password_of_a_lab_opens_no_node() {
     assert_ne!(lab.on("n1", &format!("{login} -p rhapsody")).code, 0);
     lab.ok("n1", &format!("{login} < lab-password"));
 }
+
+#[test]
+fn the_first_commands_of_a_guide_work_or_name_the_way_on() {
+    if !has_programs() {
+        return;
+    }
+    let lab = Cluster::boot_plain("plain-guide", 1, &[]);
+    lab.refused("n1", "rhapsody status", &["'rhapsody cluster setup'"]);
+    let login = "rhapsody host auth n1 -u hacluster < lab-password";
+    lab.ok("n1", "rm var/lib/rhapsody/pcsd/users.json");
+    lab.refused("n1", login, &["'rhapsody-pcsd passwd hacluster'"]);
+    lab.ok("n1", &format!("rhapsody-pcsd passwd hacluster < lab-password && {login}"));
+    lab.ok(
+        "n1",
+        "rhapsody cluster setup web n1 --start --wait=60 && rhapsody property set stonith-enabled=false",
+    );
+    lab.ok("n1", "rhapsody resource create app ocf:pacemaker:Dummy --wait=60");
+    lab.ok("n1", "rhapsody resource create db ocf:pacemaker:Stateful promotable --wait=60");
+    lab.shows("n1", "rhapsody status", &["Promoted: [ n1 ]"]);
+    lab.ok("n1", "rhapsody resource disable db --wait=60");
+
+    // These actions change nothing, even if the guard is broken.
+    let agent = "OCF_RESKEY_ip=127.0.0.1 rhapsody-agent IPaddr2";
+    assert!(lab.on("n1", &format!("{agent} validate-all")).stderr.contains("ocf:lab:WebServer"));
+    assert_eq!(lab.on("n1", &format!("{agent} monitor")).code, 7, "the machine's address is not the lab's");
+    lab.ok("n1", &format!("OCF_RESKEY_nic=lo {agent} monitor"));
+}

@@ -19,6 +19,12 @@ use crate::lab::Lab;
 use args::{Cli, LabCommand, LabSelector};
 
 const DEFAULT_NAME: &str = "lab";
+/// Loads the completions before a shell's first prompt. With a start-up file, Bash would also read the machine's.
+const LOAD_COMPLETIONS: &str = concat!(
+    "unset PROMPT_COMMAND\n",
+    "command -v rhapsody > /dev/null && eval \"$(rhapsody completion bash)\" && complete -F _rhapsody pcs\n",
+    include_str!("../../../../completions/crm.bash"),
+);
 
 /// The entry point of `rhapsody lab`. `args` begins with the program's name; a following `lab` is skipped.
 ///
@@ -92,7 +98,11 @@ fn exec(command: &mut Command) -> Result<()> {
 fn exec_shell(lab: &Lab, node: &str) -> Result<()> {
     let prompt = format!("[{} {node}] \\w\\$ ", lab.name());
     let script = "command -v bash >/dev/null && exec bash --norc -i || exec sh -i";
-    exec(lab.command(node)?.env("PS1", prompt).args(["sh", "-c", script]))
+    let mut shell = lab.command(node)?;
+    if node == crate::state::CLIENT {
+        crate::plain::tree::apply_to_client(&mut shell, &lab.state()?);
+    }
+    exec(shell.env("PS1", prompt).env("PROMPT_COMMAND", LOAD_COMPLETIONS).args(["sh", "-c", script]))
 }
 
 fn forward_console(lab: &Lab, node: &str, port: Option<u16>) -> Result<()> {

@@ -8,13 +8,16 @@ use anyhow::{Result, bail};
 
 use crate::files::{make_dir, make_dir_with_mode, replace, replace_symlink};
 use crate::paths::Dir;
-use crate::state::State;
+use crate::state::{CLIENT, State};
 use crate::{disk, etc, programs};
 
 const OCF_ROOT: &str = "usr/lib/ocf";
 const HOME: &str = "root";
 const DIRECTORIES: [&str; 7] =
     ["etc/rhapsody", "etc/corosync", "run/rhapsody", "var/lib", "var/log/rhapsody", "srv", HOME];
+/// The links to `rhapsody-agent`, by provider. They stand in for the agents with which guides begin.
+const AGENTS: [(&str, &str); 4] =
+    [("lab", "WebServer"), ("pacemaker", "Dummy"), ("pacemaker", "Stateful"), ("heartbeat", "Stateful")];
 
 /// The machine's path to the file that a node has as `path`.
 pub fn path(state: &State, node: &str, path: &str) -> PathBuf {
@@ -51,13 +54,34 @@ pub(super) fn prepare(dir: &Dir, state: &State, node: &str) -> Result<()> {
     replace(&root.join("etc/hostname"), &format!("{node}\n"))?;
     let settings = format!("addresses = [\"{}\"]\n{}", state.node(node)?.address, etc::setup_settings(state));
     replace(&root.join("etc/rhapsody/pcsd.toml"), &settings)?;
-    // This directory hides the machine's agents, which would act on the machine.
-    let agents = root.join(OCF_ROOT).join("resource.d/lab");
-    make_dir(&agents)?;
-    match programs::find(&state.program, "rhapsody-agent") {
-        Some(program) => replace_symlink(&program, &agents.join("WebServer")),
-        None => Ok(()),
+    etc::write_hosts(&root.join("etc"), state)?;
+    let program = programs::find(&state.program, "rhapsody-agent");
+    for (provider, agent) in AGENTS {
+        // This tree hides the machine's agents, which would act on the machine.
+        let directory = root.join(OCF_ROOT).join("resource.d").join(provider);
+        make_dir(&directory)?;
+        if let Some(program) = &program {
+            replace_symlink(program, &directory.join(agent))?;
+        }
     }
+    Ok(())
+}
+
+/// Prepares the client's files in either kind of lab, so that its logins stay out of the machine's home directories.
+pub fn prepare_client(state: &State) -> Result<()> {
+    make_dir_with_mode(&client_home(state), 0o700)?;
+    let etc = path(state, CLIENT, "etc");
+    make_dir(&etc)?;
+    etc::write_hosts(&etc, state)
+}
+
+pub fn client_home(state: &State) -> PathBuf {
+    path(state, CLIENT, HOME)
+}
+
+/// Makes Rhapsody's programs on the client use its files, and so never the machine's own daemon.
+pub fn apply_to_client(command: &mut Command, state: &State) {
+    command.env("RHAPSODY_ROOT", root(state, CLIENT)).env("HOME", client_home(state));
 }
 
 /// Makes a command use a node's files, and start among them.

@@ -22,6 +22,26 @@ pub fn parse(text: &str) -> Result<Destination, String> {
     Ok(Destination { addr: addr.to_owned(), port })
 }
 
+/// The destination of a host without `addr=`: its name, unless the tree of `RHAPSODY_ROOT` has an address for it in
+/// `etc/hosts`, which the system's resolver does not read. That is how a lab names its nodes.
+pub fn of_name(name: &str) -> Result<Destination, String> {
+    let paths = rhapsody_host::Paths::from_env();
+    let path = paths.at("/etc/hosts");
+    if paths.is_system() || matches!(path.try_exists(), Ok(false)) {
+        return parse(name);
+    }
+    let hosts = std::fs::read(&path).map_err(|error| format!("cannot read {}: {error}", path.display()))?;
+    parse(find_in_hosts(&String::from_utf8_lossy(&hosts), name).unwrap_or(name))
+}
+
+fn find_in_hosts<'a>(hosts: &'a str, name: &str) -> Option<&'a str> {
+    hosts.lines().find_map(|line| {
+        let mut words = line.split('#').next()?.split_whitespace();
+        let address = words.next().filter(|word| word.parse::<std::net::IpAddr>().is_ok())?;
+        words.any(|word| word == name).then_some(address)
+    })
+}
+
 /// Parses a port number other than 0.
 pub fn parse_port(text: &str) -> Option<u16> {
     text.parse().ok().filter(|port| *port > 0)
@@ -45,6 +65,15 @@ fn split_port(text: &str) -> Option<(&str, Option<&str>)> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_hosts_file_gives_the_first_address_of_a_name() {
+        let hosts = "\n# 192.0.2.9 n1\nnone n1\n192.0.2.1\tfirst n1 # n3\n::2 n2 n1\r\n";
+        assert_eq!(
+            ["n1", "n2", "n3", "n"].map(|name| find_in_hosts(hosts, name)),
+            [Some("192.0.2.1"), Some("::2"), None, None]
+        );
+    }
 
     #[test]
     fn addresses_of_every_kind_are_split() {
