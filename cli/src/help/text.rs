@@ -13,13 +13,15 @@ const TERM_WIDTH_MAX: usize = 26;
 const INDENT: &str = "  ";
 const NO_BREAK_SPACE: char = '\u{a0}';
 
-const FIRST_STEPS: &str = "  rhapsody cluster init web addr=192.0.2.11
-  rhapsody cluster join-token create n2
-  rhapsody cluster join                       # on n2, with that token
+const FIRST_STEPS: &str = "  rhapsody host auth n1 n2 n3 -u hacluster
+  rhapsody cluster setup web n1 n2 n3 --enable
+  export RHAPSODY_HOST=n1,n2,n3               # unless you are on a node
+  rhapsody cluster start --all --wait
   rhapsody stonith create --help
   rhapsody resource create vip ocf:heartbeat:IPaddr2 ip=192.0.2.10
   rhapsody status
   rhapsody cluster check
+Without a password, form the cluster with 'cluster init' and 'cluster join'.
 ";
 
 /// The first words of all commands, grouped by task for the overview.

@@ -1,4 +1,4 @@
-"""Renders the main views of a cluster that has just lost a node, in light, dark and narrow, into a directory."""
+"""Renders the main views of a sound cluster and of one that has lost a node, in light, dark and narrow."""
 
 import sys
 
@@ -23,6 +23,14 @@ SERVICES = """
     rhapsody constraint colocation add mailer with queue
     rhapsody property set stop-all-resources=
     rhapsody status wait
+"""
+SOUND = """
+    rhapsody resource create vip ocf:heartbeat:IPaddr2 ip=10.77.0.100 cidr_netmask=24 group www
+    rhapsody resource create web systemd:website group www
+    rhapsody resource create mail-ip ocf:heartbeat:IPaddr2 ip=10.77.0.101 cidr_netmask=24 --wait
+    rhapsody cluster enable --all
+    rhapsody cluster rehearse --yes --watch 1s
+    rhapsody cluster check
 """
 UNIT = """
     mkdir -p /srv/website && echo fine > /srv/website/health
@@ -90,7 +98,18 @@ def tour(page: Page, lab: Lab) -> None:
     shoot(page, "disconnected")
 
 
+def show_a_sound_cluster(page: Page, lab: Lab) -> None:
+    for node in ("n1", "n2", "n3"):
+        lab.ok(node, UNIT)
+    lab.ok("n1", SOUND)
+    log_in(page)
+    expect(page.locator("main")).to_contain_text("Ready for")
+    shoot(page, "ready")
+
+
 def main() -> None:
+    with cluster("sound", systemd=True) as lab, chromium() as browser:
+        show_a_sound_cluster(new_page(browser, lab), lab)
     with cluster("screenshots", token_ms=1000, systemd=True) as lab, chromium() as browser:
         for node in ("n1", "n2", "n3"):
             lab.ok(node, UNIT)

@@ -7,7 +7,7 @@ damage="with another name for its network interface"
 remedy="each node chooses the interface by the address's network"
 
 create_service() {
-  show n1 rhapsody resource create $service ocf:rhapsody:IPaddr2 "ip=$target" cidr_netmask=24 nic=eth0 --disabled
+  typed rhapsody resource create $service ocf:rhapsody:IPaddr2 "ip=$target" cidr_netmask=24 nic=eth0 --disabled
 }
 
 break_spare() {
@@ -15,4 +15,4 @@ break_spare() {
   show n2 ip link set eth0 name ens3 up
 }
 
-fix_spare() { show n1 rhapsody resource update $service nic= --wait; }
+fix_spare() { typed rhapsody resource update $service nic= --wait; }

@@ -8,7 +8,7 @@ remedy="n2 gets its page back, and a rehearsal shows that the server runs there"
 
 create_service() {
   for node in n1 n2; do shell $node "echo 'Served by $node' > srv/index.html"; done
-  show n1 rhapsody resource create $service ocf:lab:WebServer "listen=$target" page=srv/index.html --disabled
+  typed rhapsody resource create $service ocf:lab:WebServer "listen=$target" page=srv/index.html --disabled
 }
 
 break_spare() { show n2 mv srv/index.html srv/index.html.old; }
@@ -16,5 +16,5 @@ break_spare() { show n2 mv srv/index.html srv/index.html.old; }
 fix_spare() {
   show n2 mv srv/index.html.old srv/index.html
   # Only a real run proves a spare for a service with a process.
-  show n1 rhapsody cluster rehearse --yes --watch 1s 2> /dev/null
+  typed rhapsody cluster rehearse --yes --watch 1s 2> /dev/null
 }
