@@ -147,6 +147,53 @@ fn what_commands_cannot_express_is_reported() {
 }
 
 #[test]
+fn apply_names_a_shared_set_that_it_would_change() {
+    let dir = TestDir::new();
+    let resources = "<resources><primitive id='a' class='systemd' type='daemon'>
+        <meta_attributes id='both'><nvpair id='p' name='priority' value='111'/></meta_attributes></primitive>
+        <primitive id='b' class='systemd' type='daemon'><meta_attributes id-ref='both'/></primitive></resources>";
+    fs::write(dir.file(), EMPTY.replace("<resources/>", resources)).unwrap();
+    let changed = run(&dir, "apply input", stdout(&dir, EXPORTS[1].0).replace("111", "222").as_bytes());
+    assert!(!changed.status.success() && stderr(&changed).contains("'both'"), "{changed:?}");
+}
+
+#[test]
+fn crm_mon_as_cgi_prints_a_header() {
+    let dir = TestDir::new();
+    fs::write(dir.file(), EMPTY).unwrap();
+    let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_rhapsody"));
+    let page = command.args(["tools", "crm_mon", "-w", "-x"]).arg(dir.file()).output().unwrap().stdout;
+    assert!(page.starts_with(b"Content-Type: text/html\n\n<"));
+}
+
+#[test]
+fn no_export_or_import_drops_a_value_source_in_silence() {
+    let dir = TestDir::new();
+    let plain = from_crm(&dir, "primitive a systemd:daemon\nlocation l a rule -100: site ne home\n");
+    fs::write(dir.file(), &plain).unwrap();
+    let file = stdout(&dir, EXPORTS[3].0);
+    let cib = plain.replace("value=\"home\"", "value=\"home\" value-source=\"meta\"");
+    assert!(rebuilt(&dir, &cib, EXPORTS[1]).is_ok());
+    assert!(
+        rebuilt(&dir, &cib, (EXPORTS[1].0, "apply input"))
+            .unwrap_err()
+            .contains("would lose the attribute 'value-source'")
+    );
+    fs::write(dir.file(), &cib).unwrap();
+    for (index, succeeds) in [(0, true), (1, true), (3, false)] {
+        let export = run(&dir, EXPORTS[index].0, b"");
+        assert!(
+            export.status.success() == succeeds && stderr(&export).contains("'value-source'"),
+            "{export:?}"
+        );
+    }
+    assert!(run(&dir, "apply input", file.as_bytes()).status.success());
+    let changed = run(&dir, "apply input", file.replace("-100", "-200").as_bytes());
+    assert!(!changed.status.success() && stderr(&changed).contains("'value-source'"), "{changed:?}");
+    assert!(fs::read_to_string(dir.file()).unwrap().contains("value-source"));
+}
+
+#[test]
 fn crm_reads_the_permissions_that_it_shows() {
     let dir = TestDir::new();
     let cib = from_crm(&dir, "role r read type:node attribute:uname\n");

@@ -89,7 +89,16 @@ impl Device {
 
     /// Whether `pcmk_ACTION_action` makes the agent run another action in place of this one.
     pub fn replaces(&self, action: &str) -> bool {
-        self.param(&format!("pcmk_{action}_action")).is_some_and(|other| other != action)
+        self.action_for(action) != action
+    }
+
+    /// The action that the agent gets in place of `action`. The deprecated `action=off` is the default of
+    /// `pcmk_reboot_action`. Its other values are ignored, because with `status` or `on` a fencing would switch nothing
+    /// off, and still succeed.
+    pub(crate) fn action_for<'a>(&'a self, action: &'a str) -> &'a str {
+        let stays_off =
+            action == "reboot" && self.param("action").is_some_and(|old| old.eq_ignore_ascii_case("off"));
+        self.param(&format!("pcmk_{action}_action")).unwrap_or(if stays_off { "off" } else { action })
     }
 
     /// Whether `pcmk_host_check=dynamic-list` is set explicitly. If the agent's `list` action fails, the caller must
@@ -104,8 +113,7 @@ impl Device {
         let for_agent = self.params.iter().filter(|(name, _)| !is_cluster_parameter(name));
         let mut params: BTreeMap<String, String> =
             for_agent.map(|(name, value)| (name.clone(), value.clone())).collect();
-        let agent_action = self.param(&format!("pcmk_{action}_action")).unwrap_or(action);
-        params.insert("action".to_owned(), agent_action.to_owned());
+        params.insert("action".to_owned(), self.action_for(action).to_owned());
         if let Some(node) = target {
             self.add_target(&mut params, node, agent);
         }
@@ -294,6 +302,20 @@ mod tests {
         ] {
             let call = device(params).call("reboot", Some(node), &agent);
             assert_eq!(joined(&call), want);
+        }
+    }
+
+    #[test]
+    fn the_deprecated_action_only_turns_a_reboot_into_off() {
+        for (params, asked, sent) in [
+            (&[("action", "off")][..], "reboot", "off"),
+            (&[("action", "off")][..], "on", "on"),
+            (&[("action", "off")][..], "status", "status"),
+            (&[("action", "off"), ("pcmk_reboot_action", "reboot")][..], "reboot", "reboot"),
+            (&[("action", "reboot")][..], "off", "off"),
+            (&[("action", "status")][..], "reboot", "reboot"),
+        ] {
+            assert_eq!(device(params).call(asked, None, &agent())["action"], sent, "{params:?}");
         }
     }
 

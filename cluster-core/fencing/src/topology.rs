@@ -46,7 +46,7 @@ pub fn levels(cib: &Cib, devices: &[Device], node: &str, action: FenceAction) ->
 
 /// Whether a reboot leaves the device off. An unfencing device is switched on only when the node rejoins.
 fn stays_off(device: &Device) -> bool {
-    device.unfences || device.param("pcmk_reboot_action") == Some("off")
+    device.unfences || device.action_for("reboot") == "off"
 }
 
 /// The device ids of a node's levels in the fencing topology, by index. Levels that target the node by name take

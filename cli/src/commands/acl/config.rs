@@ -1,6 +1,7 @@
 //! `acl config`: prints the ACLs as text, JSON or commands.
 
 use crate::Done;
+use crate::commands::config::omissions::{self, Scope};
 use crate::commands::usage;
 use crate::context::Context;
 use crate::output::cmd::{pair, quote};
@@ -16,7 +17,10 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     let acls: Acls = context.run_for_display(table::ACL_CONFIG, &Default::default())?;
     match format {
         "json" => context.line(json::pretty(&acls)),
-        "cmd" => context.commands(&commands(&acls)),
+        "cmd" => {
+            omissions::warn(context, &Scope::Section("acls"), &[])?;
+            context.commands(&commands(&acls));
+        }
         _ => print_text(context, &acls),
     }
     Ok(())

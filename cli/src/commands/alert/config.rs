@@ -1,6 +1,7 @@
 //! `alert config`: prints the alerts as text, JSON or commands.
 
 use crate::Done;
+use crate::commands::config::omissions::{self, Scope};
 use crate::commands::usage;
 use crate::context::Context;
 use crate::output::cmd::{pair, quote};
@@ -18,7 +19,10 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     let config: Alerts = context.run_for_display(table::ALERT_GET_CONFIG_DTO, &ConfigRequest::default())?;
     match format {
         "json" => context.line(json::pretty(&config)),
-        "cmd" => context.commands(&commands(&config)),
+        "cmd" => {
+            omissions::warn(context, &Scope::Section("alerts"), &[])?;
+            context.commands(&commands(&config));
+        }
         _ => lines(&config).iter().for_each(|line| context.line(line)),
     }
     Ok(())

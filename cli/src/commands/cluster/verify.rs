@@ -41,6 +41,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     let text = super::cib_text(context)?;
     let cib = Cib::parse(&text).map_err(|error| Failure::Message(format!("invalid cib: {error}")))?;
     warn_of_misread(&cib);
+    super::deprecated::warnings(&cib).iter().for_each(|warning| eprintln!("Warning: {warning}"));
     let problems = problems(&cib);
     let mut lines = upgrade_warnings(&cib);
     if problems.is_empty() && lines.is_empty() {

@@ -1,6 +1,7 @@
 //! `config`: prints the whole configuration as JSON or as commands. The text format is in `show.rs`, and the command
 //! `config export` in `cluster_file.rs`.
 
+use super::omissions::{Scope, warn};
 use crate::Done;
 use crate::commands::node::attribute::NodeValues;
 use crate::commands::resource::defaults::{self, Kind};
@@ -25,14 +26,13 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         }
         "json" => {
             let config = get_for_export(context)?;
+            warn(context, &Scope::All, &[])?;
             context.line(json::pretty(&config));
         }
         "cmd" => {
             let config = get_for_export(context)?;
             let export = commands(&config);
-            for warning in &export.warnings {
-                eprintln!("Warning: {warning}");
-            }
+            warn(context, &Scope::All, &export.warnings)?;
             context.commands(&export.commands);
         }
         _ => super::show::run(context)?,

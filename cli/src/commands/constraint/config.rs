@@ -1,6 +1,7 @@
 //! `constraint config`, and the listing of each kind of constraint.
 
 use crate::Done;
+use crate::commands::config::omissions::{self, Scope};
 use crate::commands::no_arguments;
 use crate::context::Context;
 use crate::failure::Failure;
@@ -67,9 +68,7 @@ fn print_selected(context: &mut Context, words: &[String], select: fn(Constraint
         "json" => context.line(json::pretty(&constraints)),
         "cmd" => {
             let export = constraints_cmd::all(&constraints);
-            for warning in &export.warnings {
-                eprintln!("Warning: {warning}");
-            }
+            omissions::warn(context, &Scope::Objects(ids(&constraints)), &export.warnings)?;
             context.line(cmd::join_commands(&export.commands));
         }
         _ => {
@@ -78,6 +77,19 @@ fn print_selected(context: &mut Context, words: &[String], select: fn(Constraint
         }
     }
     Ok(())
+}
+
+fn ids(constraints: &Constraints) -> Vec<&String> {
+    let mut ids = Vec::new();
+    ids.extend(constraints.location.iter().map(|each| &each.attributes.constraint_id));
+    ids.extend(constraints.location_set.iter().map(|each| &each.attributes.constraint_id));
+    ids.extend(constraints.colocation.iter().map(|each| &each.attributes.constraint_id));
+    ids.extend(constraints.colocation_set.iter().map(|each| &each.attributes.constraint_id));
+    ids.extend(constraints.order.iter().map(|each| &each.attributes.constraint_id));
+    ids.extend(constraints.order_set.iter().map(|each| &each.attributes.constraint_id));
+    ids.extend(constraints.ticket.iter().map(|each| &each.attributes.constraint_id));
+    ids.extend(constraints.ticket_set.iter().map(|each| &each.attributes.constraint_id));
+    ids
 }
 
 /// Prints the location constraints of the given resources, or of all, grouped by resource.

@@ -1,6 +1,7 @@
 //! `node attribute` and `node utilization`: show or set the nodes' attributes and capacities.
 
 use crate::Done;
+use crate::commands::config::omissions::{self, Scope};
 use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
@@ -108,7 +109,10 @@ fn show(context: &mut Context, format: &str, node_name: Option<&str>, kind: Node
     let config: Nodes = context.run_for_display(table::NODE_CONFIG, &Default::default())?;
     match format {
         "json" => context.line(json::line(&config)),
-        "cmd" => context.commands(&commands(&config, kind)),
+        "cmd" => {
+            omissions::warn(context, &Scope::Section("nodes"), &[])?;
+            context.commands(&commands(&config, kind));
+        }
         _ => print_text(context, &select_nodes(&config, node_name)?, kind),
     }
     Ok(())

@@ -2,6 +2,7 @@
 
 use super::describe::{print_defaults, read_metadata};
 use crate::Done;
+use crate::commands::config::omissions::{self, Scope};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::nvset_text::{self, Ids, pair};
@@ -52,7 +53,10 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     }
     match format {
         "json" => context.line(json::line(&properties)),
-        "cmd" => context.commands(&commands(&properties)),
+        "cmd" => {
+            omissions::warn(context, &Scope::Section("crm_config"), &[])?;
+            context.commands(&commands(&properties));
+        }
         _ => print_text(context, properties.nvsets.first(), &remarks, words)?,
     }
     Ok(())

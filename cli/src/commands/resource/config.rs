@@ -2,6 +2,7 @@
 
 use super::{configured, selection};
 use crate::Done;
+use crate::commands::config::omissions::{self, Scope};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::resources_text::Printer;
@@ -41,18 +42,21 @@ pub fn print(
     };
     match format {
         "json" => context.line(json::line(selected)),
-        "cmd" => print_commands(context, selected),
+        "cmd" => print_commands(context, selected)?,
         _ => text(selected, resources, requested_ids).iter().for_each(|line| context.line(line)),
     }
     Ok(())
 }
 
-fn print_commands(context: &mut Context, selected: &Resources) {
+fn print_commands(context: &mut Context, selected: &Resources) -> Done {
     let export = resources_cmd::all(selected);
-    for warning in &export.warnings {
-        eprintln!("Warning: {warning}");
-    }
+    let mut ids: Vec<&String> = selected.primitives.iter().map(|primitive| &primitive.id).collect();
+    ids.extend(selected.groups.iter().map(|group| &group.id));
+    ids.extend(selected.clones.iter().map(|clone| &clone.id));
+    ids.extend(selected.bundles.iter().map(|bundle| &bundle.id));
+    omissions::warn(context, &Scope::Objects(ids), &export.warnings)?;
     context.commands(&export.commands);
+    Ok(())
 }
 
 /// Returns a copy in which the placeholders of secrets are replaced by their values.

@@ -1,6 +1,7 @@
 //! `resource defaults` and `resource op defaults`: show and change the sets of default attributes.
 
 use crate::Done;
+use crate::commands::config::omissions::{self, Scope};
 use crate::commands::constraint::warn_if_unquoted;
 use crate::commands::{no_arguments, usage};
 use crate::context::Context;
@@ -27,6 +28,13 @@ impl Kind {
         match self {
             Kind::Resources => resources,
             Kind::Operations => operations,
+        }
+    }
+
+    fn section(self) -> &'static str {
+        match self {
+            Kind::Resources => "rsc_defaults",
+            Kind::Operations => "op_defaults",
         }
     }
 
@@ -59,7 +67,10 @@ pub fn config(context: &mut Context, words: &[String], kind: Kind) -> Done {
     }
     match format {
         "json" => context.line(json::line(&defaults)),
-        "cmd" => context.commands(&commands(&defaults, kind)),
+        "cmd" => {
+            omissions::warn(context, &Scope::Section(kind.section()), &[])?;
+            context.commands(&commands(&defaults, kind));
+        }
         _ => lines(&defaults, Ids::shown_if(full)).iter().for_each(|line| context.line(line)),
     }
     Ok(())

@@ -2,6 +2,7 @@
 
 use super::level;
 use crate::Done;
+use crate::commands::config::omissions::{self, Scope};
 use crate::commands::resource::{self, configured, selection};
 use crate::context::Context;
 use crate::output::cmd::Commands;
@@ -41,6 +42,8 @@ fn print_commands(context: &mut Context, devices: &Resources, requested_ids: &[S
     if requested_ids.is_empty() {
         export.commands.extend(level::commands(&level::read(context)?));
     }
+    let ids = devices.primitives.iter().map(|device| &device.id).collect();
+    omissions::warn(context, &Scope::Objects(ids), &export.warnings)?;
     context.commands(&export.commands);
     Ok(())
 }

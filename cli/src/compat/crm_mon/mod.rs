@@ -84,6 +84,9 @@ fn render(status: &Status, config: &Config, words: &[String]) -> String {
     let request = format!("crm_mon {}", words.join(" "));
     match config.format {
         Format::Text => status.text(&config.show),
+        Format::Html if config.cgi => {
+            format!("Content-Type: text/html\n\n{}", status.html(&config.page, &config.show))
+        }
         Format::Html => status.html(&config.page, &config.show),
         Format::Xml if super::xml::has_older_schemas() => status.xml_of_2_1(&request, &config.show),
         Format::Xml => status.xml(&request, &config.show),

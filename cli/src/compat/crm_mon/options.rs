@@ -95,6 +95,8 @@ pub struct Config {
     pub show: Show,
     /// The settings of the HTML page.
     pub page: Page,
+    /// Whether the page begins with the header of a CGI program.
+    pub cgi: bool,
     /// The only node or tag to show.
     pub node: Option<String>,
     /// The only resource or tag to show.
@@ -162,6 +164,7 @@ impl Config {
                 stylesheet: owned_value("html-stylesheet"),
                 refresh_s: (daemonize || output_file.is_some()).then_some(interval.as_secs()),
             },
+            cgi: args.has_any(&["web-cgi", "html-cgi"]),
             node: owned_value("node"),
             resource: owned_value("resource"),
             ban_prefix: selection.ban_prefix,

@@ -1,10 +1,10 @@
-//! Reads and writes the specs of constraints. A constraint that differs from its spec is replaced in place.
+//! Reads and writes the specs of constraints.
 
-use super::Target;
+use super::{Target, amendment};
 use crate::constraint::{colocation, location, order, rule, set, ticket};
 use crate::options::{Options, present_options};
 use crate::work::{Stop, Work};
-use crate::{dto, ids, values};
+use crate::{dto, expressible, ids, values};
 use rhapsody_api::messages;
 use rhapsody_cib::Cib;
 use rhapsody_cib::constraints::{
@@ -133,30 +133,49 @@ pub(super) fn read(cib: &Cib, element: Element) -> ConstraintSpec {
     }
 }
 
-/// Creates the constraint, or replaces the existing one at the same position.
+/// Creates the constraint, or changes the existing one at the same position.
 ///
 /// A spec may omit defaults, so it can differ from the existing constraint and still mean the same. To detect that, the
-/// replacement is created and read back. If it reads the same as the old constraint, the CIB is restored.
+/// result is read back. If it reads the same as the old constraint, the CIB is restored.
 pub(super) fn write(work: &mut Work<'_>, target: &Target<'_>, spec: ConstraintSpec) -> Result<(), Stop> {
     let Some(old) = target.existing else { return create(work, target, spec).map(drop) };
-    let current = json!(read(&work.cib, old));
-    if current == json!(spec) {
+    let current = read(&work.cib, old);
+    if json!(current) == json!(spec) {
         return Ok(());
     }
     let before = work.cib.clone();
     work.cib.remove(old);
-    let new = create(work, target, spec)?;
-    if current == json!(read(&work.cib, new)) {
+    let section = work.cib.constraints_mut();
+    let new = if amendment::is_possible(&before, old, &spec) {
+        let draft = create(work, target, amendment::draft(target.id, &current, &spec))?;
+        let copy = work.cib.copy_from(section, usize::MAX, &before, old);
+        amendment::apply(&mut work.cib, copy, draft, &spec);
+        work.cib.remove(draft);
+        copy
+    } else {
+        create(work, target, spec)?
+    };
+    if json!(current) == json!(read(&work.cib, new)) {
         work.cib = before;
         return Ok(());
     }
-    // A spec holds only the first rule and no `lifetime` element. Losing the others requires `FORCE`.
-    if before.children_named(old, "rule").count() > 1 || before.child(old, "lifetime").is_some() {
-        work.forceable(target.flags.force(), messages::id_already_exists_with_more_rules(target.id));
-    }
-    let section = work.cib.constraints_mut();
     work.cib.move_to(new, section, before.position(old));
+    check_losses(work, target, &before, old, new);
     Ok(())
+}
+
+/// Refuses, unless forced, to lose a part that the request cannot have meant to remove.
+fn check_losses(work: &mut Work<'_>, target: &Target<'_>, before: &Cib, old: Element, new: Element) {
+    let removed_rule = before.child(old, "rule").filter(|_| work.cib.child(new, "rule").is_none());
+    for part in expressible::lost(before, old, &work.cib, new) {
+        // A spec shows the sets, and all attributes of those and of the constraint.
+        let is_meant = part.element == old
+            || before.name(part.element) == "resource_set"
+            || removed_rule.is_some_and(|rule| part.element == rule || before.is_within(part.element, rule));
+        if !is_meant {
+            work.forceable(target.flags.force(), messages::spec_would_lose(target.id, &part.text));
+        }
+    }
 }
 
 /// The fields that one form of constraint takes, besides those that all forms have.
@@ -188,6 +207,10 @@ impl ConstraintType {
 
 /// Refuses missing fields, and fields that this form of constraint would ignore.
 fn check_fields(work: &mut Work<'_>, spec: &ConstraintSpec) -> Result<(), Stop> {
+    if spec.kind == ConstraintType::Location && spec.sets.is_some() {
+        let reason = "the resource 'sets' of a location can be written only in the XML of the CIB";
+        return work.stop(messages::api_invalid_parameters(reason));
+    }
     let fields = json!(spec);
     let Fields { required, optional } = spec.kind.fields(|name| !fields[name].is_null());
     let allowed = [&required, optional, &["type", "options"]].concat();

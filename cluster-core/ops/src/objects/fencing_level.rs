@@ -1,6 +1,7 @@
-//! Reads and writes the specs of fencing levels. A level that differs from its spec is removed and added again.
+//! Reads and writes the specs of fencing levels. A level that differs from its spec is replaced in place.
 
 use super::Target;
+use crate::ids;
 use crate::stonith::level;
 use crate::work::{Stop, Work};
 use rhapsody_api::messages;
@@ -66,6 +67,7 @@ pub(super) fn write(work: &mut Work<'_>, target: &Target<'_>, spec: FencingLevel
     if devices.is_empty() {
         return work.stop(messages::required_options_are_missing("", &["devices"]));
     }
+    let position = target.existing.map(|element| work.cib.position(element));
     if let Some(element) = target.existing {
         work.cib.remove(element);
     }
@@ -76,5 +78,11 @@ pub(super) fn write(work: &mut Work<'_>, target: &Target<'_>, spec: FencingLevel
         level_id: Some(target.id.to_owned()),
         force: target.flags.force(),
     };
-    level::add(work, request)
+    level::add(work, request)?;
+    // Of the patterns and attributes that match a node, the first decides.
+    if let (Some(position), Some(new)) = (position, ids::find(&work.cib, target.id)) {
+        let section = work.cib.parent(new).ok_or(Stop)?;
+        work.cib.move_to(new, section, position);
+    }
+    Ok(())
 }

@@ -4,7 +4,7 @@
 
 use super::alert::{self, AlertSpec};
 use super::fencing_level::{self, FencingLevelSpec};
-use super::{Target, Written, merge, parse_and_write};
+use super::{Target, Written, merge, parse_and_write, sharing};
 use crate::sections;
 use crate::work::{ForceFlags, Stop, Work};
 use rhapsody_api::{Message, messages};
@@ -95,10 +95,12 @@ impl ItemKind {
 pub fn put(work: &mut Work<'_>, request: ItemRequest) -> Result<Written, Stop> {
     let ItemRequest { kind, id, spec, force_flags } = request;
     let target = &Target { id: &id, existing: kind.find(&work.cib, &id), flags: &force_flags };
+    let shared = sharing::Shared::of(&work.cib);
     match kind {
         ItemKind::Alert => parse_and_write(work, target, spec, alert::write),
         ItemKind::FencingLevel => parse_and_write(work, target, spec, fencing_level::write),
     }?;
+    shared.check(work, target);
     Ok(Written { created: target.existing.is_none() })
 }
 

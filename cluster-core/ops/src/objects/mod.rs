@@ -4,13 +4,17 @@
 //! A spec covers the first attribute set of each kind; further sets stay as they are.
 
 mod alert;
+mod amendment;
 mod collections;
 mod constraint;
 mod fencing_level;
 pub mod items;
 mod operator_state;
+#[cfg(test)]
+mod property_tests;
 mod resource;
 mod settings;
+mod sharing;
 #[cfg(test)]
 mod tests;
 
@@ -19,6 +23,7 @@ pub(crate) use constraint::Fields;
 pub use constraint::{ConstraintSpec, ConstraintType};
 pub use resource::ResourceSpec;
 pub use settings::{NodeSpec, PropertySpec};
+pub(crate) use sharing::Shared;
 
 use crate::awaited::{self, Awaited};
 use crate::resource::create::Attributes;
@@ -196,6 +201,7 @@ fn write(work: &mut Work<'_>, request: Request) -> Result<Written, Stop> {
     let Request { kind, id, mut spec, force_flags } = request;
     let group_id = if kind == Kind::Resource { take_group_id(&mut spec) } else { None };
     let target = &Target { id: &id, existing: kind.find(&work.cib, &id), flags: &force_flags };
+    let shared = sharing::Shared::of(&work.cib);
     match kind {
         Kind::Resource => resource::parse_and_write(work, target, spec, resource::write),
         Kind::FenceDevice => resource::parse_and_write(work, target, spec, resource::write_fence_device),
@@ -206,6 +212,7 @@ fn write(work: &mut Work<'_>, request: Request) -> Result<Written, Stop> {
         Kind::Property => parse_and_write(work, target, spec, settings::write_property),
         Kind::Properties => parse_and_write(work, target, spec, settings::write_properties),
     }?;
+    shared.check(work, target);
     if let Some(group_id) = group_id {
         work.check()?;
         let request =

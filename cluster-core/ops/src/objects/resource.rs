@@ -63,13 +63,18 @@ pub(super) fn parse_and_write(
 
 pub(super) fn read(cib: &Cib, primitive: Element) -> ResourceSpec {
     ResourceSpec {
-        agent: tree::agent_of(cib, primitive).trim_start_matches("stonith:").to_owned(),
+        agent: agent_of(cib, primitive).trim_start_matches("stonith:").to_owned(),
         description: description(cib, primitive),
         parameters: attributes(cib, primitive, "instance_attributes"),
         meta: attributes(cib, primitive, "meta_attributes"),
         operations: tree::op_elements(cib, primitive).into_iter().map(|op| read_op(cib, op)).collect(),
         utilization: attributes(cib, primitive, "utilization"),
     }
+}
+
+/// The agent of a primitive, or of its template.
+fn agent_of(cib: &Cib, primitive: Element) -> String {
+    tree::agent_of(cib, rhapsody_fencing::devices::kind(cib, primitive))
 }
 
 fn read_op(cib: &Cib, op: Element) -> OperationOptions {
@@ -160,7 +165,7 @@ fn update(
 ) -> Result<(), Stop> {
     let primitive = target.element(&work.cib)?;
     let current = read(&work.cib, primitive);
-    if agent.to_string() != tree::agent_of(&work.cib, primitive) {
+    if agent.to_string() != agent_of(&work.cib, primitive) {
         return work.stop(messages::id_already_exists_with_other(target.id, "agent", &current.agent));
     }
     let request = update::Request {

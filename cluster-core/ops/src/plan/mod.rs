@@ -17,6 +17,7 @@ mod file;
 mod hidden;
 mod json;
 mod levels;
+mod losses;
 pub mod omissions;
 pub(crate) mod operator;
 mod planner;

@@ -3,9 +3,10 @@
 use super::defaults::DefaultsKind;
 use super::difference::Impossible;
 use super::{Cause, Form, Options, Plan, Refusal, Section, Step, Subject, Wanted};
-use super::{deletions, dependents, file, hidden, operator, sections};
+use super::{deletions, dependents, file, hidden, losses, operator, sections};
 use crate::batch::Batch;
 use crate::configuration::{self, Configuration};
+use crate::expressible;
 use crate::work::Env;
 use rhapsody_api::Report;
 use rhapsody_cib::Cib;
@@ -54,13 +55,29 @@ impl<'a> Planner<'a> {
         {
             return Err(impossible(reason));
         }
+        // Most configurations have nothing to lose, and need no copy.
+        let before = (!expressible::missing(self.cib).is_empty()).then(|| self.cib.clone());
         self.run_rounds(current, &wanted)?;
+        self.check_losses(before.as_ref(), &wanted)?;
         if let Some(before) = entries_before
             && let Some(reason) = deletions::outside_the_file(&before, self.cib, &absent_sections)
         {
             return Err(impossible(reason));
         }
         self.review()
+    }
+
+    /// Refuses, unless forced, a result that lacks a part which no step can write.
+    fn check_losses(&mut self, before: Option<&Cib>, wanted: &Configuration) -> Result<(), Refusal> {
+        let mut lost = before.map(|before| losses::of_cluster(before, self.cib)).unwrap_or_default();
+        if lost.is_empty() {
+            lost = losses::of_input(wanted, self.cib);
+        }
+        if let Some(first) = lost.first().filter(|_| !self.options.force) {
+            return Err(impossible(format!("{}; use --force to override", first.message)));
+        }
+        self.plan.reports.extend(lost.into_iter().map(Report::warning));
+        Ok(())
     }
 
     /// Whether to preserve the state that operators set, such as bans and maintenance. Only a cluster file does.

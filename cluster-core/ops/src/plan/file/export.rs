@@ -3,11 +3,12 @@
 use super::model::{self, ClusterFile, DefaultSet, Defaults};
 use super::operations::{self, ImpliedCache, Listed};
 use super::value::{Flag, Reference, Setting, Settings, Text};
-use super::{Source, constraints, expressible, write};
+use super::{Source, constraints, write};
 use crate::configuration::{self, Configuration};
 use crate::dto::levels::Levels;
 use crate::dto::nvset::Nvset;
 use crate::dto::resources::{self as dto, Primitive, Resources};
+use crate::expressible;
 use crate::node::attribute::Node;
 use crate::plan::defaults::DefaultsKind;
 use crate::plan::levels::{level_name, level_requests};
@@ -34,7 +35,7 @@ pub struct Export {
 pub fn export(cib: &Cib, env: &Env<'_>, with_secrets: bool) -> Result<Export, Vec<String>> {
     let missing = expressible::missing(cib);
     if !missing.is_empty() {
-        return Err(missing);
+        return Err(missing.into_iter().map(|part| part.text).collect());
     }
     let mut configuration =
         configuration::read(cib, env).map_err(|_| vec!["an unreadable configuration".to_owned()])?;

@@ -5,7 +5,6 @@
 
 mod constraints;
 pub mod export;
-mod expressible;
 mod model;
 mod operations;
 mod place;

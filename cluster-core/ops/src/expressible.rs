@@ -1,54 +1,101 @@
-//! Finds the parts of a CIB that a cluster file has no field for.
+//! The one test of whether an object survives its spec: finds the parts of a CIB that specs, commands and cluster
+//! files have no words for.
 //!
-//! The XML is compared with lists of the attributes and children that a file can express. An export therefore fails on
-//! anything unknown, instead of silently dropping it.
+//! The XML is compared with lists of the attributes and children that they can express, so anything unknown is named
+//! too. An export reports what is [`missing`]. PUT, PATCH and `apply` refuse a change in which such a part is `lost`.
 
 use crate::nvset::CHECK_LEVEL;
 use crate::plan::operator;
 use rhapsody_cib::Cib;
 use rhapsody_xml::Element;
+use std::collections::HashSet;
 
 /// The elements that hold `nvpair`s.
 const SETS: &[&str] = &["cluster_property_set", "meta_attributes", "instance_attributes", "utilization"];
 /// The sections in which a file can express several sets, each with a score and a rule.
 const DEFAULTS: &[&str] = &["rsc_defaults", "op_defaults"];
+/// The objects that can be inside another object.
+const NESTED_OBJECTS: &[&str] = &["primitive", "group", "recipient"];
 
-/// Describes each part that a file cannot express, such as `template 'web' in resources`.
-pub fn missing(cib: &Cib) -> Vec<String> {
-    let mut parts = Vec::new();
-    if let Some(configuration) = cib.child(cib.root(), "configuration") {
-        collect_missing(cib, configuration, &mut parts);
+/// An element or an attribute that cannot be expressed.
+#[non_exhaustive]
+pub struct Part<'a> {
+    pub element: Element,
+    /// `None` if the part is the whole element.
+    pub attribute: Option<&'a str>,
+    /// Such as `template 'web' in resources`.
+    pub text: String,
+}
+
+impl Part<'_> {
+    /// The resource, constraint, alert or other object that has this part, or is this part.
+    pub fn owner(&self, cib: &Cib) -> Element {
+        owner_of(cib, self.element)
     }
+}
+
+pub(crate) fn owner_of(cib: &Cib, part: Element) -> Element {
+    let is_object = |element: &Element| {
+        NESTED_OBJECTS.contains(&cib.name(*element))
+            || cib.parent(*element).and_then(|section| cib.parent(section)) == cib.configuration()
+    };
+    let mut lineage = std::iter::successors(Some(part), |element| cib.parent(*element));
+    lineage.find(is_object).unwrap_or(part)
+}
+
+/// The parts of the whole configuration that cannot be expressed.
+pub fn missing(cib: &Cib) -> Vec<Part<'_>> {
+    cib.configuration().map(|configuration| missing_in(cib, configuration)).unwrap_or_default()
+}
+
+fn missing_in(cib: &Cib, element: Element) -> Vec<Part<'_>> {
+    let mut parts = Vec::new();
+    collect_missing(cib, element, &mut parts);
     parts
 }
 
-/// Adds the attributes and descendants of `element` that a file cannot express to `parts`.
-fn collect_missing(cib: &Cib, element: Element, parts: &mut Vec<String>) {
+/// The parts of `old` that cannot be expressed, and that its successor `new` does not have.
+pub(crate) fn lost<'a>(before: &'a Cib, old: Element, after: &Cib, new: Element) -> Vec<Part<'a>> {
+    let kept: HashSet<String> = missing_in(after, new).into_iter().map(|part| part.text).collect();
+    missing_in(before, old).into_iter().filter(|part| !kept.contains(&part.text)).collect()
+}
+
+/// Whether an attribute of an `element` below `parent` can be expressed, or only states the default.
+pub(crate) fn covers_attribute(parent: &str, element: &str, name: &str, value: &str) -> bool {
+    name == "id"
+        || (name, value) == ("value-source", "literal")
+        || known_attributes(parent, element).contains(&name)
+}
+
+/// Adds the attributes and descendants of `element` that cannot be expressed to `parts`.
+fn collect_missing<'a>(cib: &'a Cib, element: Element, parts: &mut Vec<Part<'a>>) {
     let name = cib.name(element);
     let parent = cib.parent(element).map_or("", |parent| cib.name(parent));
-    let (attributes, children) = (known_attributes(parent, name), known_children(parent, name));
-    for (attribute, _) in cib.attrs(element) {
-        if attribute != "id" && !attributes.contains(&attribute) {
-            parts.push(format!("the attribute '{attribute}' of {}", describe(cib, element)));
+    for (attribute, value) in cib.attrs(element) {
+        if !covers_attribute(parent, name, attribute, value) {
+            let text = format!("the attribute '{attribute}' of {}", describe(cib, element));
+            parts.push(Part { element, attribute: Some(attribute), text });
         }
     }
+    let children = known_children(parent, name);
     let mut seen_keys = Vec::new();
     for child in cib.children(element).filter(|child| !is_omitted(cib, *child)) {
         let key = unique_key(cib, name, child);
         let is_repeated = key.is_some_and(|key| seen_keys.contains(&key));
         seen_keys.extend(key);
-        let location = || format!("{} in {}", describe(cib, child), describe(cib, element));
-        if !children.contains(&cib.name(child)) {
-            parts.push(location());
-        } else if is_repeated {
-            parts.push(format!("the further {}", location()));
-        } else if is_unsupported_operation_pair(cib, parent, child) {
-            parts.push(location());
-        } else if is_unwritable_empty_pair(cib, parent, child) {
-            parts.push(format!("the empty {}", location()));
-        } else {
-            collect_missing(cib, child, parts);
-        }
+        let prefix =
+            if !children.contains(&cib.name(child)) || is_unsupported_operation_pair(cib, parent, child) {
+                ""
+            } else if is_repeated {
+                "the further "
+            } else if is_unwritable_empty_pair(cib, parent, child) {
+                "the empty "
+            } else {
+                collect_missing(cib, child, parts);
+                continue;
+            };
+        let text = format!("{prefix}{} in {}", describe(cib, child), describe(cib, element));
+        parts.push(Part { element: child, attribute: None, text });
     }
 }
 
@@ -78,20 +125,25 @@ fn is_omitted(cib: &Cib, element: Element) -> bool {
         || (name == "cluster_property_set" && operator::is_agents_property_set(id))
 }
 
-/// The name that a file can express only once within `parent`: that of a pair, or the kind of a set. `None` if the
-/// element may be repeated.
+/// The name that a file can express only once within `parent`: that of a pair, the kind of a set, or the rule of a
+/// location. `None` if the element may be repeated.
 fn unique_key<'a>(cib: &'a Cib, parent: &str, element: Element) -> Option<&'a str> {
     let name = cib.name(element);
     let is_single_set = SETS.contains(&name) && !DEFAULTS.contains(&parent);
-    if is_single_set { Some(name) } else { nvpair_name(cib, element) }
+    if is_single_set || (parent, name) == ("rsc_location", "rule") {
+        Some(name)
+    } else {
+        nvpair_name(cib, element)
+    }
 }
 
 fn nvpair_name(cib: &Cib, element: Element) -> Option<&str> {
     cib.attr(element, "name").filter(|_| cib.name(element) == "nvpair")
 }
 
-fn describe(cib: &Cib, element: Element) -> String {
-    match cib.attr(element, "uname").or(cib.attr(element, "id")) {
+/// Names an element, such as `rule 'away'`. A reference has the name of its target.
+pub(crate) fn describe(cib: &Cib, element: Element) -> String {
+    match cib.attr(element, "uname").or(cib.attr(element, "id")).or(cib.attr(element, "id-ref")) {
         Some(id) => format!("{} '{id}'", cib.name(element)),
         None => cib.name(element).to_owned(),
     }
