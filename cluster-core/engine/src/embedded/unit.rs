@@ -7,6 +7,9 @@ use crate::systemd::{self, CORE_UNIT, QUERY_TIMEOUT, systemctl};
 use rhapsody_host::Paths;
 use std::time::Duration;
 
+/// The program of the `pacemaker.service` that our Debian package brings.
+const PACEMAKERD_PLACEHOLDER: &str = "/usr/lib/rhapsody/placeholders/pacemakerd";
+
 /// The installed unit `rhapsody-core.service`.
 #[derive(Debug, Clone, Copy)]
 pub struct Unit;
@@ -23,7 +26,12 @@ impl Unit {
 
     /// Returns when the core has shut down cleanly.
     pub async fn stop(self, timeout: Duration) -> Result<()> {
-        systemctl(&["stop", CORE_UNIT], timeout).await.map(drop)
+        let mut arguments = vec!["stop", CORE_UNIT];
+        // That unit stops in any case, but a script may look for its process as soon as this returns.
+        if std::path::Path::new(PACEMAKERD_PLACEHOLDER).exists() {
+            arguments.push("pacemaker.service");
+        }
+        systemctl(&arguments, timeout).await.map(drop)
     }
 
     pub fn is_enabled(self) -> bool {
