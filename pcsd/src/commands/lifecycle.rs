@@ -324,7 +324,7 @@ async fn set_enabled(ctx: &Ctx, params: &Where, enabled: bool) -> Done {
     let Some(wait) = params.wait.time(DISABLE_WAIT).filter(|_| !enabled) else {
         return stop_unless(send_and_report(ctx, &nodes, &request, success_code).await);
     };
-    let request = request.with_timeout(ctx.request_timeout(DISABLE_TIMEOUT).min(wait));
+    let request = request.with_timeout(ctx.request_timeout(DISABLE_TIMEOUT));
     let nodes: IndexSet<String> = nodes.into_iter().collect();
     let responses = join_all(nodes.iter().map(|node| send_until_answered(ctx, node, &request, wait))).await;
     stop_unless(report_all(ctx, nodes.into_iter().zip(responses).collect(), &request, success_code))
@@ -336,9 +336,9 @@ async fn send_until_answered(ctx: &Ctx, node: &String, request: &PeerRequest, wa
     let (began, mut tries, mut error) = (Instant::now(), FuturesUnordered::new(), PeerError::TimedOut(wait));
     let mut ticks = tokio::time::interval(DISABLE_INTERVAL);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-    while !ctx.reports.is_abandoned() {
+    while began.elapsed() < wait && !ctx.reports.is_abandoned() {
         tokio::select! {
-            _ = ticks.tick(), if error.is_silence() && began.elapsed() < wait => {
+            _ = ticks.tick(), if error.is_silence() => {
                 tries.push(peers::send_all(&ctx.app, std::slice::from_ref(node), request));
             }
             Some(responses) = tries.next() => {

@@ -105,7 +105,7 @@ mod long {
         c.refused("n1", "rhapsody stonith test n3 --really --wait=2", &["not rejoined within 2 s"]);
         c.refused("n1", "rhapsody stonith test n2 --really", &["no quorum without n2"]);
         // Neither the changed device nor the silence of n3 proves anything, but its new boot does.
-        c.shows("n2", "rhapsody cluster check || true", &["Not ready", "not-switched@n3@switch"]);
+        c.shows("n2", "rhapsody cluster check || true", &["not-switched@n3@switch", "Not ready"]);
         c.must(&["boot", "n3"]);
         c.shows("n2", "rhapsody cluster check || true", &["n3: last switched"]);
         c.ok("n2", "! rhapsody cluster check | grep not-switched");
