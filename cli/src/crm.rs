@@ -159,6 +159,10 @@ impl rhapsody_crm::Host for LocalHost {
         crate::cib_writer::force();
     }
 
+    fn save(&self, file: &str, text: &str) -> std::io::Result<()> {
+        crate::cib_writer::replace(file.as_ref(), text)
+    }
+
     fn read(&mut self) -> Result<Cib, String> {
         self.store()?.cib().map_err(|problem| problem.text)
     }

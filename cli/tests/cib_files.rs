@@ -10,13 +10,14 @@ const CIB: &str = r#"<cib admin_epoch="0" epoch="3" num_updates="0" validate-wit
 <cluster_property_set id="cib-bootstrap-options"><nvpair id="cib-bootstrap-options-stonith-enabled" name="stonith-enabled" value="false"/>
 </cluster_property_set></crm_config><nodes><node id="1" uname="n1"/></nodes><resources/><constraints/></configuration><status/></cib>"#;
 
-const CHANGES: [&str; 8] = [
+const CHANGES: [&str; 9] = [
     "-f file --force property set maintenance-mode=true",
     "-f file --force node utilization n1 cpu=1",
     "tools crm_attribute --force -n maintenance-mode -v true",
     "tools crm_standby --force -N n1 -v on",
     "tools cibadmin --force --delete --xpath //nvpair",
     "crm --force configure property maintenance-mode=true",
+    "crm --force configure save file",
     "crm --force node standby n1",
     "crm --force -c ./file node attribute n1 set rack 1",
 ];

@@ -53,6 +53,11 @@ pub trait Host {
     /// Records that the user forces the changes of this session.
     #[doc(hidden)]
     fn force(&mut self) {}
+    /// Writes a configuration to a file that the user has named.
+    #[doc(hidden)]
+    fn save(&self, file: &str, text: &str) -> std::io::Result<()> {
+        rhapsody_host::text_file::replace(file.as_ref(), text)
+    }
     /// Reads the current configuration and status.
     fn read(&mut self) -> Result<Cib, String>;
     /// Replaces the configuration with the result of `change`, which is called again after a concurrent update.

@@ -44,8 +44,7 @@ pub fn show_all(shell: &mut Shell) -> CommandResult {
 pub fn save(shell: &mut Shell, words: &[String]) -> CommandResult {
     let (file, arguments) = words[1..].split_last().ok_or("Expected a file")?;
     let rendered = render_selection(shell, arguments, Secrets::Included)?;
-    rhapsody_host::text_file::replace(file.as_ref(), &rendered.text)
-        .map_err(|error| format!("could not write {file}: {error}"))?;
+    shell.host.save(file, &rendered.text).map_err(|error| format!("could not write {file}: {error}"))?;
     Ok(())
 }
 
