@@ -84,11 +84,15 @@ mod tests {
 
     /// Creates a directory with a fake `rhapsody` that prints its arguments as a candidate.
     fn fake_program() -> tempfile::TempDir {
+        program_of("shift 3\necho \"asked-$(echo $* | tr ' ' '-')\tall words\"")
+    }
+
+    /// Creates a directory in which `rhapsody` is this shell script.
+    fn program_of(script: &str) -> tempfile::TempDir {
         use std::os::unix::fs::PermissionsExt;
         let directory = tempfile::tempdir().unwrap();
         let program = directory.path().join("rhapsody");
-        std::fs::write(&program, "#!/bin/sh\nshift 3\necho \"asked-$(echo $* | tr ' ' '-')\tall words\"\n")
-            .unwrap();
+        std::fs::write(&program, format!("#!/bin/sh\n{script}\n")).unwrap();
         std::fs::set_permissions(&program, std::fs::Permissions::from_mode(0o755)).unwrap();
         directory
     }
@@ -138,5 +142,39 @@ mod tests {
             Command::new("fish").args(["--no-config", "-c", &script]).env("HOME", directory.path()),
         );
         assert!(output.contains("asked-resource-asked\tall words"), "{output}");
+    }
+
+    #[test]
+    #[ignore = "needs zsh and fish: make test-system"]
+    fn completion_for_pcs_ignores_the_remote_host() {
+        let directory = program_of("echo \"host-${RHAPSODY_HOST:-none}\"");
+        let path = format!("{}:{}", directory.path().display(), std::env::var("PATH").unwrap());
+        for (shell, load, tab) in [
+            (
+                "bash",
+                "source ./rhapsody.bash",
+                "COMP_WORDS=(NAME h); COMP_CWORD=1; _rhapsody; echo $COMPREPLY",
+            ),
+            (
+                "zsh",
+                "compdef() { : }; _describe() { print ${${(P)2}%%:*} }; source ./rhapsody.zsh",
+                "words=(NAME h); CURRENT=2; _rhapsody",
+            ),
+            ("fish", "set fish_complete_path; source ./pcs.fish", "complete -C 'NAME h'"),
+        ] {
+            if checked_script(shell).is_none() {
+                continue;
+            }
+            let tabs = ["pcs", "/usr/sbin/pcs", "rhapsody"].map(|name| tab.replace("NAME", name));
+            let output = stdout_of(
+                Command::new(shell)
+                    .args(["-c", &format!("{load}\n{}", tabs.join("\n"))])
+                    .current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../completions"))
+                    .env("HOME", directory.path())
+                    .env("PATH", &path)
+                    .env("RHAPSODY_HOST", "n2"),
+            );
+            assert_eq!(output, "host-none\nhost-none\nhost-n2\n", "{shell}");
+        }
     }
 }
