@@ -11,6 +11,7 @@ use crate::target_file::FileTarget;
 use crate::target_live::LiveTarget;
 use rhapsody_api::Report;
 use rhapsody_cib::Cib;
+use rhapsody_engine::node_state;
 use rhapsody_ops::batch::Batch;
 use rhapsody_ops::cluster::cib_push;
 use rhapsody_ops::resource::tree;
@@ -130,15 +131,23 @@ impl Context {
         })
     }
 
+    /// Returns whether a change was asked of a copy from a node without quorum. Even if that copy needs no change, the
+    /// cluster may, so the node must judge the request as it does a single command.
+    fn may_miss_a_change(&self) -> bool {
+        let Some(Target::File(copy)) = &self.target else { return false };
+        self.origin.is_some() && copy.is_change_requested && node_state::lacks_quorum(copy.cib())
+    }
+
     /// Writes all changes at once, except in a dry run. Returns whether there were changes.
     pub fn commit(&mut self) -> Result<bool, Failure> {
-        if !self.has_changed() {
+        let changed = self.has_changed();
+        if !changed && !self.may_miss_a_change() {
             return Ok(false);
         }
         self.verify_held().map_err(|_| Failure::Reported)?;
         self.review_held()?;
         if self.options.has("--dry-run") {
-            return Ok(true);
+            return Ok(changed);
         }
         let wait = self.wait()?;
         let Some((before, after)) = self.held() else { return Ok(false) };
@@ -154,7 +163,7 @@ impl Context {
         self.origin = Some(live);
         let response = response?;
         reports::print(&response.reports, self.options.has("--debug"));
-        if response.succeeded { Ok(true) } else { Err(Failure::Reported) }
+        if response.succeeded { Ok(changed) } else { Err(Failure::Reported) }
     }
 
     /// With `--wait`, waits for the live cluster to settle, and returns an error if a failure then keeps any resource

@@ -14,6 +14,7 @@ use rhapsody_ops::Env;
 use rhapsody_ops::batch::{Batch, Invalid};
 use rhapsody_ops::plan::{self, Plan, Wanted};
 use rhapsody_ops::work::NodeNames;
+use rhapsody_rest::Effect;
 use serde_json::Value;
 use std::cell::OnceCell;
 use std::fs::File;
@@ -29,6 +30,8 @@ pub struct FileTarget {
     last_text: Option<String>,
     /// The changes that are held in memory; see [`crate::hold`].
     pub(crate) batch: Option<Batch>,
+    /// Whether a command has asked for a change, even one that the CIB already had.
+    pub(crate) is_change_requested: bool,
     env_source: EnvSource,
 }
 
@@ -66,7 +69,14 @@ const NEW_CIB: &str = r#"<cib admin_epoch="0" epoch="1" num_updates="0" validate
 impl FileTarget {
     fn new(cib: Cib, agents: Box<dyn Agents>) -> Self {
         let env_source = EnvSource { agents, is_copy_of_live: false, nodes: OnceCell::new() };
-        FileTarget { path: PathBuf::new(), cib, last_text: None, batch: None, env_source }
+        FileTarget {
+            path: PathBuf::new(),
+            cib,
+            last_text: None,
+            batch: None,
+            is_change_requested: false,
+            env_source,
+        }
     }
 
     /// Reads the file. A missing file counts as an empty CIB, and is created by the first change.
@@ -135,6 +145,7 @@ impl FileTarget {
 
     /// Makes the CIB match `wanted`, in memory.
     pub fn plan(&mut self, wanted: &Wanted, options: &plan::Options<'_>) -> Plan {
+        self.is_change_requested = true;
         let env = self.env_source.env();
         let batch = self.batch.get_or_insert_with(|| Batch::new(&self.cib));
         plan::run(wanted, batch, &mut self.cib, &env, options)
@@ -155,6 +166,8 @@ impl FileTarget {
 
     /// Runs an operation, and writes the file if the CIB has changed and the changes are not held in memory.
     pub fn run_command(&mut self, name: &str, params: Value) -> Result<Response, Failure> {
+        self.is_change_requested |=
+            rhapsody_ops::declaration(name).is_some_and(|operation| operation.effect != Effect::Read);
         let env = self.env_source.env();
         let mut outcome = match &mut self.batch {
             Some(batch) => batch.run(name, params.clone(), &mut self.cib, &env),

@@ -129,12 +129,23 @@ fn a_workstation_forms_a_cluster_and_goes_on_without_its_first_host() {
     desk.shows("rhapsody quorum status", &["Quorate: No"]);
     desk.refused("rhapsody property set batch-limit=7 --force", "give one --host");
     desk.ok("rhapsody --host n2 property set batch-limit=7 --force");
+
+    // Another partition could have changed what this copy already has.
+    desk.ok("rhapsody config export > site.toml && echo property config | rhapsody batch");
+    for command in ["rhapsody apply site.toml", "echo property set batch-limit=7 | rhapsody batch"] {
+        let command = &format!("RHAPSODY_TOKEN_FILE=full; {command}");
+        desk.refused(command, "needs no change, but without quorum");
+        desk.ok(&format!("{command} --dry-run"));
+        desk.ok(&format!("{command} --host n2 --force"));
+    }
 }
 
 /// Ends the user's logins, and goes on with an API token and without a home directory.
 fn become_a_pipeline(c: &Cluster, desk: &Workstation) {
     desk.ok("rhapsody token create deploy scope=write > token && rhapsody token create view > reader");
-    desk.ok("rhapsody token create app resources=app > limited");
+    desk.ok(
+        "rhapsody token create app resources=app > limited && rhapsody token create site scope=full > full",
+    );
     let logins: serde_json::Value = serde_json::from_str(&desk.ok("cat .rhapsody/known-hosts")).unwrap();
     let (mut certificates, mut fingerprints) = (String::new(), String::new());
     for node in c.nodes() {
@@ -156,6 +167,8 @@ fn become_a_pipeline(c: &Cluster, desk: &Workstation) {
     desk.ok("RHAPSODY_TOKEN_FILE=limited rhapsody resource restart app");
     desk.refused("RHAPSODY_TOKEN_FILE=limited rhapsody resource disable vip", "token:app");
     desk.refused("RHAPSODY_TOKEN_FILE=reader rhapsody resource disable app", "not permitted");
+    desk.refused("sed -i s/10min/11min/ site.toml; rhapsody apply site.toml", "not permitted");
+    desk.shows("RHAPSODY_TOKEN_FILE=full rhapsody apply site.toml --wait=60", &["11min"]);
 }
 
 #[test]
