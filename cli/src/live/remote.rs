@@ -148,9 +148,11 @@ impl Remote {
         let declaration = rest::declaration(command);
         let is_read = declaration.is_some_and(|command| command.effect == Effect::Read);
         // A stop is forced to give up quorum, and not to act without it.
-        let may_override_quorum = !is_read
+        let is_forced = !is_read
             && declaration.is_none_or(|command| command.waits != Waits::Stop)
             && params["force_flags"].as_array().is_some_and(|flags| flags.iter().any(|flag| flag == "FORCE"));
+        // A node without quorum fences on request, even a node of the majority.
+        let may_override_quorum = is_forced || command == rest::STONITH_FENCE.name;
         let send = |host: Live| {
             if may_override_quorum && !self.names_one_node() {
                 self.require_quorum(&host)?;
@@ -178,7 +180,7 @@ impl Remote {
             return Ok(());
         }
         Err(LiveError::Unusable(format!(
-            "{} has no quorum, and {} does not choose the node on which --force overrides that; give one --host",
+            "{} has no quorum, and {} does not choose the node that acts without it; give one --host",
             host.name(),
             self.source()
         )))

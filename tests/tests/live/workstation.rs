@@ -128,6 +128,7 @@ fn a_workstation_forms_a_cluster_and_goes_on_without_its_first_host() {
     desk.ok("rhapsody resource delete later slow && rhapsody cluster stop n3 --force");
     desk.shows("rhapsody quorum status", &["Quorate: No"]);
     desk.refused("rhapsody property set batch-limit=7 --force", "give one --host");
+    desk.refused("rhapsody stonith fence n3", "give one --host");
     desk.ok("rhapsody --host n2 property set batch-limit=7 --force");
 
     // Another partition could have changed what this copy already has.
