@@ -76,6 +76,18 @@ mod tests {
     }
 
     #[test]
+    fn other_lines_of_a_hosts_file_do_not_change_an_address() {
+        let pieces = ["\n", "\r\n", " ", "\t", "# n1", "192.0.2.9", "::9", "n10", "xn1", "é", "\0"];
+        for seed in 0..500 {
+            let mut random = fastrand::Rng::with_seed(seed);
+            let noise: String = (0..30).map(|_| random.choice(pieces).unwrap()).collect();
+            assert_eq!(find_in_hosts(&noise, "n1"), None, "seed {seed}");
+            let hosts = format!("{noise}\n192.0.2.1 n1 {noise}");
+            assert_eq!(find_in_hosts(&hosts, "n1"), Some("192.0.2.1"), "seed {seed}");
+        }
+    }
+
+    #[test]
     fn addresses_of_every_kind_are_split() {
         for (text, addr, port) in [
             ("n1", "n1", 2224),
