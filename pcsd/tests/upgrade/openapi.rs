@@ -118,6 +118,13 @@ async fn the_document_offers_all_that_each_release_did() {
         assert_eq!(breaks(&of_release(name), &new), BTreeSet::new(), "{name}");
     }
 
+    // A generated client has a class for each schema.
+    for (name, schema) in fields(&of_release("0.5.0")["components"]["schemas"]) {
+        for (field, _) in fields(&schema["properties"]) {
+            assert!(!new["components"]["schemas"][name]["properties"][field].is_null(), "{name}.{field}");
+        }
+    }
+
     let old = of_release("c8ab2d3");
     new["components"]["schemas"]["Cluster"]["properties"]["local_node"] = json!({"type": "integer"});
     new["paths"]["/v1/resources"] = json!({});

@@ -52,7 +52,8 @@ pub struct Request {
 /// A node that joins the cluster.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[schemars(rename = "NewNode")]
+// Generated clients know it by this name. With "NewNode", the order of the routes would decide which type gets the number.
+#[schemars(rename = "NewNode2")]
 pub struct Node {
     pub name: String,
     /// One address for each link. The default is the address of the known host, or else the name.
