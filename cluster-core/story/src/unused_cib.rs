@@ -4,6 +4,7 @@
 pub const ATTRIBUTE: &str = "#unused-cib-files";
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
 pub struct UnusedCib {
     /// In seconds since 1970.
     pub written: i64,
@@ -23,6 +24,10 @@ pub fn from_attribute(value: &str) -> impl Iterator<Item = UnusedCib> {
 }
 
 impl UnusedCib {
+    pub fn new(written: i64, path: String) -> UnusedCib {
+        UnusedCib { written, path }
+    }
+
     pub fn warning(&self, node: &str, now: i64) -> String {
         let (path, age) = (&self.path, age(now.saturating_sub(self.written).max(0)));
         format!(

@@ -190,7 +190,7 @@ fn follow(
         };
         for event in &events {
             for line in formatter.tell(event) {
-                print(context, &Entry { node, event, line });
+                print(context, &Entry::new(node, event, line));
             }
         }
         context.flush()?;
@@ -202,7 +202,7 @@ fn cannot_follow(reason: &str) -> Failure {
 }
 
 fn print_entry(context: &mut Context, entry: &Entry<'_>, format: Format) {
-    let Entry { node, event, line } = entry;
+    let Entry { node, event, line, .. } = entry;
     match format {
         Format::Text => colour::print_log_line(context, line.priority, &line.logged(event.wall_ms, node)),
         Format::Json => {
@@ -245,7 +245,7 @@ mod tests {
             let line = Line { priority: Priority::Info, text: format!("{resource} {phase}") };
             (test_event(0, "operation", fields), line)
         });
-        let entries = records.iter().map(|(event, line)| Entry { node: "n1", event, line: line.clone() });
+        let entries = records.iter().map(|(event, line)| Entry::new("n1", event, line.clone()));
         let remaining = without_finished_starts(entries.collect());
         let texts: Vec<&str> = remaining.iter().map(|entry| entry.line.text.as_str()).collect();
         assert_eq!(texts, ["b start", "a done"]);

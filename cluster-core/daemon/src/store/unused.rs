@@ -84,7 +84,7 @@ fn read_if_valid(path: &Path) -> Option<(UnusedCib, Settings)> {
     super::prepared::adapt(&mut cib);
     let settings =
         Settings::of_cib(&cib).filter(|settings| !settings.0.is_empty() && cib.errors().is_empty())?;
-    Some((UnusedCib { written: path.metadata().ok()?.mtime(), path: path.display().to_string() }, settings))
+    Some((UnusedCib::new(path.metadata().ok()?.mtime(), path.display().to_string()), settings))
 }
 
 #[cfg(test)]

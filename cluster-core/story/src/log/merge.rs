@@ -11,11 +11,18 @@ const DUPLICATE_WINDOW_MS: u64 = 5_000;
 type Journal<'a> = (&'a str, &'a [Event]);
 
 /// A line of the merged log.
+#[non_exhaustive]
 pub struct Entry<'a> {
     /// The node whose journal has the event.
     pub node: &'a str,
     pub event: &'a Event,
     pub line: Line,
+}
+
+impl<'a> Entry<'a> {
+    pub fn new(node: &'a str, event: &'a Event, line: Line) -> Entry<'a> {
+        Entry { node, event, line }
+    }
 }
 
 /// Where and when a line was last added to the log.

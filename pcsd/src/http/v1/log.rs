@@ -36,7 +36,7 @@ struct EventLogLine {
 }
 
 impl From<Entry<'_>> for EventLogLine {
-    fn from(Entry { node, event, line }: Entry<'_>) -> EventLogLine {
+    fn from(Entry { node, event, line, .. }: Entry<'_>) -> EventLogLine {
         EventLogLine {
             time: format_utc((event.wall_ms / 1000) as i64),
             wall_ms: event.wall_ms,
