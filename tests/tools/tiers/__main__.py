@@ -11,11 +11,10 @@ import os
 import signal
 import subprocess
 import sys
-import tempfile
 import time
 from pathlib import Path
 
-from . import programs
+from . import programs, scratch
 from .nextest import SUCCESSES, Build
 from .results import FAILED, NOT_RUN, PASSED, SKIPPED, Result, Results
 from .selection import Refusal, Test, matching, part_of
@@ -72,12 +71,11 @@ def main(target: str, tiers: list[str], directory: Path) -> bool:
         return True
     began = time.monotonic()
     if tests:
-        try:
-            run(build, tests, results, commit)
-        finally:
-            programs.remove_labs(directory)
+        run(build, tests, results, commit)
     print(f"\nThis run took {time.monotonic() - began:.0f} s.\n{results.report(selected)}")
-    if not results.is_success(selected):
+    if all(results.latest[test].outcome == SKIPPED for test in selected):
+        print("This is a failure, because nothing was tested.")
+    elif not results.is_success(selected):
         print("To repeat only what has not passed, add AGAIN=1 to the same command.")
     return results.is_success(selected)
 
@@ -85,11 +83,8 @@ def main(target: str, tiers: list[str], directory: Path) -> bool:
 if __name__ == "__main__":
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
-        RUNS.mkdir(parents=True, exist_ok=True)
-        with tempfile.TemporaryDirectory(dir=RUNS) as scratch:
-            # Some tests run the programs as other users.
-            os.chmod(scratch, 0o755)
-            sys.exit(0 if main(sys.argv[1], sys.argv[2:], Path(scratch)) else 1)
+        with scratch.directory_in(RUNS) as own:
+            sys.exit(0 if main(sys.argv[1], sys.argv[2:], own) else 1)
     except subprocess.CalledProcessError as error:
         sys.exit(f"Error: {error.cmd[0]} has failed")
     except (Refusal, OSError) as error:

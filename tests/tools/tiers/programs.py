@@ -1,6 +1,5 @@
 """What a run needs before its first test: packages, and a copy of the programs that no build can change."""
 
-import json
 import os
 import shutil
 import subprocess
@@ -11,7 +10,6 @@ from .selection import Refusal, Test
 NAMES = ["rhapsody", "rhapsody-pcsd", "rhapsody-core", "rhapsody-agent"]
 # What the long Rust tests need beyond `make setup`, by a part of their names.
 RUST_PACKAGES = {"keepalived::": ["keepalived"], "services::": ["nginx", "python3"], "two_sites": ["booth", "booth-pacemaker"]}
-LABS = Path("/run/rhapsody-lab")
 
 
 def output(*words: str | Path) -> str:
@@ -49,15 +47,3 @@ def provide(tests: list[Test], built: Path, directory: Path) -> dict[str, str]:
             subprocess.run(["packaging/dist", "target/dist"], check=True)
         variables["PACKAGES"] = str(shutil.copytree(os.environ.get("PACKAGES") or "target/dist", directory / "dist"))
     return variables
-
-
-def remove_labs(directory: Path) -> None:
-    """Removes the labs that run this directory's programs. A Rust test that a signal ends leaves its lab behind."""
-    for state in LABS.glob("*/state.json"):
-        try:
-            program = Path(json.loads(state.read_text())["program"])
-        except (OSError, ValueError, KeyError):
-            # Someone else is making or removing that lab.
-            continue
-        if program.is_relative_to(directory):
-            subprocess.run([directory / "bin/rhapsody", "lab", "down", "--name", state.parent.name], check=False)

@@ -1,7 +1,10 @@
+import os
+import subprocess
 import tempfile
 import unittest
 from pathlib import Path
 
+from . import scratch
 from .results import FAILED, NOT_RUN, PASSED, SKIPPED, Result, Results
 from .selection import SUITES, Refusal, Test, matching, part_of
 
@@ -48,3 +51,30 @@ class Resuming(unittest.TestCase):
     def test_a_damaged_file_is_not_taken_for_an_empty_one(self):
         self.path.write_bytes(self.path.read_bytes()[:-9])
         self.assertRaisesRegex(Refusal, "line 4", Results, self.path)
+
+    def test_a_run_removes_only_the_directories_of_dead_runs(self):
+        dead = self.path.with_name("dead")
+        dead.mkdir()
+        (dead / "lock").touch()
+        with scratch.directory_in(dead.parent) as first, scratch.directory_in(dead.parent):
+            self.assertEqual([first.exists(), dead.exists()], [True, False])
+        self.assertFalse(first.exists())
+
+
+class Aliases(unittest.TestCase):
+    def words(self, script, *arguments, only=""):
+        command = [Path(__file__).parents[2] / script, *arguments]
+        return subprocess.check_output(command, env={"PATH": os.environ["PATH"], "ONLY": only}, text=True).split()
+
+    def test_a_make_target_selects_cases_of_its_suite(self):
+        for suite, only, expected in [
+            ("recipes", "paf", "paf::embedded::own"),
+            ("rolling", "paf:pacemaker", "paf::pacemaker"),
+            ("rolling", "rolling::drain::embedded", "drain::embedded"),
+            ("verdicts", "host_key", "faulty::host_key"),
+            ("packages", "deb", "deb"),
+        ]:
+            listed = [Test(SUITES, f"{suite}::{case}") for case in self.words(f"suites/{suite}/run", "--list")]
+            chosen = matching(listed, self.words("tools/alias", "--filters", suite, only=only))
+            self.assertEqual(chosen, [Test(SUITES, f"{suite}::{expected}")])
+            self.assertIn(chosen[0], matching(listed, self.words("tools/alias", "--filters", suite)))
