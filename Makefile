@@ -4,9 +4,10 @@
 export CARGO ?= cargo
 PREFIX  ?= /usr
 DESTDIR ?=
+RELEASE := target/release
 BINS    := $(addprefix --bin ,rhapsody rhapsody-pcsd rhapsody-core rhapsody-agent)
 # Names for parts of the targets below, such as `make rolling`.
-ALIASES := $(shell tests/tools/alias --list)
+ALIASES := $(if $(wildcard tests),$(shell tests/tools/alias --list))
 
 .PHONY: help build programs demo setup quick lint test test-system test-long reference docs man screenshots bench \
   install deb dist clean $(ALIASES)
@@ -70,12 +71,12 @@ bench: ## measures the programs of `make dist`, or those in PROGRAMS=DIR
 	  tests/tools/bench target/bench/release/bench "$$programs" '$(or $(SHARED),$(RHAPSODY_RECORDED))'
 
 install: ## DESTDIR= PREFIX=/usr; as root also accounts and units (builds only what is missing)
-	@[ -e target/release/rhapsody ] || $(MAKE) build
-	packaging/install target/release "$(DESTDIR)" $(PREFIX)
+	@[ -e $(RELEASE)/rhapsody ] || $(MAKE) build
+	packaging/install $(RELEASE) "$(DESTDIR)" $(PREFIX)
 	@[ -n "$(DESTDIR)" ] || [ "$$(id -u)" != 0 ] || packaging/settle $(PREFIX)
 
 deb: build ## Debian packages for this machine's glibc, in target/deb
-	packaging/deb target/release target/deb
+	packaging/deb $(RELEASE) target/deb
 
 dist: ## Debian packages, RPMs and a tarball for glibc 2.28, with checksums, in target/dist
 	packaging/dist target/dist
