@@ -54,7 +54,10 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     match format {
         "json" => context.line(json::line(&properties)),
         "cmd" => {
-            omissions::warn(context, &Scope::Section("crm_config"), &[])?;
+            // pcs exports only the first set of properties, and prints nothing on standard error.
+            if !crate::version::is_called_pcs() {
+                omissions::warn(context, &Scope::Section("crm_config"), &[])?;
+            }
             context.commands(&commands(&properties));
         }
         _ => print_text(context, properties.nvsets.first(), &remarks, words)?,
