@@ -70,10 +70,11 @@ bench: ## measures the programs of `make dist`, or those in PROGRAMS=DIR
 	@programs=$(or $(PROGRAMS),$$(packaging/portable-build)) && \
 	  tests/tools/bench target/bench/release/bench "$$programs" '$(or $(SHARED),$(RHAPSODY_RECORDED))'
 
-install: ## DESTDIR= PREFIX=/usr; as root also accounts and units (builds only what is missing)
+install: ## DESTDIR= PREFIX=/usr COMMANDS=no; as root also accounts and units (builds only what is missing)
 	@[ -e $(RELEASE)/rhapsody ] || $(MAKE) build
 	packaging/install $(RELEASE) "$(DESTDIR)" $(PREFIX)
 	@[ -n "$(DESTDIR)" ] || [ "$$(id -u)" != 0 ] || packaging/settle $(PREFIX)
+	@[ "$(COMMANDS)" = no ] || packaging/commands/install-all "$(DESTDIR)" $(PREFIX)
 
 deb: build ## Debian packages for this machine's glibc, in target/deb
 	packaging/deb $(RELEASE) target/deb

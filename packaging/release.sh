@@ -1,6 +1,8 @@
 # shellcheck shell=bash disable=SC2034
 # What all package formats share. It is read at the top of the source tree.
 umask 022
+# shellcheck source=processor.sh
+. packaging/processor.sh
 release=$(sed -n '/^\[workspace.package\]/,/^$/s/^version = "\(.*\)"/\1/p' Cargo.toml)
 maintainer=${MAINTAINER:-The Rhapsody developers <rhapsody@localhost>}
 change="Rhapsody $release. See upgrading.md in the manual."
@@ -11,16 +13,11 @@ install_manual() {
   install -D -m 644 -t "$1" README.md CONTRIBUTING.md SECURITY.md
   install -D -m 644 -t "$1/docs" docs/*.{md,svg,png,json}
   sed -i 's,(README.md),(../README.md),' "$1/docs/SUMMARY.md"
+  install -D -m 644 -t "$1/docs/recipes" docs/recipes/*.md
   install -D -m 644 -t "$1/docs/reference" docs/reference/*.md
   install -D -m 644 -t "$1/docs/internals" docs/internals/*.md
   [ -z "${DEPENDENCIES:-}" ] || install -m 644 "$DEPENDENCIES" "$1/DEPENDENCIES.txt"
 }
 
-# compress_man_pages DIRECTORY
-compress_man_pages() {
-  local link
-  find "$1" -type f -exec gzip -9n {} +
-  find "$1" -type l -print0 | while IFS= read -rd '' link; do
-    ln -s "$(readlink "$link").gz" "$link.gz" && rm "$link"
-  done
-}
+# Prints the rows of that table.
+originals() { grep -v '^#' packaging/originals; }

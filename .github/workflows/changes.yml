@@ -18,16 +18,21 @@ env:
 
 jobs:
   make:
-    name: make ${{ matrix.target }}
+    name: make ${{ matrix.target }} (${{ matrix.runner }}, Rust ${{ matrix.rust }})
     strategy:
       fail-fast: false
       matrix:
         target: [test lint, test-system, docs, deny]
-    runs-on: ubuntu-24.04
+        runner: [ubuntu-24.04]
+        rust: [1.95.0]
+        include:
+          - { target: test, runner: ubuntu-24.04-arm, rust: 1.95.0 }
+          - { target: programs, runner: ubuntu-24.04, rust: 1.88.0 }
+    runs-on: ${{ matrix.runner }}
     timeout-minutes: 60
     container:
       # The tests need root on Debian 12. Rust is pinned, because each release of clippy adds warnings.
-      image: rust:1.95.0-bookworm
+      image: rust:${{ matrix.rust }}-bookworm
       # Labs create namespaces and cgroups, leave orphans for init to reap, and mount overlays below /var/tmp.
       options: --privileged --init --volume /var/tmp
     steps:
@@ -38,7 +43,7 @@ jobs:
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: rustup component add clippy rustfmt
       # These scripts pin the versions of cargo-deny, mdBook and nextest.
-      - if: matrix.target != 'test lint'
+      - if: contains(fromJSON('["test-system", "docs", "deny"]'), matrix.target)
         uses: actions/cache@5a3ec84eff668545956fd18022155c47e93e2684 # v4.2.3
         with:
           path: target/tools

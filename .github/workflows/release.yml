@@ -15,7 +15,10 @@ jobs:
     uses: ./.github/workflows/changes.yml
 
   build:
-    runs-on: ubuntu-24.04
+    strategy:
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.runner }}
     timeout-minutes: 90
     container: rust:1.95.0-bookworm
     defaults:
@@ -39,7 +42,7 @@ jobs:
           MAINTAINER: ${{ vars.MAINTAINER }}
       - uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
         with:
-          name: dist
+          name: dist-${{ runner.arch }}
           path: target/dist
           if-no-files-found: error
 
@@ -59,14 +62,34 @@ jobs:
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/download-artifact@d3f86a106a0bac45b974a628896c90dbdf5c8093 # v4
         with:
-          name: dist
+          name: dist-${{ runner.arch }}
           path: target/dist
       - run: make setup public-items
-      - run: make test-packages PACKAGES=target/dist ONLY='upgrade procedures'
+      - run: make test-packages PACKAGES=target/dist ONLY='upgrade upgrade-dnf procedures'
+
+  rpms:
+    needs: build
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+        image: ['rockylinux:8', 'rockylinux:9', 'opensuse/leap:15.6']
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@d3f86a106a0bac45b974a628896c90dbdf5c8093 # v4
+        with:
+          name: dist-${{ runner.arch }}
+          path: target/dist
+      # The actions stay outside, because these images lack tools that they need.
+      - run: docker run --rm --volume "$PWD:/tree:ro" ${{ matrix.image }} /tree/tests/suites/packages/container /tree/target/dist
 
   # This job is separate, so that no build script runs with a token that can write.
   attach:
-    needs: [test, build, promises]
+    needs: [test, build, promises, rpms]
     runs-on: ubuntu-24.04
     timeout-minutes: 10
     permissions:
@@ -74,8 +97,12 @@ jobs:
     steps:
       - uses: actions/download-artifact@d3f86a106a0bac45b974a628896c90dbdf5c8093 # v4
         with:
-          name: dist
-      - run: sha256sum --check SHA256SUMS
+          pattern: dist-*
+      - name: Check the files, and put those for arm64 into one archive
+        run: |
+          for directory in dist-*; do env -C "$directory" sha256sum --check SHA256SUMS; done
+          # The files for all processors have the same names in both, and `./rhapsody*.rpm` must find only one's.
+          tar -C dist-ARM64 -cf "dist-X64/arm64-$GITHUB_REF_NAME.tar" .
       - name: Attach the files to the tag's release
         env:
           GH_TOKEN: ${{ github.token }}
@@ -84,4 +111,4 @@ jobs:
           gh release view "$GITHUB_REF_NAME" > /dev/null 2>&1 ||
             gh release create "$GITHUB_REF_NAME" --draft --verify-tag --title "Rhapsody ${GITHUB_REF_NAME#v}" \
               --notes "See docs/install.md and docs/upgrading.md."
-          gh release upload "$GITHUB_REF_NAME" --clobber ./*
+          gh release upload "$GITHUB_REF_NAME" --clobber dist-X64/*

@@ -2,7 +2,6 @@
 %global debug_package %{nil}
 %global __os_install_post %{nil}
 %global _build_id_links none
-%global _binary_payload w2.xzdio
 
 Name: rhapsody
 Version: %{rhapsody_version}
@@ -12,7 +11,9 @@ License: MIT OR Apache-2.0
 Group: System Environment/Daemons
 Packager: %{maintainer}
 Requires: pam
-Requires(post): coreutils grep sed systemd
+Requires: coreutils findutils grep sed systemd
+Requires(post): coreutils grep sed
+OrderWithRequires: policycoreutils selinux-policy-targeted
 Recommends: resource-agents
 
 %description
@@ -21,40 +22,42 @@ Membership, quorum, configuration, scheduler, fencing and executor are
 built in.
 
 %package commands
-Summary: The commands of pcs, crmsh, Pacemaker and Corosync, as links to Rhapsody
+Summary: The commands and units of pcs, crmsh, Pacemaker and Corosync, for Rhapsody
 Group: System Environment/Daemons
 BuildArch: noarch
 Requires: rhapsody = %{version}-%{release}
-Requires(post): coreutils
-# For booth, corosync-qdevice and the SAP agents. The versions are those that the tools report.
-Provides: pacemaker = 2.1.5
-Provides: corosync = 3.1.7
-Provides: pcs = 0.12.0
-Provides: crmsh = 4.4.1
-Conflicts: pcs crmsh pacemaker corosync
+Requires(pre): coreutils findutils rhapsody = %{version}-%{release}
+Requires: %{names}
+# For the agents ocf:pacemaker:*, which `dnf autoremove` would take after a takeover. Not with zypper, which in an
+# upgrade would install it before any of our scripts has run, and so let 0.5.0 overwrite our program.
+Recommends: (pacemaker-cli or libzypp)
 
 %description commands
-Provides the command names that people and programs call, in place of the
-packages of pcs, crmsh, Pacemaker and Corosync.
+Provides the commands and units that people and programs call, in place of
+the packages of pcs, crmsh, Pacemaker and Corosync.
 
 %install
-cp -a %{stage}/files/. %{buildroot}
+cp -al %{stage}/rhapsody/. %{stage}/commands/. %{buildroot}
+
+%pretrans -p <lua>
+-- If this transaction has a pacemaker-cli, the script of 0.5.0 would copy its tools through these links, over our program.
+local kept = "/usr/lib/rhapsody-commands/pacemaker-cli/"
+for _, name in ipairs(posix.dir(kept) or {}) do
+  if posix.readlink(kept .. name) then os.remove(kept .. name) end
+end
+
+%pre -p <lua>
+-- All Lua scripts of a transaction share their variables; see refuse.lua.
+if rhapsody_is_refused then error("Rhapsody was not installed, because Corosync or Pacemaker is running.", 0) end
 
 %post
+# The second directory is for a firewalld that is installed later.
+mkdir -p /run/rhapsody-rpm /usr/lib/firewalld/services
 /usr/lib/rhapsody/adapt '' /usr
-if [ -e /usr/local/lib/systemd/system/rhapsody-core.service ]; then
-  echo "An installation without a package takes precedence over this one. See /usr/share/doc/rhapsody/docs/install.md."
-fi
-if [ "$1" = 1 ]; then
-  /usr/lib/rhapsody/settle /usr || :
-elif [ -d /run/systemd/system ]; then
-  systemctl daemon-reload || :
-  if problem=$(/usr/sbin/rhapsody-core check-upgrade 2>&1); then
-    /usr/lib/rhapsody/replace-daemons || :
-  else
-    echo "Nothing was restarted: ${problem#Error: }"
-  fi
-fi
+if [ "$1" = 1 ]; then touch /run/rhapsody-rpm/new; else touch /run/rhapsody-rpm/upgrade; fi
+
+%posttrans
+/usr/lib/rhapsody/finish-rpm
 
 %preun
 [ "$1" = 0 ] || exit 0
@@ -70,8 +73,25 @@ find /usr/share/zsh -name _rhapsody -xtype l -delete 2> /dev/null || :
 find /run/rhapsody /run/systemd/logind.conf.d/*-rhapsody.conf -delete 2> /dev/null || :
 [ ! -d /run/systemd/system ] || systemctl daemon-reload || :
 
+%pretrans commands -p <lua>
+%include %{stage}/refuse.lua
+
+%pre commands
+mkdir -p /run/rhapsody-rpm
+[ "$1" = 1 ] || exit 0
+touch /run/rhapsody-rpm/new
+cp /usr/lib/firewalld/services/high-availability.xml /run/rhapsody-rpm 2> /dev/null || :
+# pcs takes this for an upgrade, and would leave its daemons running without their files.
+if [ -f /usr/sbin/pcsd ] && [ ! -L /usr/sbin/pcsd ] || [ -e /usr/lib64/pcsd/pcsd.rb ]; then
+  systemctl stop pcsd.service 2> /dev/null || :
+  systemctl --quiet disable --now pcsd-ruby.service 2> /dev/null || :
+fi
+
 %post commands
 /usr/lib/rhapsody-commands/link-tools add
+
+%posttrans commands
+/usr/lib/rhapsody/finish-rpm
 
 %triggerin commands -- pacemaker-cli
 /usr/lib/rhapsody-commands/link-tools add
@@ -81,30 +101,26 @@ find /run/rhapsody /run/systemd/logind.conf.d/*-rhapsody.conf -delete 2> /dev/nu
 /usr/lib/rhapsody-commands/link-tools add
 
 %preun commands
-[ "$1" != 0 ] || /usr/lib/rhapsody-commands/link-tools remove
+[ "$1" = 0 ] || exit 0
+for name in pcsd pacemaker corosync; do /usr/lib/rhapsody/unit-$name release; done
+/usr/lib/rhapsody-commands/link-tools remove
 
-%files
-%ghost %config(noreplace) /etc/pam.d/rhapsody
-%ghost /usr/share/zsh/site-functions/_rhapsody
-/usr/bin/rhapsody
-/usr/sbin/rhapsody-*
-/usr/sbin/fence_rhapsody_lab
-/usr/lib/rhapsody
-/usr/lib/ocf/resource.d/rhapsody
-/usr/lib/systemd/system/*
-/usr/lib/systemd/system-generators/*
-/usr/lib/sysusers.d/*
-/usr/lib/tmpfiles.d/*
-/usr/share/rhapsody
-/usr/share/bash-completion/completions/*
-/usr/share/fish/vendor_completions.d/*
-%doc /usr/share/man/man*/*
-%doc /usr/share/doc/rhapsody
-%license /usr/share/licenses/rhapsody
+%postun commands
+# After an upgrade, finish-rpm reloads.
+[ -e /usr/lib/rhapsody/unit-pcsd ] || [ ! -d /run/systemd/system ] || systemctl daemon-reload || :
 
-%files commands -f %{stage}/commands
-/usr/lib/rhapsody-commands
+%files -f %{stage}/rhapsody.files
+
+%files commands -f %{stage}/commands.files
+# The site's settings. rpm leaves a file in place as long as a package owns it, and never writes or removes one like these.
+%ghost %config(noreplace) %attr(644, root, root) /etc/pam.d/pcsd
+%ghost %config(noreplace) %attr(644, root, root) /etc/sysconfig/pcsd
+%ghost %config(noreplace) %attr(644, root, root) /etc/sysconfig/pacemaker
+%ghost %config(noreplace) %attr(644, root, root) /etc/sysconfig/corosync
+%ghost %config(noreplace) %attr(644, root, root) /etc/crm/crm.conf
+
+%include %{stage}/names.spec
 
 %changelog
-* %{change_date} %{maintainer} - %{version}-%{release}
+* %{change_date} %{maintainer} - %{rhapsody_version}-%{rhapsody_release}
 - %{change}
