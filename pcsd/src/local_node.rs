@@ -107,6 +107,15 @@ pub fn mark_as_added(app: &App) -> Result<(), String> {
         .map_err(|error| format!("cannot write {}: {error}", path.display()))
 }
 
+/// Has the first start give the new cluster the default stickiness of this host's distribution, if that has one.
+pub fn request_default_stickiness(app: &App) -> Result<(), String> {
+    if !app.paths.has_default_stickiness() {
+        return Ok(());
+    }
+    let path = app.paths.default_stickiness();
+    files::write_whole(&path, b"", 0o600).map_err(|error| format!("cannot write {}: {error}", path.display()))
+}
+
 /// Builds the response of `/remote/pacemaker_node_status`, which commands poll until the node has joined. Fields that
 /// do not bear on that, such as `standby` and `resources_running`, are constant.
 pub async fn status(app: &Arc<App>) -> Result<Value, String> {

@@ -14,6 +14,7 @@ const KEYS: [&str; 2] = ["etc/corosync/authkey", "etc/pacemaker/authkey"];
 #[tokio::test]
 async fn three_hosts_become_a_cluster_once() {
     let (hosts, token) = three().await;
+    std::fs::write(hosts[1].root.join("etc/os-release"), "ID=rhel\nVERSION_ID=9.6\n").unwrap();
     let answer = hosts[0].run_command(&token, "cluster.setup", three_nodes(json!({"enable": true}))).await;
     assert_eq!(answer["task_finish_type"], "SUCCESS", "{answer:#}");
     let reported = codes(&answer);
@@ -26,6 +27,9 @@ async fn three_hosts_become_a_cluster_once() {
     ];
     let places: Vec<_> = order.iter().map(|code| reported.iter().position(|have| have == code)).collect();
     assert!(places.iter().all(Option::is_some) && places.is_sorted(), "{reported:?}");
+
+    let asks_for_stickiness = |host| read(host, "var/lib/rhapsody/default-stickiness").is_some();
+    assert!(asks_for_stickiness(&hosts[1]) && !asks_for_stickiness(&hosts[0]));
 
     let conf = read(&hosts[0], CONF).unwrap();
     let text = String::from_utf8(conf.clone()).unwrap();

@@ -6,8 +6,7 @@ use std::thread;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
-use rustix::event::{PollFd, PollFlags, Timespec, poll};
-use rustix::process::{Pid, PidfdFlags, pidfd_open};
+use rhapsody_host::ExitWatch;
 
 /// The timeout of the short commands that build the lab, such as `ip` and `nft`.
 const TOOL_TIMEOUT: Duration = Duration::from_secs(20);
@@ -81,22 +80,7 @@ fn command_line(command: &Command) -> String {
 /// Waits for the child to exit, without reaping it. Returns false only after `timeout`; if the child cannot be watched,
 /// returns true so that the caller waits without a limit.
 fn exits_within(child: &Child, timeout: Duration) -> bool {
-    let Some(pid) = Pid::from_raw(child.id() as i32) else {
-        return true;
-    };
-    // The pid of our own child cannot be reused before we wait for it.
-    let Ok(fd) = pidfd_open(pid, PidfdFlags::empty()) else {
-        return true;
-    };
-    let timeout = Timespec { tv_sec: timeout.as_secs() as i64, tv_nsec: i64::from(timeout.subsec_nanos()) };
-    let mut fds = [PollFd::new(&fd, PollFlags::IN)];
-    loop {
-        match poll(&mut fds, Some(&timeout)) {
-            Ok(ready_count) => return ready_count > 0,
-            Err(rustix::io::Errno::INTR) => {}
-            Err(_) => return true,
-        }
-    }
+    ExitWatch::of_child(child.id()).ok().is_none_or(|watch| watch.wait(Some(timeout)))
 }
 
 #[cfg(test)]

@@ -7,9 +7,9 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
-use rhapsody_host::Process;
+use rhapsody_host::{ExitWatch, Process};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
-use rustix::process::{Pid, PidfdFlags, Signal, WaitOptions, pidfd_open, waitpid};
+use rustix::process::{Pid, Signal, WaitOptions, waitpid};
 
 use crate::paths::Dir;
 use crate::process;
@@ -101,9 +101,9 @@ fn power_on(dir: &Dir, node: &str, previous_init: Option<Process>) -> Result<Opt
 /// Waits until PID 1 ends, and meanwhile handles its notifications on `socket`.
 fn wait_for_exit(dir: &Dir, node: &str, init: Process, socket: &UnixDatagram) -> Result<Exit> {
     let pid = Pid::from_raw(i32::try_from(init.pid)?).context("no pid")?;
-    let pidfd = pidfd_open(pid, PidfdFlags::empty())?;
+    let watch = ExitWatch::of_child(init.pid)?;
     loop {
-        let mut fds = [PollFd::new(&pidfd, PollFlags::IN), PollFd::new(socket, PollFlags::IN)];
+        let mut fds = [PollFd::new(&watch, PollFlags::IN), PollFd::new(socket, PollFlags::IN)];
         if process::is_called(init, SHUTDOWN_PROCESS) {
             // systemd-shutdown stops all processes before it kills them, and `nsenter` stops along with its child.
             process::visitors(init).into_iter().for_each(|nsenter| nsenter.signal(Signal::CONT));
@@ -112,7 +112,7 @@ fn wait_for_exit(dir: &Dir, node: &str, init: Process, socket: &UnixDatagram) ->
             Err(rustix::io::Errno::INTR) => continue,
             result => result?,
         };
-        let has_exited = !fds[0].revents().is_empty();
+        let has_exited = watch.has_exited();
         handle_notifications(dir, node, socket)?;
         if has_exited {
             let status = waitpid(Some(pid), WaitOptions::empty())?;

@@ -3,9 +3,10 @@
 use crate::capture::Capture;
 use crate::child::{self, Child};
 use crate::exec::{Command, End};
+use rhapsody_host::ExitWatch;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::io::{Errno, ioctl_fionbio};
-use rustix::process::{Pid, PidfdFlags, Signal, kill_process_group, pidfd_open};
+use rustix::process::{Pid, Signal, kill_process_group};
 use std::io::{self, PipeReader, PipeWriter, Write};
 use std::os::fd::{AsFd, BorrowedFd};
 use std::time::{Duration, Instant};
@@ -40,7 +41,6 @@ struct Output<'a> {
 
 /// The descriptors that one `poll` has found ready.
 struct Ready {
-    has_exited: bool,
     stdin: bool,
     outputs: [bool; 2],
 }
@@ -72,29 +72,29 @@ impl<'a> Running<'a> {
     }
 
     fn try_wait(&mut self, started_at: Instant) -> io::Result<End> {
-        let pidfd = pidfd_open(self.pid, PidfdFlags::empty())?;
+        let watch = ExitWatch::of_child(self.pid.as_raw_nonzero().get().unsigned_abs())?;
         for (pipe, _) in self.open_pipes().into_iter().flatten() {
             ioctl_fionbio(pipe, true)?;
         }
         let timeout_at = started_at.checked_add(Duration::from_millis(self.command.timeout_ms));
-        if self.transfer_until_exit(pidfd.as_fd(), timeout_at)? {
+        if self.transfer_until_exit(&watch, timeout_at)? {
             let status = child::reap(self.pid)?;
             let signal = status.terminating_signal().unwrap_or(0);
             return Ok(status.exit_status().map_or(End::Signaled(signal), End::Exited));
         }
-        self.terminate(pidfd.as_fd())?;
+        self.terminate(&watch)?;
         Ok(End::TimedOut)
     }
 
     /// Ends the process group with SIGTERM, or else with SIGKILL, and waits for the grace period after each. A program
     /// that survives both is stuck in the kernel, as on a hung mount, and is left behind.
-    fn terminate(&mut self, pidfd: BorrowedFd<'_>) -> io::Result<()> {
+    fn terminate(&mut self, watch: &ExitWatch) -> io::Result<()> {
         for signal in [Signal::TERM, Signal::KILL] {
             self.signal_group(signal);
             // A stopped process would not handle SIGTERM.
             self.signal_group(Signal::CONT);
             let grace_ends_at = Instant::now().checked_add(Duration::from_millis(self.command.grace_ms));
-            if self.transfer_until_exit(pidfd, grace_ends_at)? {
+            if self.transfer_until_exit(watch, grace_ends_at)? {
                 // Kill the rest of the group. The child is not reaped yet, so the group's id cannot have been reused.
                 self.signal_group(Signal::KILL);
                 child::reap(self.pid)?;
@@ -105,11 +105,11 @@ impl<'a> Running<'a> {
     }
 
     /// Writes input and reads output. Returns true when the program has exited, and false at the deadline.
-    fn transfer_until_exit(&mut self, pidfd: BorrowedFd<'_>, deadline: Option<Instant>) -> io::Result<bool> {
+    fn transfer_until_exit(&mut self, watch: &ExitWatch, deadline: Option<Instant>) -> io::Result<bool> {
         loop {
             let remaining = deadline.map_or(WAIT_MAX, |at| at.saturating_duration_since(Instant::now()));
-            let ready = self.poll(pidfd, remaining.min(WAIT_MAX))?;
-            if ready.has_exited {
+            let ready = self.poll(watch, remaining.min(WAIT_MAX))?;
+            if watch.has_exited() {
                 // This does not wait for the end of the streams, because a daemon may have inherited them.
                 self.outputs.iter_mut().for_each(|output| output.read(LAST_READ_BYTES_MAX));
                 return Ok(true);
@@ -133,19 +133,18 @@ impl<'a> Running<'a> {
         [self.stdin.as_ref().map(|pipe| (pipe.as_fd(), PollFlags::OUT)), stdout, stderr]
     }
 
-    fn poll(&self, pidfd: BorrowedFd<'_>, timeout: Duration) -> io::Result<Ready> {
+    fn poll(&self, watch: &ExitWatch, timeout: Duration) -> io::Result<Ready> {
         let pipes = self.open_pipes();
-        let watched = [(pidfd, PollFlags::IN)].into_iter().chain(pipes.into_iter().flatten());
+        let watched = [(watch.as_fd(), PollFlags::IN)].into_iter().chain(pipes.into_iter().flatten());
         let mut poll_fds: Vec<_> = watched.map(|(fd, event)| PollFd::from_borrowed_fd(fd, event)).collect();
         match poll(&mut poll_fds, Some(&Timespec::try_from(timeout).map_err(io::Error::other)?)) {
             Ok(_) | Err(Errno::INTR) => {}
             Err(error) => return Err(error.into()),
         }
-        // The results are in the order of `watched`: the pidfd, and then only those pipes that are open.
-        let mut is_ready = poll_fds.iter().map(|poll_fd| !poll_fd.revents().is_empty());
-        let has_exited = is_ready.next() == Some(true);
+        // The results are in the order of `watched`: the watch, and then only those pipes that are open.
+        let mut is_ready = poll_fds.iter().skip(1).map(|poll_fd| !poll_fd.revents().is_empty());
         let [stdin, stdout, stderr] = pipes.map(|pipe| pipe.is_some() && is_ready.next() == Some(true));
-        Ok(Ready { has_exited, stdin, outputs: [stdout, stderr] })
+        Ok(Ready { stdin, outputs: [stdout, stderr] })
     }
 
     /// Writes as much as the pipe accepts, and closes it if all is written or the program does not read.

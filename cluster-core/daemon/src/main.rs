@@ -22,11 +22,10 @@ mod upgrade;
 mod witness;
 
 use rhapsody_client::{Client, ClientError};
-use rhapsody_host::{Paths, Process};
+use rhapsody_host::{ExitWatch, Paths};
 use rhapsody_protocol::Request;
-use rustix::event::{PollFd, PollFlags, poll};
 use std::process::ExitCode;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 const HELP: &str = "\
 rhapsody-core runs the cluster on this node.
@@ -169,12 +168,20 @@ fn run(arguments: Arguments) -> anyhow::Result<i32> {
     let paths = Paths::from_env();
     let node_args = node_name.iter().flat_map(|name| ["--node-name".to_owned(), name.clone()]).collect();
     match subcommand {
-        None => {
-            upgrade::check_stored(&paths)?;
-            executor::run(executor::Options { paths, node_args, successor, follow })
-        }
+        None => upgrade::check_stored(&paths)
+            .and_then(|()| {
+                executor::run(executor::Options { paths: paths.clone(), node_args, successor, follow })
+            })
+            .inspect_err(|error| {
+                // A core that is refused because another one runs says nothing about that one.
+                if executor::lock::owner(&paths.core_lock()).is_none_or(|core| core.pid == std::process::id())
+                {
+                    record_error(&paths, error);
+                }
+            }),
         Some(Subcommand::Node) => {
-            node_process::run(node_process::Options { paths, node_name, args: node_args })
+            node_process::run(node_process::Options { paths: paths.clone(), node_name, args: node_args })
+                .inspect_err(|error| record_error(&paths, error))
         }
         Some(Subcommand::Stop) => request_exit(&paths, Request::Stop, timeout.unwrap_or(STOP_TIMEOUT)),
         Some(Subcommand::Detach) => {
@@ -192,6 +199,12 @@ fn run(arguments: Arguments) -> anyhow::Result<i32> {
             Ok(0)
         }
     }
+}
+
+/// Keeps the error for `cluster start` and `status`. systemd's journal may not know to which unit the last words of a
+/// short-lived process belong. They are still there if this fails.
+fn record_error(paths: &Paths, error: &anyhow::Error) {
+    let _ = rhapsody_host::files::write_volatile(&paths.core_error(), format!("{error:#}").as_bytes(), 0o600);
 }
 
 /// Prints whether the core runs, and returns the LSB status code.
@@ -220,17 +233,10 @@ fn request_exit(paths: &Paths, request: Request, timeout: Duration) -> anyhow::R
     if let Err(error @ ClientError::Core(_)) = client.request(request) {
         return Err(error.into());
     }
-    if !exits_by(core, Instant::now() + timeout) {
+    if ExitWatch::of(core).is_some_and(|watch| !watch.wait(Some(timeout))) {
         anyhow::bail!("the cluster core has not ended within {} s", timeout.as_secs());
     }
     Ok(0)
-}
-
-/// Waits for a process to exit. Returns false if it still runs at the deadline.
-fn exits_by(process: Process, deadline: Instant) -> bool {
-    let Some(pidfd) = process.watch() else { return true };
-    let remaining = executor::timespec(deadline.saturating_duration_since(Instant::now()));
-    poll(&mut [PollFd::new(&pidfd, PollFlags::IN)], Some(&remaining)).is_ok_and(|ready| ready > 0)
 }
 
 #[cfg(test)]

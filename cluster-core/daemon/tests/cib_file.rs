@@ -264,3 +264,18 @@ fn an_unused_file_is_reported_until_it_is_applied_or_deleted_but_a_lagging_copy_
         await_warning(&cluster, false);
     }
 }
+
+#[test]
+fn the_default_stickiness_wins_over_an_empty_peer_and_loses_to_any_prepared_file() {
+    for (number, resources) in [(91, None), (92, Some("")), (93, Some(RESOURCE))] {
+        let mut cluster = Cluster::new(number, 2, TOKEN_MS);
+        files::write_volatile(&paths(&cluster, 1).default_stickiness(), b"", 0o600).unwrap();
+        if let Some(resources) = resources {
+            prepare(&cluster, 2, 70, resources);
+        }
+        (1..=2).for_each(|node| cluster.start(node));
+        assert_eq!(mark(&cluster, 1), resources.map_or("", |_| "70"));
+        assert_eq!(cluster.cib(1).to_xml().contains("resource-stickiness"), resources.is_none());
+        assert!(!paths(&cluster, 1).cib().join("loser-1.xml").exists());
+    }
+}

@@ -148,7 +148,16 @@ fn a_service_survives_the_death_of_its_node() {
 /// resource is started once and never stopped.
 #[test]
 fn killed_daemons_disturb_no_start_in_flight() {
-    let mut cluster = Cluster::new(12, 3, 1000);
+    kill_daemons_during_a_start(12);
+}
+
+#[test]
+fn a_restarted_core_waits_for_a_running_agent_without_pidfd_open() {
+    rhapsody_needs::old_kernel::run(&[libc::SYS_pidfd_open], || kill_daemons_during_a_start(90));
+}
+
+fn kill_daemons_during_a_start(number: u8) {
+    let mut cluster = Cluster::new(number, 3, 1000);
     let log = install(&cluster, 3);
     start_all(&mut cluster, 3);
     create(&cluster, &log, "3", "1s");
@@ -220,7 +229,8 @@ fn a_node_that_shuts_down_moves_its_resources_first() {
 
 #[test]
 fn a_resource_starts_on_the_oldest_kernel_and_in_a_container() {
-    let also = [libc::SYS_mlockall, libc::SYS_sched_setscheduler, libc::SYS_setpriority];
+    let also =
+        [libc::SYS_pidfd_open, libc::SYS_mlockall, libc::SYS_sched_setscheduler, libc::SYS_setpriority];
     rhapsody_needs::old_kernel::run(&also, || {
         let mut cluster = Cluster::new(40, 1, 1000);
         let log = install(&cluster, 1);

@@ -1,4 +1,4 @@
-//! The paths that differ by distribution, from the table that the installers use too.
+//! What differs by distribution, from the table that the installers use too.
 
 use crate::{Paths, system};
 use std::path::PathBuf;
@@ -7,6 +7,8 @@ use std::str::SplitWhitespace;
 const TABLE: &str = include_str!("../../../packaging/distributions");
 /// The id of the row for all distributions that have none of their own.
 const FALLBACK_ID: &str = "other";
+/// The families whose Pacemaker gives a new cluster a stickiness, each with the first such `VERSION_ID`.
+const STICKY_SINCE: [(&str, &[u32]); 2] = [("rhel", &[9]), ("suse", &[15, 4])];
 
 /// The first three columns of a line in [`TABLE`].
 struct Row {
@@ -39,13 +41,31 @@ fn os_release_words<'a>(os_release: &'a str, variable: &str) -> SplitWhitespace<
     value.unwrap_or_default().trim().trim_matches(['"', '\'']).split_whitespace()
 }
 
+fn is_sticky(os_release: &str) -> bool {
+    let version = os_release_words(os_release, "VERSION_ID").next().unwrap_or_default();
+    let version: Vec<u32> = version.split('.').map_while(|number| number.parse().ok()).collect();
+    let ids = find_row(os_release).map_or("", |row| row.ids);
+    STICKY_SINCE
+        .iter()
+        .any(|(family, since)| ids.split(',').any(|id| id == *family) && version.as_slice() >= *since)
+}
+
 impl Paths {
+    fn os_release(&self) -> String {
+        let read = |path| std::fs::read_to_string(self.at(path)).ok();
+        read(system::OS_RELEASE).or_else(|| read("/usr/lib/os-release")).unwrap_or_default()
+    }
+
+    /// Whether a new cluster on this distribution begins with a `resource-stickiness`.
+    #[doc(hidden)]
+    pub fn has_default_stickiness(&self) -> bool {
+        is_sticky(&self.os_release())
+    }
+
     /// The directory of Corosync's log on this distribution. It is a value for corosync.conf, so it is not below the
     /// root.
     pub fn corosync_log_directory(&self) -> &'static str {
-        let read = |path| std::fs::read_to_string(self.at(path)).ok();
-        let os_release = read(system::OS_RELEASE).or_else(|| read("/usr/lib/os-release"));
-        find_row(&os_release.unwrap_or_default()).map_or("/var/log/corosync", |row| row.corosync_logs)
+        find_row(&self.os_release()).map_or("/var/log/corosync", |row| row.corosync_logs)
     }
 
     /// The `logfile` of a new corosync.conf.
@@ -82,5 +102,18 @@ mod tests {
     fn red_hat_has_its_own_paths() {
         assert_eq!(find_row("ID=rhel").unwrap().corosync_logs, "/var/log/cluster");
         assert!(Paths::default().original_pcsd().any(|path| path.ends_with("usr/lib64/pcsd/pcsd.rb")));
+    }
+
+    #[test]
+    fn stickiness_begins_with_rhel_9_and_sles_15_sp4() {
+        let sticky = |(like, version): (&str, &str)| {
+            is_sticky(&format!("ID=x\nID_LIKE={like}\nVERSION_ID=\"{version}\""))
+        };
+        assert!(
+            [("rhel", "9"), ("fedora", "10.0"), ("suse", "15.4"), ("suse", "16")].into_iter().all(sticky)
+        );
+        assert!(
+            ![("rhel", "8.10"), ("rhel", ""), ("suse", "15.3"), ("ubuntu", "24.04")].into_iter().any(sticky)
+        );
     }
 }

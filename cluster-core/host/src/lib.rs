@@ -9,6 +9,8 @@
 #[doc(hidden)]
 pub mod addresses;
 #[doc(hidden)]
+pub mod awaited_disks;
+#[doc(hidden)]
 pub mod cib_copy;
 #[doc(hidden)]
 pub mod default_host;
@@ -20,6 +22,8 @@ mod identity;
 pub mod known_hosts;
 #[doc(hidden)]
 pub mod last_engine;
+#[doc(hidden)]
+pub mod names;
 mod paths;
 mod process;
 #[doc(hidden)]
@@ -33,6 +37,8 @@ pub mod text_file;
 pub mod unused_cib;
 
 pub use paths::Paths;
+#[doc(hidden)]
+pub use process::ExitWatch;
 pub use process::Process;
 
 use std::time::{SystemTime, UNIX_EPOCH};

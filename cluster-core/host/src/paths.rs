@@ -119,6 +119,8 @@ table! {
     key_is_configured = "/run/rhapsody/authkey-is-configured", hidden;
     /// Contains `PID START_TIME` of the executor, which holds the lock on `core.lock` beside it.
     core_lock = "/run/rhapsody/core.pid";
+    /// Why the last start of the core has failed. A start that succeeds removes it.
+    core_error = "/run/rhapsody/core.error", hidden;
     /// The socket on which the core serves the CLI and pcsd.
     core_socket = "/run/rhapsody/core.sock";
     /// Whether pcsd is to keep the core running, on a host without systemd.
@@ -163,6 +165,8 @@ table! {
     local_secrets = "/var/lib/pacemaker/lrm/secrets";
     /// The directory of the state that survives a reboot.
     state = "/var/lib/rhapsody";
+    /// The last good addresses of each host name. It may be deleted.
+    last_addresses = "/var/lib/rhapsody/addresses", hidden;
     /// The core's cache of resource agents' metadata. It may be deleted.
     descriptions = "/var/lib/rhapsody/agents.json";
     /// The nodes that have not confirmed the revocation of an API token.
@@ -185,6 +189,8 @@ table! {
     copies = "/var/lib/rhapsody/copies", hidden;
     /// The nodes that a `cluster copy` has not reached.
     copy_notes = "/var/lib/rhapsody/copies.json", hidden;
+    /// An empty file with which a setup asks the first start for the distribution's default stickiness.
+    default_stickiness = "/var/lib/rhapsody/default-stickiness", hidden;
     /// A copy of corosync.conf as a command last wrote it. If the real file differs, it was edited manually.
     corosync_conf_changed = "/var/lib/rhapsody/corosync.conf";
     /// The last intact version of corosync.conf, which has the members while that file is damaged.

@@ -1,8 +1,12 @@
 //! Identifies a process by its pid and its start time, in clock ticks since boot. A pid alone may have been reused.
 
+mod handle;
+
+pub use handle::ExitWatch;
+
 use procfs_core::process::Stat;
 use procfs_core::{FromRead, Uptime};
-use rustix::process::{Pid, PidfdFlags, Signal, kill_process_group, pidfd_open, pidfd_send_signal};
+use rustix::process::{Pid, Signal, kill_process_group};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::os::fd::OwnedFd;
@@ -41,17 +45,20 @@ impl Process {
 
     /// A child that has not been reaped, with a descriptor that becomes readable when it exits. It may have exited
     /// already, because its pid is not reused until it is reaped.
+    ///
+    /// It needs `pidfd_open`.
     pub fn child(pid: u32) -> Option<(Process, OwnedFd)> {
-        let process = Process { pid, started: stat(pid)?.starttime };
-        Some((process, process.open_pidfd()?))
+        Process::unreaped(pid).zip(handle::open_pidfd(pid).ok())
+    }
+
+    /// The process that has this pid, even if it is a zombie.
+    #[doc(hidden)]
+    pub fn unreaped(pid: u32) -> Option<Process> {
+        Some(Process { pid, started: stat(pid)?.starttime })
     }
 
     fn raw_pid(self) -> Option<Pid> {
         Pid::from_raw(i32::try_from(self.pid).ok()?)
-    }
-
-    fn open_pidfd(self) -> Option<OwnedFd> {
-        pidfd_open(self.raw_pid()?, PidfdFlags::empty()).ok()
     }
 
     /// Whether this process still runs. A zombie does not, and a later process with the same pid does not count.
@@ -66,18 +73,17 @@ impl Process {
         Duration::try_from_secs_f64((uptime - started).max(0.0)).ok()
     }
 
-    /// A descriptor that becomes readable when the process exits. `None` if it has exited already.
+    /// A descriptor that becomes readable when the process exits. `None` if it has exited already, or if the kernel
+    /// lacks `pidfd_open`.
     pub fn watch(self) -> Option<OwnedFd> {
-        let fd = self.open_pidfd()?;
+        let fd = handle::open_pidfd(self.pid).ok()?;
         // The check follows the open, because the pid could be reused between an earlier check and the open.
         self.is_alive().then_some(fd)
     }
 
     /// Signals this process, and never another one that has reused its pid.
     pub fn signal(self, signal: Signal) {
-        if let Some(fd) = self.watch() {
-            let _ = pidfd_send_signal(&fd, signal);
-        }
+        handle::signal(self, signal);
     }
 
     /// Signals the process group that this process leads or has led. Unlike [`Process::signal`], it does not check the
@@ -125,9 +131,9 @@ mod tests {
     #[test]
     fn a_process_is_identified_by_pid_and_start_time() {
         let current = Process::current();
-        assert!(current.is_alive() && current.watch().is_some());
+        assert!(current.is_alive() && ExitWatch::of(current).is_some());
         let same_pid = Process { started: current.started + 1, ..current };
-        assert!(!same_pid.is_alive() && same_pid.watch().is_none());
+        assert!(!same_pid.is_alive() && ExitWatch::of(same_pid).is_none());
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! Finds the systemd units that delay the start of the cluster on a node, and decides when a start is overdue.
+//! Finds the units and disks that delay the start of the cluster on a node, and decides when a start is overdue.
 
 use super::{Ctx, Done, cluster, lifecycle};
 use crate::{cluster_files, peers};
@@ -20,9 +20,13 @@ pub async fn waits_for(ctx: &Ctx, params: Where) -> Done<BTreeMap<String, Vec<St
     if !nodes.is_empty() {
         return Ok(query_nodes(ctx, &nodes).await);
     }
-    let units =
-        systemd::start_waits_for(&ctx.app.paths).await.map_err(|error| cluster::refused(ctx, &error))?;
+    let units = awaited_here(ctx).await.map_err(|error| cluster::refused(ctx, &error))?;
     Ok([(cluster_files::own_name(&ctx.app), units)].into())
+}
+
+async fn awaited_here(ctx: &Ctx) -> Result<Vec<String>, rhapsody_engine::EngineError> {
+    let disks = rhapsody_host::awaited_disks::read(&ctx.app.paths);
+    if disks.is_empty() { systemd::start_waits_for(&ctx.app.paths).await } else { Ok(disks) }
 }
 
 /// Runs [`waits_for`] on each of the nodes for itself.
@@ -56,7 +60,7 @@ pub async fn until_overdue(
         tokio::time::sleep(POLL_INTERVAL).await;
         let units = match node {
             Some(node) => query_nodes(ctx, std::slice::from_ref(node)).await.remove(node),
-            None => systemd::start_waits_for(&ctx.app.paths).await.ok(),
+            None => awaited_here(ctx).await.ok(),
         };
         match units.filter(|units| !units.is_empty()) {
             Some(units) if began.elapsed() >= limit => return units,

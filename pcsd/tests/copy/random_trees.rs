@@ -92,3 +92,25 @@ async fn a_tree_is_copied_exactly_or_refused_and_the_undo_is_exact() {
     }
     assert!(odd_trees_copied >= SEEDS / 8, "{odd_trees_copied}");
 }
+
+mod long {
+    use super::*;
+
+    /// Runs the test above again, with its temporary files on a mount that ends with it.
+    #[test]
+    #[ignore = "takes long: make test-long"]
+    fn the_same_holds_on_xfs() {
+        let directory = tempfile::tempdir().unwrap();
+        let in_mount = |command: &str| {
+            let mount = "truncate -s 320M image; mkfs.xfs -qf image; mkdir -p m; mount -o loop image m";
+            let mut shell = Command::new("unshare");
+            shell.args(["-m", "sh", "-ec", &format!("{mount}; rm image; TMPDIR=$PWD/m {command}")]);
+            shell.arg(std::env::current_exe().unwrap()).current_dir(directory.path()).output().unwrap()
+        };
+        if !in_mount("true").status.success() {
+            return rhapsody_needs::missing("root, a loop device and XFS");
+        }
+        let output = in_mount("\"$0\" --ignored a_tree_is_copied_exactly");
+        assert!(String::from_utf8_lossy(&output.stdout).contains(" 1 passed"), "{output:?}");
+    }
+}

@@ -4,9 +4,9 @@
 
 use super::lock;
 use crate::sys;
-use rhapsody_host::{Paths, Process};
+use rhapsody_host::{ExitWatch, Paths, Process};
 use rustix::event::{PollFd, PollFlags, poll};
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::Signal;
 use std::os::fd::OwnedFd;
 use std::time::{Duration, Instant};
 
@@ -38,19 +38,14 @@ pub fn follow_until_exit(paths: &Paths) -> anyhow::Result<bool> {
 }
 
 fn forward_signals_until_exit(core: Process, signals: &OwnedFd) {
-    let Some(watch) = core.watch() else { return };
-    loop {
-        let mut poll_fds = [PollFd::new(&watch, PollFlags::IN), PollFd::new(signals, PollFlags::IN)];
-        let _ = poll(&mut poll_fds, None);
-        let has_exited = !poll_fds[0].revents().is_empty();
-        while let Some(signal) = sys::next_signal(signals) {
-            let forwarded = if signal == libc::SIGHUP { Signal::HUP } else { Signal::TERM };
-            if let Some(pid) = Pid::from_raw(core.pid as i32) {
-                let _ = kill_process(pid, forwarded);
-            }
-        }
-        if has_exited {
-            return;
+    let Some(watch) = ExitWatch::of(core) else { return };
+    while !watch.has_exited() {
+        let _ = poll(&mut [PollFd::new(&watch, PollFlags::IN), PollFd::new(signals, PollFlags::IN)], None);
+        // A signal that comes after the exit stays pending for the successor.
+        while !watch.has_exited()
+            && let Some(signal) = sys::next_signal(signals)
+        {
+            core.signal(if signal == libc::SIGHUP { Signal::HUP } else { Signal::TERM });
         }
     }
 }

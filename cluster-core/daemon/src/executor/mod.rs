@@ -21,7 +21,7 @@ use link::Link;
 use lock::Lock;
 use protocol::{KnownOperation, Run, ToExecutor, ToNode};
 use remembered::Remembered;
-use rhapsody_host::{Paths, Process, files};
+use rhapsody_host::{ExitWatch, Paths, Process, files};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::process::{Signal, WaitStatus};
 use std::collections::{BTreeMap, HashMap};
@@ -58,8 +58,7 @@ pub struct Options {
 
 struct NodeProcess {
     process: Process,
-    /// Becomes readable when the process exits.
-    watch: OwnedFd,
+    watch: ExitWatch,
     /// When it was started or adopted.
     since: Instant,
 }
@@ -102,10 +101,6 @@ struct Leaving {
 
 /// Runs until the node process shuts down or detaches. Returns the exit code of the program.
 pub fn run(options: Options) -> anyhow::Result<i32> {
-    // Agents and the node process are watched through pidfds. Without them, every running process would count as
-    // lost.
-    rustix::process::pidfd_open(rustix::process::getpid(), rustix::process::PidfdFlags::empty())
-        .context("the system call pidfd_open does not work here; Rhapsody needs Linux 5.3 or later")?;
     let directory = create_directories(&options.paths)?;
     if options.follow && follow::follow_until_exit(&options.paths)? {
         return Ok(0);
@@ -113,7 +108,8 @@ pub fn run(options: Options) -> anyhow::Result<i32> {
     let lock_timeout = if options.successor { SUCCESSOR_LOCK_TIMEOUT } else { Duration::ZERO };
     let lock = Lock::take(&options.paths.core_lock(), lock_timeout)?;
     log::open(&options.paths.log(), "executor");
-    // This comes before signals are blocked, so that a stop interrupts the delay.
+    // This comes before signals are blocked, so that a stop interrupts the waits.
+    crate::feeder::disk_wait::wait(&options.paths).context("cannot arm the watchdog (sbd)")?;
     crate::feeder::start_delay::wait(&options.paths);
     let signals = sys::signals(&[libc::SIGTERM, libc::SIGINT, libc::SIGHUP, libc::SIGCHLD, libc::SIGPIPE])?;
     let _ = fs::write("/proc/self/oom_score_adj", OOM_SCORE_ADJ);
@@ -181,7 +177,7 @@ impl Executor {
             .ok()
             .and_then(|text| text.parse::<Process>().ok());
         if let Some(process) = node
-            && let Some(watch) = process.watch()
+            && let Some(watch) = ExitWatch::of(process)
         {
             log::info(format!("adopted the node process {}", process.pid));
             self.node = Some(NodeProcess { process, watch, since: Instant::now() });
@@ -236,7 +232,7 @@ impl Executor {
             match signal {
                 // Only the node process reads the configuration.
                 libc::SIGHUP => {
-                    if let Some(node) = &self.node {
+                    if let Some(node) = self.node.as_ref().filter(|node| node.process.is_alive()) {
                         node.process.signal_group(Signal::HUP);
                     }
                 }
@@ -355,7 +351,7 @@ impl Executor {
     }
 
     fn ended_operations(&self) -> Vec<u64> {
-        let has_ended = |operation: &&Supervised| operation.watch().is_some_and(is_readable);
+        let has_ended = |operation: &&Supervised| operation.has_ended();
         self.operations.values().filter(has_ended).map(|operation| operation.description.id).collect()
     }
 

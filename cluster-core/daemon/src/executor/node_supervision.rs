@@ -1,12 +1,11 @@
 //! Supervises the node process: starts it, and restarts it after a crash or a hang.
 
-use super::{Executor, GRACE, NodeProcess, is_readable};
+use super::{Executor, GRACE, NodeProcess};
 use crate::log;
 use crate::node_process::EXIT_CANNOT_START;
 use anyhow::Context;
-use rhapsody_host::Process;
+use rhapsody_host::{ExitWatch, Process};
 use rustix::process::{Signal, WaitOptions, WaitStatus};
-use std::os::fd::AsFd;
 use std::os::unix::process::CommandExt;
 use std::process::Command;
 use std::time::{Duration, Instant};
@@ -31,9 +30,10 @@ impl Executor {
             .process_group(0)
             .stdin(std::process::Stdio::null())
             .spawn();
-        let process = child
-            .map_err(anyhow::Error::from)
-            .and_then(|child| Process::child(child.id()).context("the system does not show it"));
+        let process = child.map_err(anyhow::Error::from).and_then(|child| {
+            let process = Process::unreaped(child.id()).context("the system does not show it")?;
+            Ok((process, ExitWatch::of_child(process.pid)?))
+        });
         match process {
             Ok((process, watch)) => {
                 self.node = Some(NodeProcess { process, watch, since: Instant::now() });
@@ -58,7 +58,7 @@ impl Executor {
     /// Kills a node process that does not respond, and handles its exit. Returns the executor's exit code after a
     /// shutdown or a refused configuration. After a crash it schedules a restart.
     pub(super) fn watch_node(&mut self, now: Instant) -> Option<i32> {
-        if is_readable(self.node.as_ref()?.watch.as_fd()) {
+        if self.node.as_ref()?.watch.has_exited() {
             return self.handle_node_exit();
         }
         self.kill_node_if_overdue(now);

@@ -6,9 +6,9 @@
 use super::operation_files::{self, Description, OperationFiles};
 use super::protocol::{OperationResult, Run};
 use super::supervisor::{Job, Pool, Supervisor};
-use rhapsody_host::Process;
+use rhapsody_host::{ExitWatch, Process};
 use rustix::process::Signal;
-use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
+use std::os::fd::{AsFd, BorrowedFd};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -30,8 +30,8 @@ pub struct Supervised {
 enum State {
     /// It runs under a supervisor of this executor.
     Running(Supervisor),
-    /// It runs under a supervisor of an earlier executor, which has this pidfd.
-    Adopted(OwnedFd),
+    /// It runs under a supervisor of an earlier executor.
+    Adopted(ExitWatch),
     Finished(OperationResult),
 }
 
@@ -63,7 +63,7 @@ impl Supervised {
         let adopt = |description: Description| {
             let files = OperationFiles::new(directory, description.id);
             let state = match watch_supervisor(&files) {
-                Some(pidfd) => State::Adopted(pidfd),
+                Some(watch) => State::Adopted(watch),
                 None => State::Finished(files.result().unwrap_or_else(|| kill_lost_agent(&files))),
             };
             Supervised { description, kill_at: None, files, state }
@@ -73,12 +73,21 @@ impl Supervised {
         descriptions.into_iter().map(adopt).collect()
     }
 
-    /// Becomes readable when the operation has ended. `None` once the result is known.
+    /// Becomes readable when the operation may have ended. `None` once the result is known.
     pub fn watch(&self) -> Option<BorrowedFd<'_>> {
         match &self.state {
             State::Running(supervisor) => Some(supervisor.watch()),
-            State::Adopted(pidfd) => Some(pidfd.as_fd()),
+            State::Adopted(watch) => Some(watch.as_fd()),
             State::Finished(_) => None,
+        }
+    }
+
+    /// Whether the result is ready to be collected.
+    pub fn has_ended(&self) -> bool {
+        match &self.state {
+            State::Running(supervisor) => super::is_readable(supervisor.watch()),
+            State::Adopted(watch) => watch.has_exited(),
+            State::Finished(_) => false,
         }
     }
 
@@ -112,7 +121,7 @@ impl Supervised {
         }
     }
 
-    /// Reads the result after [`watch`](Self::watch) has become readable, and returns the supervisor to the pool.
+    /// Reads the result once the operation has ended, and returns the supervisor to the pool.
     pub fn collect(&mut self, pool: &mut Pool) {
         let recorded = match &self.state {
             State::Running(supervisor) => self.files.result().or_else(|| supervisor.result_in_memory()),
@@ -132,13 +141,13 @@ impl Supervised {
     }
 }
 
-/// Returns the pidfd of an earlier executor's supervisor, if it is still working on this operation.
-fn watch_supervisor(files: &OperationFiles) -> Option<OwnedFd> {
+/// Watches an earlier executor's supervisor, if it is still working on this operation.
+fn watch_supervisor(files: &OperationFiles) -> Option<ExitWatch> {
     let deadline = Instant::now() + PID_FILE_TIMEOUT;
     while files.is_locked() {
-        let pidfd = files.supervisor().and_then(Process::watch);
-        if pidfd.is_some() || Instant::now() > deadline {
-            return pidfd;
+        let watch = files.supervisor().and_then(ExitWatch::of);
+        if watch.is_some() || Instant::now() > deadline {
+            return watch;
         }
         // The supervisor has just got its job, and has not written its pid yet.
         std::thread::sleep(PID_FILE_POLL);

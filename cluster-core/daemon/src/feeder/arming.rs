@@ -20,7 +20,7 @@ use std::time::{Duration, Instant};
 
 /// How long the remaining disks are awaited once a majority has responded.
 const ALL_DISKS_TIMEOUT: Duration = Duration::from_millis(1500);
-/// Storage may appear some time after the boot. `cluster start` must still be waiting, to show the error.
+/// It can be short, because the executor has [waited for late storage](super::disk_wait).
 const MAJORITY_TIMEOUT: Duration = Duration::from_secs(8);
 /// How often a busy device is opened, because the last feeder may still be closing it.
 const BUSY_TRIES: u32 = 5;

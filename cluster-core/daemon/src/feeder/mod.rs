@@ -5,6 +5,7 @@
 //! core, and ends when the node has shut down. This file has its start, and [`feeding`] its loop.
 
 mod arming;
+pub mod disk_wait;
 mod feeding;
 mod readers;
 pub mod shared;

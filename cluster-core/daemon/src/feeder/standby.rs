@@ -4,9 +4,8 @@
 //! feeder would postpone a reset that the other nodes rely on.
 
 use super::{Log, spawn};
-use rhapsody_host::{Paths, Process};
+use rhapsody_host::{ExitWatch, Paths, Process};
 use rhapsody_watchdog::device::Device;
-use rustix::event::{PollFd, PollFlags, poll};
 use rustix::fs::{FlockOperation, flock};
 use std::fs::File;
 use std::io;
@@ -55,8 +54,8 @@ pub fn await_end(feeder: Process) -> io::Result<(Device, DeviceLock)> {
     let _ = rustix::thread::set_name(c"sbd-standby");
     let device = io::stdin().as_fd().try_clone_to_owned()?;
     let lock = io::stdout().as_fd().try_clone_to_owned()?;
-    while let Some(pidfd) = feeder.watch() {
-        let _ = poll(&mut [PollFd::new(&pidfd, PollFlags::IN)], None);
+    if let Some(watch) = ExitWatch::of(feeder) {
+        watch.wait(None);
     }
     Ok((device.into(), DeviceLock(lock)))
 }

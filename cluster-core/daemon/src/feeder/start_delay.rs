@@ -14,9 +14,7 @@ const START_TIMEOUT_US: u32 = 90_000_000;
 
 /// Sleeps for the configured delay, and extends the start timeout of systemd meanwhile.
 pub fn wait(paths: &Paths) {
-    // A corosync.conf that is still in force means that the core has crashed or is being upgraded. Resources are then
-    // running, and the other nodes expect this one back at once.
-    if !rhapsody_watchdog::sysconfig::is_enabled(paths) || paths.corosync_conf_in_force().exists() {
+    if !is_fresh_start(paths) {
         return;
     }
     let seconds = match Policy::read(paths).start_delay {
@@ -27,9 +25,20 @@ pub fn wait(paths: &Paths) {
     };
     log::info(format!("SBD_DELAY_START delays the start by {seconds} s"));
     for _ in 0..seconds {
-        let _ = sd_notify::notify(&[NotifyState::ExtendTimeoutUsec(START_TIMEOUT_US)]);
+        extend_start_timeout();
         std::thread::sleep(Duration::from_secs(1));
     }
+}
+
+/// Whether the watchdog is enabled, and the start may wait.
+pub(super) fn is_fresh_start(paths: &Paths) -> bool {
+    // A corosync.conf that is still in force means that the core has crashed or is being upgraded. Resources are then
+    // running, and the other nodes expect this one back at once.
+    rhapsody_watchdog::sysconfig::is_enabled(paths) && !paths.corosync_conf_in_force().exists()
+}
+
+pub(super) fn extend_start_timeout() {
+    let _ = sd_notify::notify(&[NotifyState::ExtendTimeoutUsec(START_TIMEOUT_US)]);
 }
 
 /// The `msgwait` of the first readable disk, or else twice the watchdog timeout.

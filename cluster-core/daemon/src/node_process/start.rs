@@ -22,7 +22,7 @@ use crate::service_events::ServiceEvents;
 use crate::stand_in::handover::StandIn;
 use crate::store::cib::Store;
 use crate::store::journal::RecentEvents;
-use crate::store::{fence_history, incarnation, prepared};
+use crate::store::{fence_history, incarnation, new_cluster, prepared};
 use crate::{clock, links, log, sys, systemd, threads, witness};
 use anyhow::Context;
 use base64::prelude::{BASE64_STANDARD, Engine};
@@ -64,6 +64,7 @@ impl Shell {
         let Options { paths, node_name, args } = options;
         let stand_in = StandIn::find(&paths);
         create_directories(&paths)?;
+        let earlier_error = paths.core_error();
         reset::set_aside_if_wiped(&paths).context("cannot set the configuration of this wiped node aside")?;
         // A detached node has been ours all along, and its resources still run.
         if stand_in.is_none() {
@@ -74,7 +75,8 @@ impl Shell {
         // This is checked before connecting to the executor, which would afterwards treat the failure as a crash and
         // retry.
         if stand_in.is_none() {
-            links::check_free(setup.id, &setup.own_addresses_to_check()).context("cannot start the links")?;
+            links::check_free(setup.id, &setup.own_addresses_to_check(&paths))
+                .context("cannot start the links")?;
         }
         let feeder =
             FeederLink::attach(&paths, &setup.name, setup.id).context("cannot arm the watchdog (sbd)")?;
@@ -86,6 +88,7 @@ impl Shell {
         let (mut store, mut recovered) = Store::open(&paths.cib())?;
         let is_store_empty = recovered.document.is_none();
         let cib_file = prepared::take(&paths, &mut store, &mut recovered)?;
+        new_cluster::begin(&paths, &mut store, &mut recovered)?;
         let unusable_cib_file = cib_file.problem.clone();
         let last_quorate = recovered.document.as_ref().and_then(Document::last_quorate_corosync_conf);
         let conf_store = ConfStore::open(&paths, &mut setup, last_quorate.as_ref());
@@ -131,6 +134,7 @@ impl Shell {
         if let Some(code) = shell.start_driver(stored, recovered.missed, greeting) {
             super::abort(code);
         }
+        let _ = std::fs::remove_file(earlier_error);
         systemd::ready();
         Ok(shell)
     }
@@ -178,7 +182,7 @@ impl Shell {
             Some(feeder) => feeder.disks(),
             None => sbd::watch(to_loop.clone())?,
         };
-        let name_resolver = NameResolver::new(to_loop);
+        let mut name_resolver = NameResolver::new(&paths, to_loop);
         name_resolver.watch(&setup, &addresses);
         sys::lock_memory();
         Ok(Shell {
@@ -230,6 +234,7 @@ impl Shell {
             self.driver.on_description(now(), description.agent.clone(), has_metadata);
         }
         self.driver.start(now(), start, missed);
+        self.report_unresolved_peers();
         self.publish_started_with();
         if is_first_process {
             self.apply_start_state();

@@ -1,9 +1,10 @@
-//! Reports the crash of a service's main process, by pidfd.
+//! Reports the crash of a service's main process.
 
 use super::identify::{Candidate, Inventory, Service};
-use super::source::{Report, Source, is_readable};
+use super::source::{Report, Source};
+use rhapsody_host::ExitWatch;
 use std::collections::BTreeMap;
-use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
+use std::os::fd::{AsFd, BorrowedFd};
 use std::os::unix::process::ExitStatusExt;
 use std::process::ExitStatus;
 use std::time::{Duration, Instant};
@@ -43,8 +44,7 @@ struct Watch {
 
 struct WatchedProcess {
     candidate: Candidate,
-    /// It gets readable when the process exits.
-    pidfd: OwnedFd,
+    exit: ExitWatch,
 }
 
 /// A process that has exited, but may still be a zombie.
@@ -87,11 +87,7 @@ impl Source for Processes {
     }
 
     fn descriptors(&self) -> Vec<BorrowedFd<'_>> {
-        self.watches
-            .values()
-            .flat_map(|watch| &watch.processes)
-            .map(|process| process.pidfd.as_fd())
-            .collect()
+        self.watches.values().flat_map(|watch| &watch.processes).map(|process| process.exit.as_fd()).collect()
     }
 }
 
@@ -99,7 +95,7 @@ impl Processes {
     /// Moves the processes that have exited from their watches to `exits`.
     fn collect_exits(&mut self, now: Instant) {
         for (resource, watch) in &mut self.watches {
-            for process in watch.processes.extract_if(.., |process| is_readable(&process.pidfd)) {
+            for process in watch.processes.extract_if(.., |process| process.exit.has_exited()) {
                 self.exits.push(Exit { resource: resource.clone(), process, at: now, is_reported: false });
                 watch.monitors = 0;
             }
@@ -117,9 +113,9 @@ impl Processes {
                 if descriptor_count < DESCRIPTORS_MAX
                     && watched.len() < PER_RESOURCE_MAX
                     && watched.iter().all(|other| other.candidate.process != candidate.process)
-                    && let Some(pidfd) = candidate.process.watch()
+                    && let Some(exit) = ExitWatch::of(candidate.process)
                 {
-                    watched.push(WatchedProcess { candidate, pidfd });
+                    watched.push(WatchedProcess { candidate, exit });
                     descriptor_count += 1;
                 }
             }
@@ -131,11 +127,12 @@ impl Processes {
 impl Exit {
     /// Reports the exit unless it was clean; see [`REAP_WAIT`] for when. Returns whether to check again.
     fn report_if_due(&mut self, report: &Report) -> bool {
-        let WatchedProcess { candidate, pidfd } = &self.process;
+        let WatchedProcess { candidate, exit } = &self.process;
         let Candidate { process, name, .. } = candidate;
         let zombie = Candidate::read(process.pid).filter(|current| current.process == *process);
         let is_zombie = zombie.is_some();
-        let status = zombie.and_then(|zombie| zombie.status).or_else(|| crate::sys::exit_status(pidfd));
+        let status =
+            zombie.and_then(|zombie| zombie.status).or_else(|| crate::sys::exit_status(exit.as_fd()));
         // Older kernels keep no status of a reaped process. The exit then counts as clean if the pid file is gone.
         if status.map_or_else(|| candidate.has_removed_pid_file(), is_clean) {
             return false;

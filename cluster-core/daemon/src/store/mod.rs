@@ -7,6 +7,7 @@ pub mod fence_history;
 pub mod incarnation;
 pub mod journal;
 pub mod log_file;
+pub mod new_cluster;
 mod old_events;
 pub mod prepared;
 pub mod transitions;

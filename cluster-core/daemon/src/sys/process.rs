@@ -1,7 +1,7 @@
 //! Forks, exits, signals and scheduling priorities.
 
 use std::io;
-use std::os::fd::{AsRawFd, FromRawFd, OwnedFd, RawFd};
+use std::os::fd::{AsRawFd, BorrowedFd, FromRawFd, OwnedFd, RawFd};
 
 /// The first descriptor after stdin, stdout and stderr.
 const FIRST_ORDINARY_FD: RawFd = 3;
@@ -81,7 +81,7 @@ unsafe fn close_between(first: RawFd, last: RawFd) -> io::Result<()> {
 }
 
 /// The status, as from `wait`, of a process that another process has reaped. Linux keeps it from 6.15 on.
-pub fn exit_status(pidfd: &OwnedFd) -> Option<i32> {
+pub fn exit_status(pidfd: BorrowedFd<'_>) -> Option<i32> {
     let mask = u64::from(libc::PIDFD_INFO_EXIT);
     // SAFETY: the structure has only integers, and the request tells the kernel its size.
     unsafe {
@@ -156,6 +156,38 @@ mod tests {
             unsafe { close_all_except([kept; 3]) };
             let is_open = |fd| std::fs::read_link(format!("/proc/self/fd/{fd}")).is_ok();
             assert!(is_open(kept) && !is_open(other));
+        });
+    }
+
+    #[test]
+    fn a_process_is_watched_and_signalled_without_pidfds() {
+        use rhapsody_host::{ExitWatch, Process};
+        use rustix::process::Signal;
+        use std::time::Duration;
+        // Without `kill`, the signal can only go through the descriptor.
+        for other in [libc::SYS_kill, libc::SYS_pidfd_send_signal] {
+            rhapsody_needs::old_kernel::run(&[libc::SYS_pidfd_open, other], || {
+                let mut child = std::process::Command::new("sleep").arg("60").spawn().unwrap();
+                let process = Process::of(child.id()).unwrap();
+                let (watch, earlier) = (ExitWatch::of(process).unwrap(), Process { started: 0, ..process });
+                earlier.signal(Signal::KILL);
+                assert!(ExitWatch::of(earlier).is_none() && !watch.wait(Some(Duration::from_millis(30))));
+                process.signal(Signal::KILL);
+                assert!(watch.wait(None) && ExitWatch::of_child(child.id()).unwrap().has_exited());
+                assert!(!child.try_wait().unwrap().unwrap().success());
+                child.wait().unwrap();
+                assert!(watch.has_exited());
+            });
+        }
+    }
+
+    #[test]
+    fn without_pidfds_a_lack_of_descriptors_is_no_exit() {
+        use rustix::process::{Resource, Rlimit, setrlimit};
+        rhapsody_needs::old_kernel::run_alone(&[libc::SYS_pidfd_open], || {
+            let watch = rhapsody_host::ExitWatch::of(rhapsody_host::Process::current()).unwrap();
+            setrlimit(Resource::Nofile, Rlimit { current: Some(3), maximum: Some(3) }).unwrap();
+            assert!(!watch.has_exited());
         });
     }
 }

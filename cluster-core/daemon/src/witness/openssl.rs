@@ -1,4 +1,4 @@
-//! TLS for corosync-qdevice, with the system's OpenSSL 3.
+//! TLS for corosync-qdevice, with the system's OpenSSL 3 or 1.1.1.
 //!
 //! That client asks for the server name `Qnetd Server`. It is no valid host name, so rustls aborts the handshake, and
 //! has no setting to allow it. The library is loaded only when the first such client connects.
@@ -40,18 +40,27 @@ const CONTROLS: [(c_int, c_long); 3] = [
 ];
 
 /// Declares `Functions`, with a pointer for each listed function, and `load`, which looks them up in the library.
+/// A second name is that of OpenSSL 1.1.
 macro_rules! functions {
-    ($($name:ident($($argument:ty),*) $(-> $result:ty)?;)*) => {
+    ($($name:ident $(| $older:ident)? ($($argument:ty),*) $(-> $result:ty)?;)*) => {
         #[allow(non_snake_case)]
         struct Functions {
             $($name: unsafe extern "C" fn($($argument),*) $(-> $result)?,)*
         }
 
         fn load() -> Result<Functions> {
-            // SAFETY: the signatures are those of OpenSSL 3's manual, and the library is never unloaded.
+            // SAFETY: the signatures are those of OpenSSL's manual, and the library is never unloaded. Version 1.1
+            // has a `long` for the options, so it fits only where that has 64 bits.
             unsafe {
-                let library = std::mem::ManuallyDrop::new(Library::new("libssl.so.3")?);
-                Ok(Functions { $($name: *library.get(stringify!($name).as_bytes())?,)* })
+                let library = std::mem::ManuallyDrop::new(match Library::new("libssl.so.3") {
+                    Err(_) if c_ulong::BITS == u64::BITS => Library::new("libssl.so.1.1")?,
+                    loaded => loaded?,
+                });
+                Ok(Functions {
+                    $($name: *library
+                        .get(stringify!($name).as_bytes())
+                        $(.or_else(|_| library.get(stringify!($older).as_bytes())))??,)*
+                })
             }
         }
     };
@@ -65,7 +74,7 @@ functions! {
     SSL_CTX_set_options(Object, u64) -> u64;
     SSL_CTX_set_num_tickets(Object, usize) -> c_int;
     SSL_CTX_set_verify(Object, c_int, Object);
-    SSL_CTX_load_verify_file(Object, *const c_char) -> c_int;
+    SSL_CTX_load_verify_locations(Object, *const c_char, *const c_char) -> c_int;
     SSL_CTX_use_certificate_file(Object, *const c_char, c_int) -> c_int;
     SSL_CTX_use_PrivateKey_file(Object, *const c_char, c_int) -> c_int;
     SSL_new(Object) -> Object;
@@ -75,7 +84,8 @@ functions! {
     SSL_read(Object, *mut u8, c_int) -> c_int;
     SSL_write(Object, *const u8, c_int) -> c_int;
     SSL_get_error(Object, c_int) -> c_int;
-    SSL_get0_peer_certificate(Object) -> Object;
+    SSL_get1_peer_certificate | SSL_get_peer_certificate(Object) -> Object;
+    X509_free(Object);
     BIO_s_mem() -> Object;
     BIO_new(Object) -> Object;
     BIO_read(Object, *mut u8, c_int) -> c_int;
@@ -108,8 +118,9 @@ pub struct Acceptor {
 impl Acceptor {
     /// `identity` is the PEM file with the witness's certificate and key.
     pub fn new(ca: &Path, identity: &Path) -> Result<Acceptor> {
-        let api =
-            Rc::new(load().context("corosync-qdevice can be served only where libssl.so.3 is installed")?);
+        let api = Rc::new(
+            load().context("corosync-qdevice can be served only where OpenSSL 3 or 1.1.1 is installed")?,
+        );
         let (ca, identity) =
             (CString::new(ca.as_os_str().as_bytes())?, CString::new(identity.as_os_str().as_bytes())?);
         // SAFETY: the context is checked before its use, and the strings outlive the calls.
@@ -124,7 +135,7 @@ impl Acceptor {
             (api.SSL_CTX_set_options)(context, SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION);
             (api.SSL_CTX_set_verify)(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, null_mut());
             let is_ready = (api.SSL_CTX_set_num_tickets)(context, 0) == 1
-                && (api.SSL_CTX_load_verify_file)(context, ca.as_ptr()) == 1
+                && (api.SSL_CTX_load_verify_locations)(context, ca.as_ptr(), std::ptr::null()) == 1
                 && (api.SSL_CTX_use_certificate_file)(context, identity.as_ptr(), SSL_FILETYPE_PEM) == 1
                 && (api.SSL_CTX_use_PrivateKey_file)(context, identity.as_ptr(), SSL_FILETYPE_PEM) == 1;
             ensure!(is_ready, api.error());
@@ -212,10 +223,12 @@ impl Session for Connection {
     fn peer_certificate(&self) -> Option<Vec<u8>> {
         // SAFETY: `ssl` keeps the certificate alive, and the first call gives the length that the second one writes.
         unsafe {
-            let certificate = (self.api.SSL_get0_peer_certificate)(self.ssl);
+            let certificate = (self.api.SSL_get1_peer_certificate)(self.ssl);
             if certificate.is_null() {
                 return None;
             }
+            // This releases only the reference that the call has added.
+            (self.api.X509_free)(certificate);
             let length = (self.api.i2d_X509)(certificate, null_mut());
             let length = usize::try_from(length).ok().filter(|length| *length > 0)?;
             let mut der = vec![0; length];

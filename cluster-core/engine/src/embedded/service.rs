@@ -7,7 +7,7 @@ use super::{Embedded, READ_TIMEOUT, leftovers, process, start_failure};
 use crate::timeout::{KILL_TIMEOUT, STOP_TIMEOUT};
 use crate::{EngineError, Leftovers, Pending, Result, Service, files, node_state, programs, systemd};
 use rhapsody_api::core::{Request, Response};
-use rhapsody_host::system;
+use rhapsody_host::{awaited_disks, system};
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -50,8 +50,12 @@ impl Service for Embedded {
         Box::pin(async move {
             // A start holds `lifecycle` for as long as systemd waits for the units that the core depends on. Stopping
             // the unit first cancels that start, which frees the lock.
-            if let Some(unit) = self.unit().filter(|_| !self.core.is_running()) {
+            if let Some(unit) = self.unit().filter(|_| !self.core.is_running() || self.awaits_disks()) {
                 unit.stop(STOP_TIMEOUT).await?;
+            }
+            if self.awaits_disks() {
+                self.supervisor.set_target_state_or_log(TargetState::Stopped);
+                self.core.terminate();
             }
             let _lifecycle = self.lifecycle.read().await;
             self.supervisor.set_target_state_or_log(TargetState::Stopped);
@@ -128,11 +132,15 @@ impl Embedded {
         Unit::find(&self.paths)
     }
 
+    fn awaits_disks(&self) -> bool {
+        !awaited_disks::read(&self.paths).is_empty()
+    }
+
     async fn try_start(&self) -> Result<()> {
         self.await_earlier_shutdown().await?;
         // A core that is running already needs no start by systemd. It goes to the supervisor, which then only sets
         // the target state.
-        let unit = self.unit().filter(|_| !self.core.is_running());
+        let unit = self.unit().filter(|_| !self.core.is_running() || self.awaits_disks());
         match unit {
             Some(unit) => self.start_unit(unit).await?,
             None => self.start_supervised().await?,
@@ -173,11 +181,14 @@ impl Embedded {
 
     async fn start_unit(&self, unit: Unit) -> Result<()> {
         start_failure::check_set_up(&self.paths)?;
+        let _ = std::fs::remove_file(self.paths.core_error());
         let Err(error) = unit.start().await else { return Ok(()) };
+        if let Ok(reason) = std::fs::read_to_string(self.paths.core_error()) {
+            return Err(EngineError::Failed(format!("the core ended: {reason}")));
+        }
         // systemctl's error only refers to the journal, so the reason is read from there.
         let refers_to_journal = error.to_string().contains("journalctl");
-        let reason = if refers_to_journal { unit.exit_reason().await } else { None };
-        Err(reason.map_or(error, EngineError::Failed))
+        Err(if refers_to_journal { EngineError::Failed(unit.last_failure().await) } else { error })
     }
 
     async fn start_supervised(&self) -> Result<()> {

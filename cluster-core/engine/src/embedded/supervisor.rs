@@ -7,8 +7,7 @@ use super::unit::Unit;
 use crate::files::last_bytes;
 use crate::programs;
 use anyhow::Context;
-use rhapsody_host::{Paths, Process, files};
-use rustix::event::{PollFd, PollFlags, poll};
+use rhapsody_host::{ExitWatch, Paths, Process, files};
 use std::fs::{File, OpenOptions};
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
@@ -224,15 +223,10 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Returns when the process has exited. Without pidfds it returns after a short pause, so that the caller polls.
+/// Returns when the process has exited. If it cannot be watched, this returns after a pause, so that the caller polls.
 async fn wait_for_exit(pid: u32) {
-    // Blocking on a pidfd avoids periodic wakeups.
-    let waiting = tokio::task::spawn_blocking(move || {
-        let pidfd = Process::of(pid)?.watch()?;
-        poll(&mut [PollFd::new(&pidfd, PollFlags::IN)], None).ok()
-    });
+    let waiting = tokio::task::spawn_blocking(move || Some(ExitWatch::of(Process::of(pid)?)?.wait(None)));
     if !matches!(waiting.await, Ok(Some(_))) {
-        // The process has exited already, or the kernel has no pidfds.
         tokio::time::sleep(RESPAWN_GRACE).await;
     }
 }

@@ -7,7 +7,7 @@ use crate::systemd::{self, CORE_UNIT, QUERY_TIMEOUT, systemctl};
 use rhapsody_host::Paths;
 use std::time::Duration;
 
-/// The program of the `pacemaker.service` that our Debian package brings.
+/// The program of the `pacemaker.service` that our packages bring.
 const PACEMAKERD_PLACEHOLDER: &str = "/usr/lib/rhapsody/placeholders/pacemakerd";
 
 /// The installed unit `rhapsody-core.service`.
@@ -46,11 +46,12 @@ impl Unit {
     pub async fn exit_reason(self) -> Option<String> {
         let state =
             systemctl(&["show", "-p", "ActiveState,SubState,Result", CORE_UNIT], QUERY_TIMEOUT).await.ok()?;
-        if !has_exited(&state) {
-            return None;
-        }
-        let log = systemd::journal_tail(CORE_UNIT).await;
-        Some(format!("the core ended: {}", start_failure::reason_in_log(&log)))
+        if has_exited(&state) { Some(self.last_failure().await) } else { None }
+    }
+
+    /// The reason from the end of the journal, also if systemd is already starting the core again.
+    pub(crate) async fn last_failure(self) -> String {
+        format!("the core ended: {}", start_failure::reason_in_log(&systemd::journal_tail(CORE_UNIT).await))
     }
 }
 

@@ -91,7 +91,7 @@ fn loss(change: &Change, listing: &Listing, origin: Option<&Listing>) -> Option<
     if has_unknown_acl || (listing.is_superficial && !to.attributes.is_empty()) {
         return Some(("has attributes, which an older node cannot copy; upgrade it".to_owned(), false));
     }
-    let lost = from.attributes.keys().find(|name| !to.attributes.contains_key(*name));
+    let lost = from.copied_attributes().map(|(name, _)| name).find(|name| !to.attributes.contains_key(*name));
     let reason = if found(listing, path).has_other_names {
         "has several names (hard links), and the others would keep the old contents".to_owned()
     } else if original.has_other_names {

@@ -168,8 +168,20 @@ impl Content {
 
 impl Version {
     /// What two versions must share to count as the same. Times are no part of it.
-    pub(super) fn identity(&self) -> (&Content, u32, &str, &str, &Attributes) {
-        (&self.content, self.mode, &self.owner, &self.group, &self.attributes)
+    pub(super) fn identity(&self) -> (&Content, u32, &str, &str, BTreeMap<&String, &String>) {
+        (&self.content, self.mode, &self.owner, &self.group, self.copied_attributes().collect())
+    }
+
+    /// XFS shows root each ACL a second time, with this node's numeric ids. That attribute comes and goes with the ACL.
+    #[doc(hidden)]
+    pub fn is_acl_alias(attribute: &str) -> bool {
+        attribute.starts_with("trusted.SGI_ACL_")
+    }
+
+    /// A version that 0.5.0 has sent or stored may include the aliases.
+    #[doc(hidden)]
+    pub fn copied_attributes(&self) -> impl DoubleEndedIterator<Item = (&String, &String)> {
+        self.attributes.iter().filter(|(name, _)| !Version::is_acl_alias(name))
     }
 
     /// The same version for another node.

@@ -49,7 +49,8 @@ pub fn attribute_names(list: impl FnOnce(&mut [u8]) -> Result<usize, Errno>) -> 
         list(&mut buffer).or_else(|error| if error == Errno::OPNOTSUPP { Ok(0) } else { Err(error) })?;
     let names = str::from_utf8(&buffer[..length])
         .map_err(|_| io::Error::other("the name of one of its attributes is not UTF-8"))?;
-    Ok(names.split_terminator('\0').filter(|name| !OF_THE_NODE.contains(name)).map(str::to_owned).collect())
+    let is_copied = |name: &&str| !OF_THE_NODE.contains(name) && !Version::is_acl_alias(name);
+    Ok(names.split_terminator('\0').filter(is_copied).map(str::to_owned).collect())
 }
 
 pub fn read_attributes(file: &File) -> io::Result<Attributes> {
@@ -122,7 +123,7 @@ impl Access {
         };
         let translate = || -> Result<Access, String> {
             // An ACL may take away the permission to set the others, and `user.` sorts after it.
-            let attributes = version.attributes.iter().rev().map(decode).collect::<Result<_, String>>()?;
+            let attributes = version.copied_attributes().rev().map(decode).collect::<Result<_, String>>()?;
             Ok(Access {
                 uid: user_id(&version.owner)?,
                 gid: group_id(&version.group)?,

@@ -1,12 +1,13 @@
 //! The steps of a copy on this node.
 
-use super::access::{Access, SELINUX_LABEL};
+use super::access::Access;
+use super::labels::Labels;
 use super::store::Store;
 use super::tree::{Place, Present, STAGED, Tree, by_descriptor, open_directory};
 use super::{private, writers};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use rhapsody_procedures::copy::{Change, Content, Contents, OPEN_FOR_WRITING, Step, Version, Work, digest};
-use rustix::fs::{AtFlags, CWD, Gid, IFlags, Mode, OFlags, Timespec, Timestamps, Uid, XattrFlags};
+use rustix::fs::{AtFlags, CWD, FileType, Gid, IFlags, Mode, OFlags, Timespec, Timestamps, Uid};
 use rustix::io::Errno;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
@@ -122,6 +123,7 @@ fn stage(tree: &Tree, store: &mut Store, work: &Work, contents: &Contents) -> Re
     store.state.staged_run = Some(work.run);
     store.save()?;
     check(tree, work)?;
+    let labels = Labels::default();
     for (number, change) in work.changes.iter().enumerate() {
         let Change { path, to, .. } = change;
         let failed = |error: io::Error| format!("cannot stage {path}: {error}");
@@ -138,20 +140,23 @@ fn stage(tree: &Tree, store: &mut Store, work: &Work, contents: &Contents) -> Re
         if private::stage_kept(store, &place, to, &name).map_err(failed)? {
             continue;
         }
+        let label = |kind| labels.set_staged(&by_descriptor(&staging).join(&name), kind, path, &place);
         match &to.content {
             Content::File(wanted) => {
                 let sent = contents.get(wanted).and_then(|text| BASE64_STANDARD.decode(text).ok());
                 let bytes = sent.filter(|bytes| digest(bytes) == *wanted).or_else(|| store.contents(wanted));
                 let bytes =
                     bytes.ok_or_else(|| format!("the previous version of {path} is no longer kept"))?;
-                let file = write_unnamed(&place, &present, &bytes).map_err(failed)?;
-                set_access(&file, &Access::of(path, to)?, to).map_err(failed)?;
+                let file = write_unnamed(&place, &bytes).map_err(failed)?;
                 let linked =
                     rustix::fs::linkat(CWD, by_descriptor(&file), &staging, &name, AtFlags::SYMLINK_FOLLOW);
                 linked.map_err(|error| failed(error.into()))?;
+                label(FileType::RegularFile).map_err(failed)?;
+                set_access(&file, &Access::of(path, to)?, to).map_err(failed)?;
             }
             Content::Link(text) => {
-                make_link(&staging, &name, text, &Access::of(path, to)?, to).map_err(failed)?
+                make_link(&staging, &name, text, &Access::of(path, to)?, to).map_err(failed)?;
+                label(FileType::Symlink).and_then(|()| staging.sync_all()).map_err(failed)?;
             }
             // A directory is changed in place. This one shows that the file system takes its attributes.
             Content::Directory if !to.attributes.is_empty() => {
@@ -165,20 +170,11 @@ fn stage(tree: &Tree, store: &mut Store, work: &Work, contents: &Contents) -> Re
     Ok(())
 }
 
-/// The file is made in its own directory, so that it gets the security label of that.
-fn write_unnamed(place: &Place, replaced: &Present, bytes: &[u8]) -> io::Result<File> {
+/// The file is made in its own directory, so that it inherits from that, as for a quota.
+fn write_unnamed(place: &Place, bytes: &[u8]) -> io::Result<File> {
     let flags = OFlags::TMPFILE | OFlags::WRONLY | OFlags::CLOEXEC;
     let mut file = File::from(rustix::fs::openat(place.directory(), ".", flags, Mode::RUSR | Mode::WUSR)?);
     file.write_all(bytes)?;
-    let mut label = [0; 1024];
-    if let Some(old) = &replaced.file
-        && let Ok(length) = rustix::fs::fgetxattr(old, SELINUX_LABEL, &mut label[..])
-    {
-        match rustix::fs::fsetxattr(&file, SELINUX_LABEL, &label[..length], XattrFlags::empty()) {
-            Ok(()) | Err(Errno::OPNOTSUPP) => {}
-            Err(error) => return Err(error.into()),
-        }
-    }
     Ok(file)
 }
 
@@ -206,7 +202,7 @@ fn make_link(staging: &File, name: &str, text: &str, access: &Access, version: &
         AtFlags::SYMLINK_NOFOLLOW,
     )?;
     rustix::fs::utimensat(staging, name, &times(version), AtFlags::SYMLINK_NOFOLLOW)?;
-    staging.sync_all()
+    Ok(())
 }
 
 fn install(tree: &Tree, store: &mut Store, work: &Work) -> Result<(), String> {
@@ -227,12 +223,14 @@ fn install(tree: &Tree, store: &mut Store, work: &Work) -> Result<(), String> {
     }
     store.state.index.begin(work);
     store.save()?;
+    let labels = Labels::default();
     for (number, change) in work.changes.iter().enumerate() {
         let Change { path, to, .. } = change;
         let (place, present) = read_expected(tree, change)?;
         if !present.version.is_like(to) {
             let access = (to.content == Content::Directory).then(|| Access::of(path, to)).transpose()?;
-            let changed = put_in_place(store, &place, &present, to, &staged_name(work, number), access);
+            let changed =
+                put_in_place(store, &place, &present, change, &staged_name(work, number), access, &labels);
             changed.map_err(|error| format!("cannot change {path}: {error}"))?;
         }
     }
@@ -245,9 +243,10 @@ fn put_in_place(
     store: &mut Store,
     place: &Place,
     present: &Present,
-    to: &Version,
+    Change { path, to, .. }: &Change,
     staged: &str,
     access: Option<Access>,
+    labels: &Labels,
 ) -> io::Result<()> {
     let (directory, name) = (place.directory(), place.name.as_str());
     let is_directory = present.version.content == Content::Directory;
@@ -258,6 +257,7 @@ fn put_in_place(
         (_, Some(access)) => {
             if !is_directory {
                 rustix::fs::mkdirat(directory, name, Mode::RWXU)?;
+                labels.set_new_directory(&open_directory(directory, name)?, path, place)?;
             }
             set_access(&open_directory(directory, name)?, &access, to)?;
         }

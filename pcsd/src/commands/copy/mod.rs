@@ -2,8 +2,10 @@
 
 mod access;
 mod apply;
+mod labels;
 mod limits;
 mod links;
+mod policy;
 mod private;
 mod store;
 mod tree;

@@ -4,6 +4,7 @@ pub mod advice;
 mod clients;
 pub mod drains;
 pub mod handlers;
+mod inhibitors;
 pub mod machine;
 pub mod monitors;
 pub mod seen;

@@ -10,8 +10,6 @@ use crate::commands::resource::simulate;
 use crate::commands::{Ctx, Done, cib, on_nodes};
 use crate::peers::PeerError;
 use rhapsody_api::messages;
-use rhapsody_engine::tool;
-use rhapsody_host::system;
 use rhapsody_procedures::runner::Inhibitors;
 use rhapsody_procedures::{Answer, Listener};
 use serde::de::DeserializeOwned;
@@ -19,14 +17,12 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::Duration;
-use tokio::process::Command;
 
 /// It is longer than a node's own limit for a query.
 const NODE_TIMEOUT: Duration = Duration::from_secs(12);
 /// The same for reading the files of services.
 const RECORD_TIMEOUT: Duration = Duration::from_secs(20);
 const CLOCK_TIMEOUT: Duration = Duration::from_secs(3);
-const LOGIND_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -135,7 +131,7 @@ pub async fn answer(ctx: &Ctx, request: Json<Request>) -> Done<Json<Response>> {
     Ok(Json::from(match request.json {
         Request::Unknown(_) => return Err(ctx.stop(messages::command_unknown(CLUSTER_SURVEY_PART.name))),
         Request::Position { id, role } => Response::Position(own_position(ctx, &id, role).await?),
-        Request::Inhibitors => Response::Inhibitors(own_inhibitors(ctx).await),
+        Request::Inhibitors => Response::Inhibitors(super::inhibitors::read(&ctx.app.paths).await),
         Request::Clock => Response::Clock(now()),
         Request::RecordRuns { ids, is_proof } => {
             Response::RecordRuns(recorder::record_now(ctx, ids, is_proof).await?)
@@ -155,50 +151,4 @@ async fn own_position(ctx: &Ctx, id: &str, role: Role) -> Done<Reading> {
         Some(instance) => replicas::read(&ctx.app, instance, role).await,
         None => Reading::Failed(format!("{id} is not configured for this node")),
     })
-}
-
-/// Before version 257, `systemctl reboot` lets root override these locks.
-async fn own_inhibitors(ctx: &Ctx) -> Inhibitors {
-    // logind keeps a file for each lock. Without one it is not asked, since it need not run at all.
-    let has_locks = std::fs::read_dir(system::INHIBITORS).is_ok_and(|mut entries| entries.next().is_some());
-    if !has_locks || !ctx.app.paths.is_system() {
-        return Ok(Vec::new());
-    }
-    let mut command = Command::new("busctl");
-    command.args(["--json=short", "call", "org.freedesktop.login1", "/org/freedesktop/login1"]);
-    command.args(["org.freedesktop.login1.Manager", "ListInhibitors"]);
-    let output = tool::run(&mut command, "", LOGIND_TIMEOUT).await.and_then(tool::Output::success);
-    parse_inhibitors(&output.map_err(|error| error.to_string())?)
-}
-
-fn parse_inhibitors(reply: &str) -> Inhibitors {
-    /// What is inhibited, by whom and why, the mode, the user's id and the process id.
-    type Lock = (String, String, String, String, u32, u32);
-    #[derive(Deserialize)]
-    struct Reply {
-        data: (Vec<Lock>,),
-    }
-    let reply: Reply = serde_json::from_str(reply).map_err(|error| format!("busctl: {error}"))?;
-    let blocks_shutdown = |(what, _, _, mode, ..): &Lock| {
-        what.split(':').any(|kind| kind == "shutdown") && mode.starts_with("block")
-    };
-    let describe = |(_, who, why, _, _, pid): Lock| {
-        format!("{} (process {pid}: {})", who.escape_debug(), why.escape_debug())
-    };
-    Ok(reply.data.0.into_iter().filter(blocks_shutdown).map(describe).collect())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_a_lock_that_blocks_a_shutdown_counts() {
-        let reply = r#"{"type":"a(ssssuu)","data":[[["shutdown","rhapsody","stop","delay",0,7],
-            ["idle","player","film","block",1000,8],["shutdown:sleep","APT","it\ninstalls","block",0,9]]]}"#;
-        assert_eq!(parse_inhibitors(reply).unwrap(), [r"APT (process 9: it\ninstalls)"]);
-        for length in 0..reply.len() {
-            assert!(parse_inhibitors(&reply[..length]).is_err());
-        }
-    }
 }

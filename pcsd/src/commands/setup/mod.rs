@@ -134,8 +134,10 @@ async fn change_hosts(
 /// Removes any cluster from the hosts, and selects their engine.
 async fn destroy_old_cluster(ctx: &Ctx, nodes: &[String], engine: EngineKind) -> Done {
     ctx.info(messages::cluster_destroy_started(nodes));
-    let request = PeerRequest::post("remote/cluster_destroy", &ctx.user, &[("engine", &engine.to_string())])
-        .with_timeout(ctx.timeout_at_least(DESTROY_TIMEOUT));
+    let engine = engine.to_string();
+    let request =
+        PeerRequest::post("remote/cluster_destroy", &ctx.user, &[("engine", &engine), ("new", "1")])
+            .with_timeout(ctx.timeout_at_least(DESTROY_TIMEOUT));
     stop_unless(lifecycle::send_and_report(ctx, nodes, &request, "CLUSTER_DESTROY_SUCCESS").await)
 }
 

@@ -27,11 +27,15 @@ pub async fn destroy(call: Call) -> Result<Reply, Reply> {
     Ok(Reply::text("Successfully destroyed cluster"))
 }
 
-/// Prepares the host for the cluster that it joins next. The parameter `engine` names the engine of that cluster, and
-/// `added` is present if the cluster exists already.
+/// Prepares the host for the cluster that it joins next. The parameter `engine` names the engine of that cluster.
+/// `added` is present if the cluster exists already, and `new` in a setup.
 async fn prepare_for_next_cluster(app: &App, form: &Form) -> Result<(), String> {
     if let Some(engine) = form.get("engine") {
         local_node::select_engine(app, engine)?;
+    }
+    // Pacemaker adds that default by itself.
+    if form.get("new").is_some() && form.get("engine") != Some("pacemaker") {
+        local_node::request_default_stickiness(app)?;
     }
     if form.get("added").is_some() {
         local_node::mark_as_added(app)?;

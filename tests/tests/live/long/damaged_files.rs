@@ -11,7 +11,7 @@ const OTHERS: [&str; 2] = ["n1", "n3"];
 const TIMEOUT: Duration = Duration::from_secs(90);
 
 /// Beginnings of paths that are not damaged, because they hold no state of a node.
-const NO_STATE: [&str; 26] = [
+const NO_STATE: [&str; 28] = [
     // Sockets, locks and logs.
     "/run/",
     "/var/log/",
@@ -23,6 +23,8 @@ const NO_STATE: [&str; 26] = [
     "/var/lib/rhapsody/engine-switch-replaced-",
     "/var/lib/rhapsody/pcsd/certificate.tmp",
     "/var/lib/rhapsody/pcsd/known-hosts.pcs",
+    // A cache with one file for each host name, whose damage has tests of its own.
+    "/var/lib/rhapsody/addresses",
     // These exist only for a command that this cluster does not get.
     "/var/lib/rhapsody/pcsd/owed",
     "/var/lib/rhapsody/pcsd/requests",
@@ -39,6 +41,7 @@ const NO_STATE: [&str; 26] = [
     "/var/lib/rhapsody-witness",
     // Only their existence counts.
     "/etc/rhapsody/watchdog-enabled",
+    "/var/lib/rhapsody/default-stickiness",
     "/var/lib/rhapsody/enabled",
     "/var/lib/rhapsody/cib/added",
     "/var/lib/rhapsody/pcsd/join-unfinished",

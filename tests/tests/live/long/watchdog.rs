@@ -139,3 +139,22 @@ fn two_of_three_disks_fence_without_the_sbd_package() {
     std::thread::sleep(RESET_TIME + Duration::from_secs(2));
     assert_eq!(powered(&c), [true, true, false], "quorum makes up for the disks");
 }
+
+#[test]
+#[ignore = "takes long: make test-long"]
+fn a_start_waits_for_a_late_disk_and_names_it() {
+    if !can_run_live() || !has("losetup") {
+        return;
+    }
+    for options in [&["--watchdog"][..], &["--watchdog", "--systemd"]] {
+        let c = set_up("late-disk", options);
+        let _disk = SharedDisk::new(&c, "a");
+        c.ok("n1", "rhapsody stonith sbd device setup device=/dev/a --force");
+        c.ok("n1", &format!("{ENABLE} device=/dev/a && mv /dev/a /dev/away"));
+        c.refused("n2", "rhapsody cluster start n1 --wait=10", &["still waits for /dev/a"]);
+        c.ok("n1", "timeout 20 rhapsody cluster stop --force && ! rhapsody-core status");
+        c.ok("n1", "test ! -e /run/rhapsody/watchdog/state");
+        c.ok("n1", "(sleep 15; mv /dev/away /dev/a) & rhapsody cluster start");
+        c.shows("n1", "rhapsody stonith sbd status", &["n1: YES | YES | YES"]);
+    }
+}

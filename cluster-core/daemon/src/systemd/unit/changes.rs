@@ -7,6 +7,7 @@ use super::client::Systemd;
 use super::drop_in;
 use crate::systemd::bus::UNIT_INTERFACE;
 use crate::systemd::state::Outcome;
+use rhapsody_host::system::RUNTIME_UNITS;
 use rhapsody_host::{Paths, files};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
@@ -14,6 +15,9 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 /// A file here may override a unit, or belong to one that starts with it.
 const LOCAL_UNITS: &str = "/etc/systemd/system";
+/// systemd does not notice a new directory of drop-ins here for a unit that it has loaded.
+const OTHER_UNITS: [&str; 4] =
+    [RUNTIME_UNITS, "/usr/local/lib/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system"];
 
 /// Its time is that of our last reload, because an older systemd notes only that of the boot.
 fn reload_marker() -> PathBuf {
@@ -33,6 +37,9 @@ impl Systemd {
         // A generator writes its units during a reload.
         paths.retain(|path| !path.starts_with("/run/systemd") || path.starts_with("/run/systemd/system"));
         paths.extend(with_entries(Path::new(LOCAL_UNITS)).iter().flat_map(|path| with_entries(path)));
+        for name in self.property(unit, UNIT_INTERFACE, "Names")?.texts().unwrap_or_default() {
+            paths.extend(OTHER_UNITS.iter().flat_map(|units| drop_ins_in(Path::new(units), &name)));
+        }
         let read_at = last_reload(&reload_marker(), |name| self.manager_time(name))?;
         Ok(paths.iter().any(|path| has_changed_since(path, read_at)))
     }
@@ -57,6 +64,16 @@ fn last_reload<E>(
         .max(property("UnitsLoadTimestamp")?)
         .max(property("UnitsLoadStartTimestamp")?)
         .unwrap_or(UNIX_EPOCH))
+}
+
+/// The unit's drop-ins and their directories. They include those of its type, its template and its prefixes.
+fn drop_ins_in(units: &Path, unit: &str) -> Vec<PathBuf> {
+    let (stem, kind) = unit.rsplit_once('.').unwrap_or_default();
+    let shared = stem.match_indices(['-', '@']).map(|(end, _)| format!("{}.{kind}", &stem[..=end]));
+    let names = shared.chain([unit.to_owned(), kind.to_owned()]);
+    // Our own drop-in changes the time of its directory too.
+    let is_ours = |path: &Path| drop_in::is_ours(path) || path.parent() == Some(Path::new(RUNTIME_UNITS));
+    names.flat_map(|name| with_entries(&units.join(name + ".d"))).filter(|path| !is_ours(path)).collect()
 }
 
 fn with_entries(path: &Path) -> Vec<PathBuf> {
@@ -99,6 +116,16 @@ mod tests {
         for (written, needs_reload) in [(&unit, true), (&marker, false)] {
             std::fs::write(written, "").unwrap();
             assert_eq!(has_changed_since(&unit, last_reload(&marker, old_systemd).unwrap()), needs_reload);
+        }
+    }
+
+    #[test]
+    fn drop_ins_are_found_under_each_name_that_applies() {
+        let units = tempfile::tempdir().unwrap();
+        for name in ["my-db@1.service", "my-db@.service", "my-.service", "service", "other.service"] {
+            let file = units.path().join(format!("{name}.d/site.conf"));
+            files::write_volatile(&file, b"", 0o600).unwrap();
+            assert_eq!(drop_ins_in(units.path(), "my-db@1.service").contains(&file), name != "other.service");
         }
     }
 }

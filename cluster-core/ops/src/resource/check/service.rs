@@ -142,7 +142,10 @@ fn resources_of_unit(doc: &Document, unit: &str) -> Vec<String> {
     tree::primitives(doc).into_iter().filter(runs_unit).map(|primitive| tree::id(doc, primitive)).collect()
 }
 
+/// Whether the user has chosen a default. The distribution's is too weak to hold a service against a preference.
 fn has_default(doc: &Document, name: &str) -> bool {
-    sections::get(doc, "rsc_defaults")
-        .is_some_and(|defaults| doc.descendants(defaults).any(|pair| doc.attr(pair, "name") == Some(name)))
+    let is_chosen = |pair| {
+        doc.attr(pair, "name") == Some(name) && !rhapsody_cib::default_stickiness::is_unchanged(doc, pair)
+    };
+    sections::get(doc, "rsc_defaults").is_some_and(|defaults| doc.descendants(defaults).any(is_chosen))
 }

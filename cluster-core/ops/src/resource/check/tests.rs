@@ -11,7 +11,7 @@ use rhapsody_cib::Cib;
 use serde_json::{Value, json};
 use std::sync::Arc;
 
-/// A catalog in which every agent exists, with the parameters `port`, `fail_open` and `ip`.
+/// A catalog in which every agent exists, with the parameters `port`, `fail_open`, `leader` and `ip`.
 struct AnyAgent;
 
 impl Agents for AnyAgent {
@@ -27,6 +27,7 @@ impl Agents for AnyAgent {
         let text = "<resource-agent name='a'><parameters>\
                     <parameter name='port'><content type='string'/></parameter>\
                     <parameter name='fail_open'><content type='boolean'/></parameter>\
+                    <parameter name='leader'><content type='boolean'/></parameter>\
                     <parameter name='ip'><content type='string'/></parameter></parameters>\
                     <actions><action name='start' timeout='100s'/><action name='monitor'/></actions></resource-agent>";
         Ok(Arc::new(Metadata::parse(name, text).unwrap()))
@@ -90,6 +91,9 @@ fn a_check_that_could_not_work_is_refused() {
         ("check_add", "g", json!({"port": "80"}), "name the member"),
         ("check_add", "web", json!({"prot": "80"}), "prot"),
         ("check_steer", "web", json!({"port": "80", "weight": "-20"}), "weight"),
+        ("check_steer", "web", json!({"port": "80", "leader": "ture"}), "true or false"),
+        ("check_steer", "web", json!({"port": "80", "leader": "true", "weight": "5"}), "not the leader"),
+        ("check_steer", "web", json!({"port": "80", "leader": "true", "fail_open": "1"}), "not the leader"),
         ("create_service", "shop", json!({"port": "80"}), "unit"),
         ("create_service", "g", json!({"unit": "shop"}), "already exists"),
     ] {
@@ -119,6 +123,9 @@ fn a_service_is_sticky_unless_the_cluster_has_a_default() {
         nvset::value(cib, tree::find(cib, id).unwrap(), "meta_attributes", STICKINESS).map(str::to_owned)
     };
     assert_eq!(create_and_read_stickiness(&mut cib, "first").as_deref(), Some("100"));
+    let mut on_rhel = cib.clone();
+    rhapsody_cib::default_stickiness::add(&mut on_rhel);
+    assert_eq!(create_and_read_stickiness(&mut on_rhel, "second").as_deref(), Some("100"));
     let defaults = sections::make(&mut cib, "rsc_defaults");
     nvset::update(&mut cib, defaults, "meta_attributes", &[(STICKINESS.to_owned(), "1".to_owned())]);
     assert_eq!(create_and_read_stickiness(&mut cib, "second"), None);
@@ -158,6 +165,7 @@ fn the_same_check_is_added_once_and_another_one_beside_it() {
         ("check_add", json!({"port": "80", "start_timeout": "90s"}), json!({"port": "81"})),
         ("check_add", json!({"port": "80", "id": "x"}), json!({"port": "80", "interval": "1s"})),
         ("check_steer", json!({"port": "80"}), json!({"port": "80", "weight": "5"})),
+        ("check_steer", json!({"port": "80", "leader": "true"}), json!({"port": "80"})),
         ("check_steer", json!({"port": "80", "weight": "5"}), json!({"port": "80"})),
     ] {
         let mut cib = cib();
@@ -195,4 +203,14 @@ fn an_update_of_a_service_changes_its_check() {
             .unwrap()
             .contains("name one of shop-unit, shop-check")
     );
+}
+
+#[test]
+fn only_a_check_of_a_leader_bans_a_node_without_a_result() {
+    for leader in [false, true] {
+        let mut cib = cib();
+        let options = json!({"port": "80", "leader": leader.to_string()});
+        assert_eq!(run_verb(&mut cib, "check_steer", "web", options), None);
+        assert_eq!(cib.to_xml().contains("not_defined"), leader);
+    }
 }

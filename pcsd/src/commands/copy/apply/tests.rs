@@ -113,3 +113,42 @@ fn an_owner_that_the_node_lacks_is_refused() {
         assert!(node.take(Step::Check).unwrap_err().contains(&format!("needs the user '{owner}'")));
     }
 }
+
+#[test]
+#[ignore = "needs root with namespaces: make test-system"]
+fn a_replaced_file_keeps_its_label_and_anything_new_gets_that_of_its_place() {
+    use super::super::access::SELINUX_LABEL;
+    let (own, of_place) = ("system_u:object_r:cert_t:s0\0", "system_u:object_r:httpd_config_t:s0\0");
+    let mut node = Node::staged();
+    for (path, label) in [(FILE, own), ("/etc/web/conf.d", of_place)] {
+        rustix::fs::setxattr(node.at(path), SELINUX_LABEL, label.as_bytes(), rustix::fs::XattrFlags::empty())
+            .unwrap();
+    }
+    let link = Content::Link("../site.conf".to_owned());
+    for (name, content) in
+        [("d", Content::Directory), ("d/file", Content::File(digest(b"new"))), ("d/link", link)]
+    {
+        let mut change = node.work.changes[0].clone();
+        (change.path, change.from, change.to.content) =
+            (format!("/etc/web/conf.d/{name}"), Version::default(), content);
+        node.work.changes.push(change);
+    }
+    node.take(Step::Stage).and_then(|()| node.take(Step::Install)).unwrap();
+    for Change { path, .. } in &node.work.changes {
+        let mut label = [0; 100];
+        let length = rustix::fs::lgetxattr(node.at(path), SELINUX_LABEL, &mut label[..]).unwrap();
+        assert_eq!(str::from_utf8(&label[..length]), Ok(if path == FILE { own } else { of_place }), "{path}");
+    }
+}
+
+#[test]
+fn the_second_name_of_an_acl_from_an_older_node_is_neither_compared_nor_set() {
+    let mut node = Node::staged();
+    let Change { from, to, .. } = &mut node.work.changes[0];
+    for version in [from, to] {
+        version.attributes.insert("trusted.SGI_ACL_FILE".to_owned(), "AAAA".to_owned());
+    }
+    node.take(Step::Stage).and_then(|()| node.take(Step::Install)).unwrap();
+    assert_eq!(node.read(FILE), "new");
+    assert!(rustix::fs::getxattr(node.at(FILE), "trusted.SGI_ACL_FILE", &mut [0_u8; 8][..]).is_err());
+}

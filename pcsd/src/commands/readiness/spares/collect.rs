@@ -86,8 +86,15 @@ pub fn ports(host: &Host) -> BTreeMap<String, Vec<Port>> {
 
 /// Adds the packages of the programs and libraries. The package manager is queried for all services at once.
 fn add_packages(usages: &mut Usages) {
-    let owners = packages::owners(&usages.values().flat_map(required_code).collect()).unwrap_or_default();
-    let versions = packages::versions(&owners.values().cloned().collect()).unwrap_or_default();
+    let owners = packages::owners(&usages.values().flat_map(required_code).collect());
+    let versions = owners.as_ref().and_then(|owners| packages::versions(&owners.values().cloned().collect()));
+    let Some((owners, versions)) = owners.zip(versions) else {
+        for (id, usage) in usages.iter_mut().filter(|(_, usage)| !required_code(usage).is_empty()) {
+            usage.is_partial = true;
+            usage.warnings.push(packages::unknown(id, &usage.node));
+        }
+        return;
+    };
     for usage in usages.values_mut() {
         let names =
             required_code(usage).into_iter().filter_map(|path| owners.get(packages::without_usr(&path)));

@@ -37,6 +37,8 @@ pub struct Comparison {
     #[serde(rename = "run")]
     pub proof: Option<Proof>,
     pub last_run: Option<LastRun>,
+    /// True if the service has left this node before its run could count.
+    pub was_too_short: bool,
     /// True if something could not be compared.
     pub has_doubt: bool,
     /// True if the service listens on an address that the cluster moves, so that a validation without it may fail.
@@ -90,6 +92,8 @@ fn compare_service(
             binds_moving_address,
             proof: Some(proof),
             last_run,
+            was_too_short: !host.layout.runs_on(&candidate.id, &host.name)
+                && host.records.get(&candidate.id).is_some_and(runs::Record::is_too_short),
             ..Comparison::default()
         },
     };
@@ -186,7 +190,10 @@ impl Spare<'_> {
     /// Compares the packages. Returns whether any has, or may have, another version here.
     fn compare_packages(&mut self, versions: Option<&Versions>) -> bool {
         let Spare { usage, id, here, active_node, .. } = *self;
-        let Some(versions) = versions else { return !usage.packages.is_empty() };
+        let Some(versions) = versions else {
+            self.result.warnings.extend((!usage.packages.is_empty()).then(|| packages::unknown(id, here)));
+            return !usage.packages.is_empty();
+        };
         let differing: Vec<_> =
             usage.packages.iter().filter(|(name, version)| versions.get(*name) != Some(*version)).collect();
         if !differing.is_empty() {

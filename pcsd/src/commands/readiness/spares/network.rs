@@ -1,12 +1,9 @@
 //! Sockets, addresses and routes, from `/proc/net`.
 
 use super::files;
-use procfs_core::net::{
-    InterfaceDeviceStatus, RouteEntries, RouteEntry, TcpNetEntries, TcpState, UnixNetEntries,
-};
+use procfs_core::net::{InterfaceDeviceStatus, RouteEntries, RouteEntry, TcpNetEntries, TcpState};
 use procfs_core::{ExplicitSystemInfo, FromRead, FromReadSI};
 use std::net::{IpAddr, Ipv6Addr, SocketAddr};
-use std::path::Path;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Protocol {
@@ -65,12 +62,21 @@ pub fn overlap(a: IpAddr, b: IpAddr) -> bool {
 
 /// The inodes of the Unix sockets that are bound to a path.
 pub fn bound_to(path: &str) -> Vec<u64> {
-    let sockets =
-        UnixNetEntries::from_read(files::text("/proc/net/unix").as_bytes()).into_iter().flat_map(|all| all.0);
     // `/var/run` is a link to `/run`.
-    let is_same =
-        |bound: &Path| bound.to_string_lossy().trim_start_matches("/var") == path.trim_start_matches("/var");
-    sockets.filter(|socket| socket.path.as_deref().is_some_and(is_same)).map(|socket| socket.inode).collect()
+    let is_same = |bound: &str| bound.trim_start_matches("/var") == path.trim_start_matches("/var");
+    let table = files::text("/proc/net/unix");
+    table
+        .lines()
+        .filter_map(inode_and_path)
+        .filter(|(_, bound)| is_same(bound))
+        .map(|(inode, _)| inode)
+        .collect()
+}
+
+/// They follow six other columns. procfs would cut the path at its first space.
+fn inode_and_path(line: &str) -> Option<(u64, &str)> {
+    let (inode, path) = line.splitn(7, ' ').nth(6)?.trim_start().split_once(' ')?;
+    Some((inode.parse().ok()?, path))
 }
 
 /// This host's addresses, without loopback.
@@ -131,5 +137,23 @@ mod tests {
         let overlaps = |a: &str, b: &str| overlap(a.parse().unwrap(), b.parse().unwrap());
         assert!(overlaps("::", "0.0.0.0") && overlaps("127.0.0.1", "0.0.0.0"));
         assert!(!overlaps("127.0.0.1", "127.0.0.2") && !overlaps("0.0.0.0", "::1"));
+    }
+
+    #[test]
+    fn a_unix_socket_is_found_by_its_whole_path() {
+        let (directory, mut rng) = (tempfile::tempdir().unwrap(), fastrand::Rng::with_seed(1));
+        let beginning = format!("{}/my", directory.path().display());
+        for length in 0..20 {
+            let rest: String = (0..length).map(|_| [' ', '1', 'ü'][rng.usize(..3)]).collect();
+            let path = format!("{beginning} {rest}");
+            let listener = std::os::unix::net::UnixListener::bind(&path).unwrap();
+            let inode = rustix::fs::fstat(&listener).unwrap().st_ino;
+            // The kernel may skip a line while other sockets close.
+            assert!(
+                (0..5).any(|_| bound_to(&path).contains(&inode)) && bound_to(&beginning).is_empty(),
+                "{path}"
+            );
+        }
+        assert_eq!(inode_and_path("0: 02 00 10 01 01   712 /a b"), Some((712, "/a b")));
     }
 }

@@ -1,7 +1,7 @@
 //! Queries dpkg or rpm for the packages that own given files, and for their versions.
 
-use super::programs::output;
-use super::{files, masks};
+use super::{files, masks, programs};
+use rhapsody_readiness::{Finding, warning};
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
@@ -31,7 +31,7 @@ fn database_stamp() -> String {
 /// When each package was installed or last updated, in milliseconds since 1970.
 pub fn install_times() -> Vec<i64> {
     if !has_dpkg() {
-        let listing = output("rpm", &["-qa", "--qf", "%{INSTALLTIME}000\n"], [&"*".to_owned()]);
+        let listing = output("rpm", &["-qa", "--qf", "%{INSTALLTIME}000\n"], &["*".to_owned()].into());
         return listing.unwrap_or_default().lines().filter_map(|line| line.parse().ok()).collect();
     }
     let entries = std::fs::read_dir("/var/lib/dpkg/info").into_iter().flatten().flatten();
@@ -48,8 +48,8 @@ pub fn without_usr(path: &str) -> &str {
     path.strip_prefix("/usr").unwrap_or(path)
 }
 
-/// Returns the package that owns each path, keyed by the path [`without_usr`]. Returns `None` if `paths` is empty, or the
-/// package manager does not respond. A host without one has no packages.
+/// Returns the package that owns each path, keyed by the path [`without_usr`]. Returns `None` if the
+/// package manager fails. A host without one has no packages.
 pub fn owners(paths: &BTreeSet<String>) -> Option<Owners> {
     let question = masks::digest(&format!("{} {paths:?}", database_stamp()));
     let last = || LAST_OWNERS.lock().unwrap_or_else(PoisonError::into_inner);
@@ -92,8 +92,7 @@ fn rpm_owners(paths: &BTreeSet<String>) -> Option<BTreeMap<String, String>> {
     Some(owners.collect())
 }
 
-/// Returns the versions of those packages that are installed. Returns `None` if `packages` is empty, or the package
-/// manager does not respond.
+/// Returns the versions of those packages that are installed. Returns `None` if the package manager fails.
 pub fn versions(packages: &BTreeSet<String>) -> Option<BTreeMap<String, String>> {
     let listing = if has_dpkg() {
         output("dpkg-query", &["-W", "-f", "${binary:Package}\t${Version}\n"], packages)?
@@ -103,4 +102,46 @@ pub fn versions(packages: &BTreeSet<String>) -> Option<BTreeMap<String, String>>
     let installed =
         listing.lines().filter_map(|line| line.split_once('\t')).filter(|(_, version)| !version.is_empty());
     Some(installed.map(|(name, version)| (name.to_owned(), version.to_owned())).collect())
+}
+
+/// The warning for a node whose package manager has failed.
+pub fn unknown(id: &str, node: &str) -> Finding {
+    let command = if has_dpkg() { "dpkg --audit" } else { "rpm --verifydb" };
+    warning(
+        format!("packages-unknown@{id}@{node}"),
+        format!(
+            "The packages of {id} are not compared, because the package manager on {node} has failed or not answered"
+        ),
+        format!("run '{command}' on {node}"),
+    )
+}
+
+fn output(program: &str, options: &[&str], arguments: &BTreeSet<String>) -> Option<String> {
+    if arguments.is_empty() {
+        return Some(String::new());
+    }
+    let output = programs::run(program, options, arguments)?;
+    has_answered(program, output.code?, &output.stderr).then_some(output.stdout)
+}
+
+/// Both programs also fail for an unknown argument. dpkg-query has the status 1 for that. rpm's status only counts
+/// such arguments, and a damaged database makes all of them unknown, so its errors decide.
+fn has_answered(program: &str, status: i32, errors: &str) -> bool {
+    match program {
+        "rpm" => !errors.lines().any(|line| line.starts_with("error: ") && !line.starts_with("error: file ")),
+        _ => status <= 1,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_unknown_argument_is_an_answer_but_a_damaged_database_is_not() {
+        assert!(has_answered("dpkg-query", 1, "dpkg-query: no packages found matching x\n"));
+        assert!(!has_answered("dpkg-query", 2, "dpkg-query: error: parsing file 'status' near line 0:\n"));
+        assert!(has_answered("rpm", 2, "error: file /x: No such file or directory\n"));
+        assert!(!has_answered("rpm", 1, "error: cannot open Packages database in /var/lib/rpm\n"));
+    }
 }

@@ -15,9 +15,18 @@ pub fn output<'a>(
     options: &[&str],
     arguments: impl IntoIterator<Item = &'a String>,
 ) -> Option<String> {
+    Some(run(program, options, arguments)?.stdout)
+}
+
+/// Like [`output`], for a caller that judges the exit status and the errors.
+pub fn run<'a>(
+    program: &str,
+    options: &[&str],
+    arguments: impl IntoIterator<Item = &'a String>,
+) -> Option<tool::Output> {
     let arguments: Vec<&String> = arguments.into_iter().collect();
     let runtime = tokio::runtime::Handle::try_current().ok().filter(|_| !arguments.is_empty())?;
     let mut command = tokio::process::Command::new(program);
     command.env("LC_ALL", "C").args(options).arg("--").args(arguments);
-    Some(runtime.block_on(tool::run(&mut command, "", QUERY_TIMEOUT)).ok()?.stdout)
+    runtime.block_on(tool::run(&mut command, "", QUERY_TIMEOUT)).ok()
 }
