@@ -82,7 +82,7 @@ fn prepare_etc(disk: &Path, state: &State) -> Result<()> {
     // Fall back to a slower copy if an overlay is not possible: an ordinary user cannot write to other users' files
     // through one, and some file systems, such as a container's, cannot hold one.
     let has_overlay =
-        !state.rootless && mounts::overlay(host_dir, &disk.join("etc-layer"), &node_dir).is_ok();
+        !state.rootless && mounts::volatile_overlay(host_dir, &disk.join("etc-layer"), &node_dir).is_ok();
     if !is_first_boot {
         return Ok(());
     }

@@ -37,14 +37,32 @@ pub fn procfs() -> Result<()> {
 
 /// Mounts an overlay of the host's directory `host_dir` on `at`. Writes go to `layer`.
 pub fn overlay(host_dir: &Path, layer: &Path, at: &Path) -> Result<()> {
+    mount_overlay(host_dir, layer, at, "")
+}
+
+/// Like [`overlay`], but nothing is synced. When the last process of a node exits, an ordinary overlay syncs the host's
+/// whole file system. After a build that takes seconds, during which the power switch reports the node as on.
+pub(crate) fn volatile_overlay(host_dir: &Path, layer: &Path, at: &Path) -> Result<()> {
+    // The option needs Linux 5.10.
+    mount_overlay(host_dir, layer, at, ",volatile").or_else(|_| overlay(host_dir, layer, at))?;
+    // This mark would refuse the next mount. It guards against a crash of the host, which ends the lab anyway.
+    let _ = std::fs::remove_dir_all(layer.join("work/work/incompat"));
+    Ok(())
+}
+
+fn mount_overlay(host_dir: &Path, layer: &Path, at: &Path, more_options: &str) -> Result<()> {
     let (upper, work) = (layer.join("files"), layer.join("work"));
     make_dir(&upper)?;
     make_dir(&work)?;
     make_dir(at)?;
     // The root of an overlay has the owner and mode of the upper directory.
     copy::owner_and_mode(host_dir, &upper);
-    let options =
-        format!("lowerdir={},upperdir={},workdir={}", host_dir.display(), upper.display(), work.display());
+    let options = format!(
+        "lowerdir={},upperdir={},workdir={}{more_options}",
+        host_dir.display(),
+        upper.display(),
+        work.display()
+    );
     mount("overlay", at, "overlay", MountFlags::empty(), Some(&*CString::new(options)?))
         .with_context(|| format!("cannot put an overlay of {} into a node", host_dir.display()))
 }

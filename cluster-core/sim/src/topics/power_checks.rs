@@ -10,12 +10,15 @@ const SAYS_ON: &str = "status says on";
 const HANGS: &str = "status hangs";
 const THROTTLES: &str = "status is throttled";
 const LATE: &str = "status is late";
+const LAGS: &str = "status notices a power cut late";
 
 pub const TOPIC: Topic = Topic {
     injections: &[SAYS_OFF, SAYS_ON, HANGS, THROTTLES, LATE],
     draw,
     repair: |world| world.set_status_mode(StatusMode::Works),
 };
+
+pub const LAGGING: Topic = Topic { injections: &[LAGS], draw: draw_lag, repair: |_| {} };
 
 /// Just before the faults begin. The nodes have come to trust the device by then.
 const TRUSTED_MS: u64 = FIRST_MS - 100;
@@ -34,4 +37,13 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
     ]);
     let at = if rng.percent(20) { SETUP_MS } else { TRUSTED_MS };
     plan.inject(at, name, move |world| world.set_status_mode(mode));
+}
+
+fn draw_lag(plan: &mut Plan, rng: &mut Rng) {
+    let has_other_fault = TOPIC.injections.iter().any(|name| plan.has_injection(name));
+    if plan.is_scripted() || !plan.fencing || has_other_fault || !rng.percent(40) {
+        return;
+    }
+    let mode = StatusMode::Lags(rng.between(300, 3000));
+    plan.inject(SETUP_MS, LAGS, move |world| world.set_status_mode(mode));
 }

@@ -38,6 +38,7 @@ impl World {
             return;
         }
         machine.powered = false;
+        self.status.off_since.insert(m, self.now);
         machine.boot += 1;
         clear_volatile_state(machine);
         if machine.disk.pending > 0 {

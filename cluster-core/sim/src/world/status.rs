@@ -19,6 +19,8 @@ pub enum StatusMode {
     Works,
     /// The response is this many milliseconds old when it arrives.
     Late(u64),
+    /// A machine is reported as on for this many milliseconds after it has lost power.
+    Lags(u64),
     /// Every machine is reported as off.
     SaysOff,
     /// Every machine is reported as on.
@@ -33,6 +35,8 @@ pub enum StatusMode {
 #[derive(Default)]
 pub(super) struct StatusQueries {
     mode: StatusMode,
+    /// When each machine last lost its power.
+    pub off_since: BTreeMap<usize, u64>,
     /// The running queries of power devices, by machine and request id.
     running: BTreeMap<(usize, u64), Query>,
 }
@@ -71,9 +75,11 @@ impl World {
         if device.unfences || device.feeds.is_empty() {
             return self.end_fence_agent_after(m, request.id, QUERY_MS, true_status);
         }
+        let off_since = target.and_then(|target| self.status.off_since.get(&target));
         let (mut duration_ms, mut result) = match self.status.mode {
             _ if device.broken || !self.plan.rack.reaches(m, device.id) => (REFUSAL_MS, failure("no route")),
-            StatusMode::Works => (QUERY_MS, true_status),
+            StatusMode::Lags(ms) if off_since.is_some_and(|at| self.now < at + ms) => (QUERY_MS, success()),
+            StatusMode::Works | StatusMode::Lags(_) => (QUERY_MS, true_status),
             StatusMode::Late(ms) => (ms, true_status),
             StatusMode::SaysOff => (QUERY_MS, status_off()),
             StatusMode::SaysOn => (QUERY_MS, success()),

@@ -91,9 +91,36 @@ fn any_other_answer_means_the_full_wait_and_no_more() {
         cut_power(&mut plan, seed as usize % 3);
         let report = run(seed, plan, true);
         let queries = after(&report, FAULT_S, "STATUS").into_iter().filter(|at| *at < FAULT_S + 6.5).count();
-        must(&report, waits_in_full(&report) && queries == 1, "one query, and fencing at the timeout")
+        let expected = if modes[seed as usize % 4] == StatusMode::SaysOn { 4 } else { 1 };
+        must(&report, queries == expected, "only an `on` is followed by more queries")?;
+        must(&report, waits_in_full(&report), "fencing at the timeout")
     }
     check_each(scenario, Cover::PowerQueryYieldsToFencing);
+}
+
+#[test]
+fn a_switch_that_notices_the_cut_late_is_asked_again() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = with_long_wait(seed, 3, Rack::one(|device| device.one_login = true));
+        set_mode(&mut plan, 1, StatusMode::Lags(1000));
+        cut_power(&mut plan, seed as usize % 3);
+        let report = run(seed, plan, true);
+        must(&report, (1.0..2.0).contains(&delay_s(&report, "FENCE n")), "the third query ends the wait")
+    }
+    check(scenario, "PowerQueryRepeated");
+}
+
+#[test]
+fn no_query_is_repeated_that_could_run_into_the_fencing() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = with_long_wait(seed, 3, Rack::default());
+        set_mode(&mut plan, FAULT_MS - 1, StatusMode::Late(1500));
+        cut_off(&mut plan, FAULT_MS, 10_000);
+        let report = run(seed, plan, true);
+        let queries = after(&report, FAULT_S, "STATUS").into_iter().filter(|at| *at < FAULT_S + 6.5).count();
+        must(&report, queries == 2 && waits_in_full(&report), "a slow device is asked twice")
+    }
+    check(scenario, "PowerQueryRepeated");
 }
 
 #[test]

@@ -9,6 +9,7 @@
 
 mod peers;
 mod rate;
+mod report;
 mod results;
 mod schedule;
 mod watch;
@@ -21,6 +22,7 @@ use crate::permit::PermitKind;
 use crate::replica::entry::Entry;
 use crate::{FenceRequest, FenceResult, Incarnation, NodeId, Output};
 use rate::Rate;
+use report::Report;
 use std::collections::BTreeMap;
 use watch::Watch;
 
@@ -184,15 +186,24 @@ impl PowerCheck {
             // target's monitor of the device would overlap it.
             let must_end =
                 is_outdated && (query.began.is_none() || permits.bypasses(cx, query.id, query.target));
+            let is_too_late = query.began.is_none()
+                && self
+                    .earlier_report(&device, query)
+                    .is_some_and(|report| !report.has_time_to_repeat(cx.now.mono_ms, cx.lost_after_ms()));
             match permits.state(query.id) {
                 State::Denied | State::Released => self.cancel(cx, &device),
-                _ if must_end => self.cancel(cx, &device),
+                _ if must_end || is_too_late => self.cancel(cx, &device),
                 State::Granted if query.began.is_none() && !self.is_ending(&device) => {
                     self.start_query(cx, device, query)
                 }
                 State::NotSent | State::AwaitingGrant | State::Granted => {}
             }
         }
+    }
+
+    /// The response because of which this query is a repetition.
+    fn earlier_report(&self, device: &str, query: Query) -> Option<Report> {
+        self.watches.get(&query.target)?.outlets.get(device)?.report_about(query.silence?)
     }
 
     /// Assigns the watches again, and cancels the queries whose target or device has changed. Between two views the
@@ -244,7 +255,10 @@ impl PowerCheck {
             timeout_ms: outlet.device.timeout_ms(action, TIMEOUT_MS).min(TIMEOUT_MS),
             exec_before_ms: 0,
         })));
-        if silence.is_some() {
+        if self.earlier_report(&device, query).is_some() {
+            cover!(PowerQueryRepeated);
+            self.rates.entry(device.clone()).or_default().charge_repeat(now);
+        } else if silence.is_some() {
             self.rates.entry(device.clone()).or_default().charge(now);
         }
         self.running.insert(device, Query { began: Some(now), ..query });

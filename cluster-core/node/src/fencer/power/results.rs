@@ -1,6 +1,7 @@
 //! Evaluates the result of a power query: it verifies the device, or shows that a member is off.
 
-use super::watch::{Outlet, Report};
+use super::report::{Power, Report};
+use super::watch::Outlet;
 use super::{FoundOff, PowerCheck, Query, RESERVE_MS};
 use crate::FenceResult;
 use crate::coverage::cover;
@@ -16,13 +17,6 @@ const RETRY_MS: u64 = 30_000;
 const RETRY_DOUBLINGS_MAX: u32 = 8;
 /// The exit code with which `status` reports that the machine is off.
 const RC_POWERED_OFF: i32 = 2;
-
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Power {
-    On,
-    Off,
-    Unknown,
-}
 
 impl PowerCheck {
     /// Handles the result of a fence agent. Results of other calls, and of cancelled queries, are ignored.
@@ -94,14 +88,16 @@ impl PowerCheck {
     fn on_silent_member(&mut self, cx: &mut Context, device: &str, query: Query, silence: u64, power: Power) {
         let Some(watch) = self.watches.get_mut(&query.target) else { return };
         let (now, node) = (cx.now.mono_ms, cx.name(query.target));
+        let took_ms = now - query.began.unwrap_or(now);
         if let Some(outlet) = watch.outlets.get_mut(device) {
-            outlet.last_report = Some(Report { silence, is_off: power == Power::Off });
+            let repeats = outlet.report_about(silence).map_or(0, |earlier| earlier.repeats + 1);
+            outlet.last_report = Some(Report { silence, power, repeats, received_at: now, took_ms });
         }
         let data = EventData::PowerCheck {
             node: node.clone(),
             device: device.to_owned(),
             power: power.as_str().to_owned(),
-            exec_ms: now - query.began.unwrap_or(now),
+            exec_ms: took_ms,
         };
         cx.event(format!("{node} misses heartbeats; {}", power.describe(device, "it")), data);
         if !watch.is_off(silence) {
@@ -116,7 +112,8 @@ impl PowerCheck {
         let advertised_until = now + cx.lost_after_ms();
         self.found_off.insert(query.target, FoundOff { incarnation, advertised_until });
         for device in watch.level() {
-            self.rates.entry(device.clone()).or_default().refund();
+            let repeats = watch.outlets[device].report_about(silence).map_or(0, |report| report.repeats);
+            self.rates.entry(device.clone()).or_default().refund(repeats);
         }
     }
 }
@@ -133,23 +130,6 @@ impl Outlet {
             self.trusted = Some(power == Power::On);
             self.verify_at = now + VERIFY_MS;
             self.errors = 0;
-        }
-    }
-}
-
-impl Power {
-    fn as_str(self) -> &'static str {
-        match self {
-            Power::On => "on",
-            Power::Off => "off",
-            Power::Unknown => "unknown",
-        }
-    }
-
-    fn describe(self, device: &str, node: &str) -> String {
-        match self {
-            Power::Unknown => format!("device {device} reports no power state for {node}"),
-            _ => format!("device {device} reports {node} as {}", self.as_str()),
         }
     }
 }

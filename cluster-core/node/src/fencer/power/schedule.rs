@@ -34,10 +34,10 @@ impl PowerCheck {
                 && cx.should_send_heartbeats(target, watch.incarnation)
                 && cx.could_fence_silent_peers()
             {
-                for outlet in watch.unqueried(silence) {
-                    let allowed_at = self.rates.get(&outlet.device.id).map_or(0, Rate::next_query);
-                    cover!(PowerQueriesLimited, allowed_at > cx.now.mono_ms);
-                    schedule.add(target, outlet, allowed_at);
+                for outlet in watch.unconfirmed(silence) {
+                    if let Some(at) = self.next_query_about(cx, outlet, silence) {
+                        schedule.add(target, outlet, at);
+                    }
                 }
             } else if may_verify && cx.is_responsive(target) {
                 for outlet in watch.verifiable() {
@@ -47,5 +47,16 @@ impl PowerCheck {
             }
         }
         schedule
+    }
+
+    fn next_query_about(&self, cx: &Reads, outlet: &Outlet, silence: u64) -> Option<u64> {
+        let (now, rate) = (cx.now.mono_ms, self.rates.get(&outlet.device.id));
+        let Some(report) = outlet.report_about(silence) else {
+            let allowed_at = rate.map_or(0, Rate::next_query);
+            cover!(PowerQueriesLimited, allowed_at > now);
+            return Some(allowed_at);
+        };
+        let at = report.repeat_at()?.max(rate.map_or(0, Rate::next_repeat)).max(now);
+        report.has_time_to_repeat(at, cx.lost_after_ms()).then_some(at)
     }
 }

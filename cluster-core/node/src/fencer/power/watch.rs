@@ -1,5 +1,6 @@
 //! Assigns each node's power check to one member, and chooses the devices for it.
 
+use super::report::{Power, Report};
 use crate::fencer::Reads;
 use crate::fencing::agents::Agent;
 use crate::fencing::bans;
@@ -37,22 +38,19 @@ pub(super) struct Outlet {
     pub last_report: Option<Report>,
 }
 
-/// A device's response about a silent member.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) struct Report {
-    /// The start of the silence that the query was about.
-    pub silence: u64,
-    pub is_off: bool,
-}
-
 impl Outlet {
-    fn has_reported_off(&self, silence: u64) -> bool {
-        self.last_report == Some(Report { silence, is_off: true })
+    pub fn report_about(&self, silence: u64) -> Option<Report> {
+        self.last_report.filter(|report| report.silence == silence)
     }
 
-    /// Whether the device is trusted, and has reported nothing but `off` about this silence.
+    fn has_reported_off(&self, silence: u64) -> bool {
+        self.report_about(silence).is_some_and(|report| report.power == Power::Off)
+    }
+
+    /// Whether the device is trusted, and has reported `off` about this silence or may still do so.
     fn may_confirm_off(&self, silence: u64) -> bool {
-        self.trusted == Some(true) && self.last_report != Some(Report { silence, is_off: false })
+        let is_open = |report: Report| report.power == Power::Off || report.repeat_at().is_some();
+        self.trusted == Some(true) && self.report_about(silence).is_none_or(is_open)
     }
 }
 
@@ -68,8 +66,8 @@ impl Watch {
         self.levels.iter().take_while(|level| level.iter().any(has_failed)).count()
     }
 
-    /// The devices that have yet to be asked about this silence. Any result but `off` ends the check.
-    pub fn unqueried(&self, silence: u64) -> impl Iterator<Item = &Outlet> {
+    /// The devices that have yet to report `off` about this silence. An error or a final `on` ends the check.
+    pub fn unconfirmed(&self, silence: u64) -> impl Iterator<Item = &Outlet> {
         let level = self.level().iter().map(|id| &self.outlets[id]);
         let is_open = level.clone().all(|outlet| outlet.may_confirm_off(silence));
         level.filter(move |outlet| is_open && !outlet.has_reported_off(silence))
