@@ -94,7 +94,7 @@ impl App {
             state_files: Default::default(),
             v1: Default::default(),
             logins: Logins::new(paths.clone()),
-            peers: Peers::default(),
+            peers: Peers::new(&paths),
             engines: Engines::new(&paths)?,
             tasks: Tasks::new(settings.limits.tasks),
             planned_waits: Default::default(),

@@ -58,7 +58,9 @@ pub async fn remove_all(app: &App) -> anyhow::Result<()> {
     }
     for entry in entries_of(&app.paths.state())? {
         // A setup begins with this function, and must not delete what a reset has saved.
-        if entry.file_name() != "pcsd" && entry.path() != app.paths.before_reset() {
+        // The last addresses belong to the known hosts, which stay.
+        let kept = [app.paths.before_reset(), app.paths.last_addresses()];
+        if entry.file_name() != "pcsd" && !kept.contains(&entry.path()) {
             remove_tree(&entry.path())?;
         }
     }

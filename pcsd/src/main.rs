@@ -26,7 +26,7 @@ mod host_info;
 mod host_names;
 mod http;
 mod known_hosts;
-mod link_silence;
+mod link_quality;
 mod local_node;
 mod logging;
 mod mirror;
@@ -138,6 +138,7 @@ async fn serve_until_signal(paths: Paths, settings: Settings) -> anyhow::Result<
     let app = App::new(paths, settings)?;
     let listeners = serve::Listeners::bind(&app)?;
     mirror::start(&app, pcs_files);
+    peers::look_up_known_hosts(&app);
     let _ = rhapsody_host::files::remove(&app.paths.certificate_never_served());
     for address in listeners.addresses() {
         tracing::info!("listening on {address}");

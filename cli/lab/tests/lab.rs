@@ -447,3 +447,42 @@ fn without_root() {
     assert!(output.contains("without root only our own agents"), "{output}");
     assert!(output.contains("10 answers"), "{output}");
 }
+
+#[test]
+#[ignore = "needs root with namespaces: make test-system"]
+fn a_link_drops_packets_until_it_is_repaired() {
+    let Some(lab) = lab("a_link_drops_packets_until_it_is_repaired", 2) else {
+        return;
+    };
+    let link = |words: &str| {
+        let mut command = std::process::Command::new(program());
+        command.args(["link", "--name", lab.name()]).args(words.split(' ')).output().unwrap().status.success()
+    };
+    // The headers add 28 bytes.
+    let carries =
+        |bytes: &str| lab.exec("n1", &["ping", "-c1", "-W1", "-s", bytes, "n2"]).unwrap().status.success();
+    assert!(link("n2 --mtu 1280") && carries("1252") && !carries("1253"));
+    assert!(link("n2 --loss 100 --mtu 1280 --port 5405") && carries("1253"));
+    assert!(link("n2 --loss 100") && !carries("8"));
+    assert!(link("n2 up"));
+    for words in ["n2", "n2 --loss 101", "n2 --mtu 5", "n2 --port 1", "n2 down --loss 1", "n9 --loss 1"] {
+        assert!(!link(words), "{words}");
+    }
+    assert!(carries("1253"));
+}
+
+#[test]
+#[ignore = "needs root with namespaces: make test-system"]
+fn a_power_cut_keeps_etc_without_syncing_the_host() {
+    let Some(lab) = lab("a_power_cut_keeps_etc_without_syncing_the_host", 1) else {
+        return;
+    };
+    run(&lab, "n1", "echo kept > /etc/kept");
+    lab.crash("n1").unwrap();
+    lab.boot("n1").unwrap();
+    run(
+        &lab,
+        "n1",
+        "grep kept /etc/kept && ! grep '^overlay /etc .*etc-layer' /proc/mounts | grep -v volatile",
+    );
+}

@@ -84,7 +84,7 @@ pub async fn call(
     let key = Key::load(app).filter(|_| cluster_files::node_names(app).iter().any(|name| name == node))?;
     let request = Request { to: node.to_owned(), nonce: super::tokens::random_hex().ok()?, revoked };
     let body = key.sign(REQUEST_CONTEXT, &request)?;
-    let response = peers::post_unverified(destination, "remote/node_proof", body, timeout).await.ok()?;
+    let response = peers::post_unverified(app, destination, "remote/node_proof", body, timeout).await.ok()?;
     key.verify(&request.nonce, response.as_bytes())
 }
 

@@ -2,6 +2,9 @@
 
 use super::PeerError;
 use crate::known_hosts::Destination;
+use reqwest::dns::{Addrs, Name, Resolve, Resolving};
+use rhapsody_host::Paths;
+use rhapsody_host::names::Resolver;
 use rhapsody_tls::{Seen, Trust};
 use std::collections::HashMap;
 use std::sync::Mutex;
@@ -16,19 +19,24 @@ const RESPONSE_BYTES_MAX: usize = 64 << 20;
 /// The most cached clients. There is one for each host and pin.
 const CLIENTS_MAX: usize = 128;
 
-/// The cached clients for hosts with a pinned certificate.
-#[derive(Default)]
+/// What the requests to other hosts share.
 pub struct Peers {
+    /// The cached clients for hosts with a pinned certificate.
     clients: Mutex<HashMap<Trust, reqwest::Client>>,
+    pub(super) names: Resolver,
 }
 
 impl Peers {
+    pub fn new(paths: &Paths) -> Peers {
+        Peers { clients: Mutex::default(), names: Resolver::new(paths) }
+    }
+
     pub(super) fn client(&self, trust: &Trust) -> Result<reqwest::Client, PeerError> {
         let mut clients = self.clients.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
         if let Some(client) = clients.get(trust) {
             return Ok(client.clone());
         }
-        let (client, _) = new_client(trust)?;
+        let (client, _) = new_client(trust, Some(&self.names))?;
         if clients.len() >= CLIENTS_MAX {
             clients.clear();
         }
@@ -37,12 +45,34 @@ impl Peers {
     }
 }
 
+struct LastGoodAddresses(Resolver);
+
+impl Resolve for LastGoodAddresses {
+    fn resolve(&self, name: Name) -> Resolving {
+        let names = self.0.clone();
+        Box::pin(async move {
+            let addresses = tokio::task::spawn_blocking(move || names.resolve(name.as_str())).await??;
+            Ok(Box::new(addresses.into_iter()) as Addrs)
+        })
+    }
+}
+
 /// Creates a client, and a handle to the certificate that the server presents to it.
-pub(super) fn new_client(trust: &Trust) -> Result<(reqwest::Client, Seen), PeerError> {
+///
+/// Without `names`, it waits for the name server. That is required if a secret goes to a host that is not verified,
+/// because a stored address may belong to another machine by now.
+pub(super) fn new_client(
+    trust: &Trust,
+    names: Option<&Resolver>,
+) -> Result<(reqwest::Client, Seen), PeerError> {
     let failed = |error: String| PeerError::Refused(format!("cannot set up TLS: {error}"));
     let (config, seen) = trust.client_config().map_err(|error| failed(error.to_string()))?;
+    let mut builder = reqwest::Client::builder();
+    if let Some(names) = names {
+        builder = builder.dns_resolver(LastGoodAddresses(names.clone()));
+    }
     // Use no proxy and follow no redirect, because the token is for the pinned host only.
-    let client = reqwest::Client::builder()
+    let client = builder
         .tls_backend_preconfigured(config)
         .http1_only()
         .no_proxy()
@@ -121,7 +151,7 @@ mod tests {
             let (mut connection, _) = listener.accept().unwrap();
             std::io::Read::read_exact(&mut connection, &mut [0]).unwrap();
         });
-        let (client, _) = new_client(&Trust::default()).unwrap();
+        let (client, _) = new_client(&Trust::default(), None).unwrap();
         let lost = classify(&client.get(&url).send().await.unwrap_err(), CONNECT_TIMEOUT);
         assert!(matches!(lost, PeerError::ConnectionLost(_)), "{lost:?}");
         server.join().unwrap();

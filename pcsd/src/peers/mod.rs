@@ -15,6 +15,7 @@ use crate::auth::User;
 use crate::known_hosts::{Destination, Host};
 use indexmap::IndexSet;
 use rhapsody_api::task::{TaskFinish, TaskResult};
+use rhapsody_host::names::Resolver;
 use rhapsody_ops::Call;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -90,7 +91,8 @@ pub async fn send_each(
     // by name, so such an address has to be traced back to the name that resolves to it.
     let needs_addresses =
         names.iter().any(|name| !known_hosts.contains_key(*name) && name.parse::<IpAddr>().is_ok());
-    let by_address = if needs_addresses { names_by_address(&known_hosts).await } else { HashMap::new() };
+    let by_address =
+        if needs_addresses { names_by_address(&app.peers.names, &known_hosts).await } else { HashMap::new() };
     // A task for each name, or `None` if the host is unknown.
     let running: Vec<_> = names
         .iter()
@@ -113,11 +115,14 @@ pub async fn send_each(
 }
 
 /// Maps each address to the known host that resolves to it. An address of several hosts is left out.
-async fn names_by_address(known_hosts: &BTreeMap<String, Host>) -> HashMap<String, String> {
+async fn names_by_address(
+    resolver: &Resolver,
+    known_hosts: &BTreeMap<String, Host>,
+) -> HashMap<String, String> {
     let mut lookups = Vec::new();
     for (name, host) in known_hosts {
         for destination in host.destinations(name) {
-            lookups.push(async move { (name, resolve(destination).await) });
+            lookups.push(async move { (name, resolve(resolver.clone(), destination).await) });
         }
     }
     let mut names: HashMap<IpAddr, IndexSet<&String>> = HashMap::new();
@@ -130,11 +135,20 @@ async fn names_by_address(known_hosts: &BTreeMap<String, Host>) -> HashMap<Strin
     names.into_iter().map(|(address, names)| (address.to_string(), names[0].clone())).collect()
 }
 
-/// Returns the addresses of a destination, or none if the lookup fails or is slow.
-async fn resolve(destination: Destination) -> Vec<IpAddr> {
-    let lookup = tokio::net::lookup_host((destination.addr, destination.port));
+/// Begins to look up all known hosts, so that the first requests find current addresses.
+pub fn look_up_known_hosts(app: &App) {
+    for (name, host) in app.known_hosts.load().map(|file| file.known_hosts).unwrap_or_default() {
+        for destination in host.destinations(&name) {
+            app.peers.names.look_up(&destination.addr);
+        }
+    }
+}
+
+/// Returns the addresses of a destination, or none if it has never had one and the lookup fails or is slow.
+async fn resolve(resolver: Resolver, destination: Destination) -> Vec<IpAddr> {
+    let lookup = tokio::task::spawn_blocking(move || resolver.resolve(&destination.addr));
     match tokio::time::timeout(STATUS_TIMEOUT, lookup).await {
-        Ok(Ok(addresses)) => addresses.map(|address| address.ip()).collect(),
+        Ok(Ok(Ok(addresses))) => addresses.iter().map(|address| address.ip()).collect(),
         _ => Vec::new(),
     }
 }
@@ -150,7 +164,9 @@ mod tests {
             (name.to_owned(), Host { dest_list, token: String::new(), cert_sha256: None })
         };
         let known = [("a", "localhost"), ("b", "192.0.2.1"), ("c", "192.0.2.1")].map(host).into();
-        let names = names_by_address(&known).await;
+        let root = tempfile::tempdir().unwrap();
+        let resolver = Resolver::new(&rhapsody_host::Paths::below(root.path()));
+        let names = names_by_address(&resolver, &known).await;
         assert_eq!((names["127.0.0.1"].as_str(), names.get("192.0.2.1")), ("a", None));
     }
 }

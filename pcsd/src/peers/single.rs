@@ -65,7 +65,8 @@ async fn send_to(
     let (client, certificate_to_pin) = if host.cert_sha256.is_some() {
         (app.peers.client(&trust)?, None)
     } else {
-        let (client, seen) = new_client(&trust)?;
+        let is_verified = app.paths.site_authorities().exists();
+        let (client, seen) = new_client(&trust, is_verified.then_some(&app.peers.names))?;
         (client, Some(seen))
     };
     let url = url(destination, &request.path);
@@ -133,7 +134,8 @@ pub async fn log_in(
     timeout: Duration,
 ) -> Result<Option<Grant>, PeerError> {
     // Use a new connection, so that the recorded certificate is the one that received the password.
-    let (client, seen) = new_client(&Trust::new(pin, app.paths.site_authorities(), name, &destination.addr))?;
+    let (client, seen) =
+        new_client(&Trust::new(pin, app.paths.site_authorities(), name, &destination.addr), None)?;
     // `host` requests a host's token instead of a user's.
     let body = http::encode(&[("username", user), ("password", password), ("host", "1")]);
     let response = client
@@ -167,7 +169,7 @@ pub async fn post_pinned(
     body: String,
     timeout: Duration,
 ) -> Result<String, PeerError> {
-    let (client, _) = new_client(&Trust::pinned(pin))?;
+    let (client, _) = new_client(&Trust::pinned(pin), None)?;
     let response = client.post(url(destination, path)).timeout(timeout).body(body).send().await;
     let response = response.map_err(|error| classify(&error, timeout))?;
     match response.status().as_u16() {
@@ -179,12 +181,13 @@ pub async fn post_pinned(
 
 /// Posts without verifying the certificate. It is for messages that are not secret and authenticate themselves.
 pub async fn post_unverified(
+    app: &App,
     destination: &Destination,
     path: &str,
     body: String,
     timeout: Duration,
 ) -> Result<String, PeerError> {
-    let (client, _) = new_client(&Trust::default())?;
+    let (client, _) = new_client(&Trust::default(), Some(&app.peers.names))?;
     let response = client.post(url(destination, path)).timeout(timeout).body(body).send().await;
     read_body(response.map_err(|error| classify(&error, timeout))?, timeout).await
 }

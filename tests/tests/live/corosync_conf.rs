@@ -349,3 +349,28 @@ fn restarted_node_process_survives_dns_failure_and_a_damaged_conf() {
     c.refused("n1", "echo >> /etc/corosync/authkey && rhapsody-core detach", &["authkey was changed"]);
     c.shows("n2", "rhapsody status", &["The authkey in use on hb1 is not"]);
 }
+
+#[test]
+#[ignore = "needs root with namespaces: make test-system"]
+fn nodes_start_from_stored_addresses_and_spare_a_peer_that_does_not_resolve() {
+    if !can_run_live() {
+        return;
+    }
+    let c = Cluster::start("conf-no-dns", 3, &[]);
+    c.ok("n1", "rhapsody stonith create power fence_rhapsody_lab pcmk_host_list=n1,n2,n3");
+    c.ok("n1", "rhapsody property set dc-deadtime=3s && rhapsody cluster stop --all");
+    c.on_each(|node| {
+        c.ok(node, "cp /etc/hosts /run/hosts && echo 127.0.0.1 localhost >/etc/hosts");
+        c.ok(node, "echo 'hosts: files' >/etc/nsswitch.conf");
+    });
+    // One stored address is damaged, and one is outdated.
+    c.write("n1", "/var/lib/rhapsody/addresses/n3", "[\"10.");
+    c.write("n2", "/var/lib/rhapsody/addresses/n3", format!("[\"{}:0\"]", c.address("n1")));
+    c.ok("n1", "rhapsody cluster start --all");
+    c.shows("n1", "rhapsody status", &["Online: [ n1 n2 ]", "cannot resolve the name n3"]);
+    c.ok("n1", "sleep 4");
+    c.on_each(|node| _ = c.ok(node, "cat /run/hosts >/etc/hosts"));
+    c.shows("n1", "rhapsody status", &["Online: [ n1 n2 n3 ]"]);
+    assert!(!c.ok("n1", "rhapsody stonith history").contains("n3"));
+    c.shows("n1", "cat /var/lib/rhapsody/addresses/n3", &[&c.address("n3")]);
+}

@@ -113,6 +113,7 @@ impl Shell {
         let consensus_ms = self.setup.usable_consensus_ms(self.feeder.as_ref());
         self.links.set_corosync_conf(corosync.clone(), consensus_ms, addresses, self.setup.routing);
         self.name_resolver.watch(&self.setup, &self.addresses);
+        self.report_unresolved_peers();
     }
 
     /// The addresses in a new file. A host name that is unchanged keeps its resolved address until the next lookup.

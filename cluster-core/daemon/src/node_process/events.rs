@@ -2,11 +2,12 @@
 
 use super::clients::{ClientId, Requester};
 use super::executor_link::Greeting;
+use super::names::Resolved;
 use super::snapshots::CibKey;
 use super::socket::RequestSlot;
 use super::{EXIT_FAILURE, Shell, now, permits};
 use crate::executor::protocol::{KnownOperation, ToNode};
-use crate::links::{Addresses, LinkEvent, Secret};
+use crate::links::{LinkEvent, Secret};
 use crate::{log, systemd};
 use rhapsody_conf::Found;
 use rhapsody_node::{Input, Runner};
@@ -79,7 +80,7 @@ pub enum LoopEvent {
     /// The host names of corosync.conf were looked up. `generation` identifies the version of the file.
     Addresses {
         generation: u64,
-        addresses: Addresses,
+        addresses: Resolved,
     },
     /// The discovered nodes, including this one.
     Found(Found),
@@ -131,7 +132,7 @@ impl Shell {
             }
             LoopEvent::Addresses { generation, addresses } => {
                 self.handle_addresses(generation, &addresses);
-                None
+                self.carry_out_effects()
             }
             LoopEvent::Found(found) => self.handle_found(found),
             LoopEvent::KeyOnDisk(key) => {

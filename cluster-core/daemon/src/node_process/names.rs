@@ -1,11 +1,12 @@
-//! Resolves the host names in corosync.conf. This runs on a thread, because a name server may be slow, and is
-//! repeated, because a node may return with another address. A working link keeps its address, whatever the name
-//! server returns.
+//! Gives the links the addresses of the host names in corosync.conf. The lookups are repeated, because a node may
+//! return with another address. A working link keeps its address, whatever the name server returns.
 
-use super::setup::{self, HostNames, Setup, WrittenAddresses};
-use super::{LoopEvent, Shell};
-use crate::links::{Addresses, LINKS_MAX};
+use super::setup::{Endpoints, Setup, WrittenAddresses};
+use super::{LoopEvent, Shell, now};
+use crate::links::Addresses;
 use crate::{log, threads};
+use rhapsody_host::Paths;
+use rhapsody_host::names::{PROMPT_ANSWER, Resolver};
 use rhapsody_node::NodeId;
 use rhapsody_node::driver::OWN_KEYS;
 use std::collections::BTreeMap;
@@ -13,22 +14,47 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::SyncSender;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// Host names in corosync.conf are looked up again this often.
 const RESOLVE_INTERVAL: Duration = Duration::from_secs(30);
-/// The interval while a name is unresolved.
+/// The interval while a name is unresolved. It then doubles, because nodes that boot may still register their names.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
+/// The time that the links of a new process or file get to show that the addresses in use still work.
+const SETTLE_TIME: Duration = Duration::from_secs(5);
 const STACK_BYTES: usize = 512 << 10;
 
+/// What is known about the addresses of all nodes.
+pub struct Resolved {
+    /// The name server's latest answers.
+    fresh: Addresses,
+    /// These serve only links that have no address.
+    last_good: Addresses,
+}
+
 impl Shell {
-    /// Gives the result of a lookup to the links, unless it is for an earlier corosync.conf.
-    pub fn handle_addresses(&mut self, generation: u64, resolved: &Addresses) {
-        let next = merge_resolved(self.setup.id, &self.addresses, resolved, &self.links.state().up);
-        if self.name_resolver.is_current(generation) && next != self.addresses {
+    /// Gives the result of the lookups to the links and the driver, unless it is for an earlier corosync.conf.
+    pub fn handle_addresses(&mut self, generation: u64, resolved: &Resolved) {
+        if !self.name_resolver.is_current(generation) {
+            return;
+        }
+        let mut next = self.addresses.clone();
+        if Instant::now() >= self.name_resolver.keeps_until {
+            next = merge_resolved(self.setup.id, &next, &resolved.fresh, &self.links.state().up);
+        }
+        fill_missing(&mut next, &resolved.last_good);
+        if next != self.addresses {
             self.remember_addresses(&next);
             self.links.set_addresses(next);
         }
+        self.report_unresolved_peers();
+    }
+
+    /// Reports to the driver which peers may be out of reach only for want of a lookup. The caller must carry out the
+    /// effects.
+    pub fn report_unresolved_peers(&mut self) {
+        let fresh = self.setup.endpoints().addresses(|name| self.name_resolver.resolver.fresh(name));
+        self.driver.on_unresolved_peers(now(), unresolved_peers(self.setup.id, &self.setup.written, &fresh));
     }
 
     /// Records the addresses in use, and has the executor store them for the next node process.
@@ -49,12 +75,16 @@ pub fn addresses_key() -> String {
 pub fn with_remembered(mut addresses: Addresses, remembered: Option<&str>) -> Addresses {
     let remembered: Addresses =
         remembered.and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default();
-    for (id, links) in &mut addresses {
-        for (address, before) in links.iter_mut().zip(remembered.get(id).into_iter().flatten()) {
+    fill_missing(&mut addresses, &remembered);
+    addresses
+}
+
+fn fill_missing(addresses: &mut Addresses, earlier: &Addresses) {
+    for (id, links) in addresses {
+        for (address, before) in links.iter_mut().zip(earlier.get(id).into_iter().flatten()) {
             *address = address.or(*before);
         }
     }
-    addresses
 }
 
 /// Takes the newly resolved addresses only for links that do not work. `up` has the working links of each peer.
@@ -79,14 +109,22 @@ fn merge_resolved(
 }
 
 pub struct NameResolver {
+    resolver: Resolver,
+    /// No address in use is replaced before this time; see [`SETTLE_TIME`].
+    keeps_until: Instant,
     to_loop: SyncSender<LoopEvent>,
     /// Counts the versions of corosync.conf. The thread of an earlier version ends when this changes.
     generation: Arc<AtomicU64>,
 }
 
 impl NameResolver {
-    pub fn new(to_loop: SyncSender<LoopEvent>) -> NameResolver {
-        NameResolver { to_loop, generation: Arc::default() }
+    pub fn new(paths: &Paths, to_loop: SyncSender<LoopEvent>) -> NameResolver {
+        NameResolver {
+            resolver: Resolver::new(paths),
+            keeps_until: Instant::now(),
+            to_loop,
+            generation: Arc::default(),
+        }
     }
 
     fn is_current(&self, generation: u64) -> bool {
@@ -94,29 +132,24 @@ impl NameResolver {
     }
 
     /// Starts a thread that resolves the names of `setup` periodically. The thread for the previous file ends.
-    pub fn watch(&self, setup: &Setup, in_use: &Addresses) {
+    pub fn watch(&mut self, setup: &Setup, in_use: &Addresses) {
         let generation = self.generation.fetch_add(1, Ordering::SeqCst) + 1;
-        if !setup.has_names() {
+        let endpoints = setup.endpoints();
+        if endpoints.names().is_empty() {
             return;
+        }
+        if *in_use != setup.literal_addresses() {
+            self.keeps_until = Instant::now() + SETTLE_TIME;
         }
         let lookups = Lookups {
             local_id: setup.id,
-            written: setup.written.clone(),
-            ports: setup.ports,
-            ip_version: setup.ip_version.clone(),
+            endpoints,
+            resolver: self.resolver.clone(),
             generation,
             current_generation: self.generation.clone(),
             to_loop: self.to_loop.clone(),
         };
-        let is_all_resolved = unresolved_names(&setup.written, in_use).is_empty();
-        let started = threads::spawn("names", STACK_BYTES, move || {
-            if is_all_resolved {
-                // Gives the links time to show whether they work.
-                std::thread::sleep(RESOLVE_INTERVAL);
-            }
-            lookups.repeat();
-        });
-        if let Err(error) = started {
+        if let Err(error) = threads::spawn("names", STACK_BYTES, move || lookups.repeat()) {
             log::error(format!("cannot look up names: {error}"));
         }
     }
@@ -125,9 +158,8 @@ impl NameResolver {
 /// The thread that looks up the names of one version of corosync.conf.
 struct Lookups {
     local_id: NodeId,
-    written: WrittenAddresses,
-    ports: [u16; LINKS_MAX],
-    ip_version: String,
+    endpoints: Endpoints,
+    resolver: Resolver,
     generation: u64,
     current_generation: Arc<AtomicU64>,
     to_loop: SyncSender<LoopEvent>,
@@ -136,19 +168,36 @@ struct Lookups {
 impl Lookups {
     /// Sends each result to the loop, until another version of the file is in force.
     fn repeat(&self) {
-        let mut last_result = None;
+        let (mut last_result, mut pause) = (None, RETRY_INTERVAL);
         while self.current_generation.load(Ordering::SeqCst) == self.generation {
-            let host_names = HostNames::LookUp { ip_version: &self.ip_version };
-            let addresses = setup::resolve(&self.written, &self.ports, host_names);
-            let unresolved = unresolved_names(&self.written, &addresses);
+            let Some(addresses) = self.look_up_all() else { return };
+            let unresolved = unresolved_names(&self.endpoints.written, &addresses);
             if last_result.as_ref() != Some(&addresses) {
-                last_result = Some(addresses.clone());
                 self.log_problems(&addresses, &unresolved);
+                last_result = Some(addresses);
             }
-            if self.to_loop.send(LoopEvent::Addresses { generation: self.generation, addresses }).is_err() {
-                return;
+            pause = if unresolved.is_empty() { (2 * pause).min(RESOLVE_INTERVAL) } else { RETRY_INTERVAL };
+            std::thread::sleep(pause);
+        }
+    }
+
+    /// Looks each name up once, and sends the addresses as they become known, so that none waits for a slow lookup.
+    /// Returns the answers, or `None` if the loop has ended.
+    fn look_up_all(&self) -> Option<Addresses> {
+        let mut is_complete = self.endpoints.look_up(&self.resolver, PROMPT_ANSWER);
+        let mut sent = None;
+        loop {
+            let fresh = self.endpoints.addresses(|name| self.resolver.fresh(name));
+            if sent.as_ref() != Some(&fresh) {
+                sent = Some(fresh.clone());
+                let last_good = self.endpoints.addresses(|name| self.resolver.last_good(name));
+                let addresses = Resolved { fresh, last_good };
+                self.to_loop.send(LoopEvent::Addresses { generation: self.generation, addresses }).ok()?;
             }
-            std::thread::sleep(if unresolved.is_empty() { RESOLVE_INTERVAL } else { RETRY_INTERVAL });
+            if is_complete {
+                return sent;
+            }
+            is_complete = self.resolver.wait(&self.endpoints.names(), PROMPT_ANSWER);
         }
     }
 
@@ -170,6 +219,20 @@ impl Lookups {
 fn unresolved_names<'a>(written: &'a WrittenAddresses, addresses: &Addresses) -> Vec<&'a str> {
     let links = written.values().flatten().zip(addresses.values().flatten());
     links.filter(|(_, address)| address.is_none()).filter_map(|(name, _)| name.as_deref()).collect()
+}
+
+/// The peers with a link that lacks a `fresh` address at either end, each with the name that does not resolve.
+fn unresolved_peers(
+    local_id: NodeId,
+    written: &WrittenAddresses,
+    fresh: &Addresses,
+) -> BTreeMap<NodeId, String> {
+    let unresolved_name = |id: NodeId| {
+        let links = written.get(&id)?.iter().zip(fresh.get(&id)?);
+        links.filter(|(_, address)| address.is_none()).find_map(|(name, _)| name.clone())
+    };
+    let peers = written.keys().copied().filter(|id| *id != local_id);
+    peers.filter_map(|id| Some((id, unresolved_name(id).or_else(|| unresolved_name(local_id))?))).collect()
 }
 
 /// Returns this node's address if it is a loopback address in a cluster of several machines. Debian's installer maps
@@ -201,6 +264,15 @@ mod tests {
         assert_eq!(merge([1, 2, 3], [0, 0, 0]), hosts([1, 2, 3]), "the name server is down");
         assert_eq!(merge([1, 2, 3], [7, 8, 9]), hosts([1, 2, 9]), "node 3 may have moved");
         assert_eq!(merge([0, 0, 0], [1, 2, 0]), hosts([1, 2, 0]), "the first lookup");
+    }
+
+    #[test]
+    fn a_peer_is_unresolved_if_the_name_at_either_end_is() {
+        let written = (1..=3).map(|id| (id, vec![Some(format!("n{id}"))])).collect();
+        let unresolved = |fresh| format!("{:?}", unresolved_peers(1, &written, &hosts(fresh)));
+        assert_eq!(unresolved([1, 2, 3]), "{}");
+        assert_eq!(unresolved([1, 2, 0]), r#"{3: "n3"}"#);
+        assert_eq!(unresolved([0, 2, 0]), r#"{2: "n1", 3: "n3"}"#);
     }
 
     #[test]

@@ -6,9 +6,10 @@ use crate::log;
 use crate::threads::Waker;
 use anyhow::{Result, anyhow};
 use rhapsody_host::Paths;
+use rhapsody_host::names::Resolver;
 use rhapsody_witness::Settings;
 use rhapsody_witness::client::{Input, Output};
-use std::net::{SocketAddr, TcpStream, ToSocketAddrs};
+use std::net::TcpStream;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::time::Duration;
@@ -70,13 +71,7 @@ struct Worker {
     /// The client's number for the current connection.
     connection: u64,
     stream: Option<Stream>,
-    /// The last lookup that succeeded. The name server may be on the other side of a split.
-    last_lookup: Option<Lookup>,
-}
-
-struct Lookup {
-    settings: Settings,
-    addresses: Vec<SocketAddr>,
+    names: Resolver,
 }
 
 impl Worker {
@@ -86,7 +81,7 @@ impl Worker {
         let thread_waker = waker.clone();
         // The worker is built on its thread, because a `Stream` cannot be sent to another.
         super::thread("witness").spawn(move || {
-            let worker = Worker { paths, deliver, connection: 0, stream: None, last_lookup: None };
+            let worker = Worker { names: Resolver::new(&paths), paths, deliver, connection: 0, stream: None };
             worker.run(&queued, &thread_waker)
         })?;
         Ok(WorkerHandle { outputs, waker })
@@ -142,32 +137,20 @@ impl Worker {
     }
 
     /// Tries each address of the witness in turn.
-    fn connect(&mut self, settings: &Settings) -> Result<TcpStream> {
-        let mut addresses = self.resolve(settings)?;
+    fn connect(&self, settings: &Settings) -> Result<TcpStream> {
+        let mut addresses = self.names.resolve(&settings.host)?;
         addresses
             .retain(|address| settings.ip_version.is_none_or(|version| address.is_ipv4() == (version == 4)));
         // One share of the time is left for the handshake.
         let timeout = Duration::from_millis(settings.connect_timeout_ms) / (addresses.len() as u32 + 1);
         let mut failure = anyhow!("it has no address of the configured IP version");
-        for address in addresses {
+        for mut address in addresses {
+            address.set_port(settings.port);
             match TcpStream::connect_timeout(&address, timeout) {
                 Ok(socket) => return Ok(socket),
                 Err(error) => failure = error.into(),
             }
         }
         Err(failure)
-    }
-
-    /// Looks the witness up, and falls back to the last result for the same witness.
-    fn resolve(&mut self, settings: &Settings) -> Result<Vec<SocketAddr>> {
-        let addresses: Vec<SocketAddr> = match (settings.host.as_str(), settings.port).to_socket_addrs() {
-            Ok(addresses) => addresses.collect(),
-            Err(error) => match &self.last_lookup {
-                Some(last) if last.settings.is_same_witness(settings) => last.addresses.clone(),
-                _ => return Err(error.into()),
-            },
-        };
-        self.last_lookup = Some(Lookup { settings: settings.clone(), addresses: addresses.clone() });
-        Ok(addresses)
     }
 }

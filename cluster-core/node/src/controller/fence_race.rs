@@ -21,16 +21,20 @@ impl Reads<'_> {
 
     /// The refusal while the peer is lost and not fenced, and so may accept changes too.
     fn undecided_race_refusal(&self) -> Option<String> {
-        let name = self.name(self.lost_peer().filter(|peer| self.quorum_memory().met.contains(peer))?);
+        let awaits_name = self.fencer.awaits_names(self);
+        let name = self
+            .name(self.lost_peer().filter(|peer| awaits_name || self.quorum_memory().met.contains(peer))?);
         let in_maintenance = self.options().maintenance_mode();
-        let remedy = if in_maintenance {
-            "End maintenance-mode, in which no node is fenced"
+        let remedy = if awaits_name {
+            "Repair the lookup of its name"
+        } else if in_maintenance {
+            "End maintenance-mode, in which no node is fenced (such changes are accepted)"
         } else {
-            "Repair the fencing"
+            "Repair the fencing (such changes are accepted)"
         };
         Some(format!(
             "{name} is lost and not fenced: it may be accepting changes too, and one node's changes would \
-             be lost. {remedy} (such changes are accepted), or if it is down for certain, run \
+             be lost. {remedy}, or if it is down for certain, run \
              'rhapsody stonith confirm {name}'"
         ))
     }

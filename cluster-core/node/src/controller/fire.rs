@@ -42,7 +42,7 @@ impl Controller {
             for id in ready {
                 let action = self.phase.runner().and_then(|runner| runner.action(id));
                 let Some(action) = action.filter(|_| !cx.is_message_budget_spent()).cloned() else { return };
-                has_fired |= self.try_fire(cx, &action);
+                has_fired |= self.defer_for_name(cx, &action) || self.try_fire(cx, &action);
             }
             if !has_fired {
                 return;

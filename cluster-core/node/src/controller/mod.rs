@@ -24,6 +24,7 @@ mod scheduling;
 mod standing;
 mod tickets;
 mod unplanned;
+mod unresolved;
 
 use crate::capacity::Capacities;
 use crate::context::{ComponentContext, extends};

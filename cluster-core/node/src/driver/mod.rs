@@ -19,7 +19,7 @@ use crate::{
 };
 use rhapsody_protocol::{Event, Request, Response};
 use rhapsody_transition::ActionResource;
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
 /// The prefix of the driver's keys in the executor. Their values are text. No key of the node has this prefix.
 pub const OWN_KEYS: &str = "shell.";
@@ -161,6 +161,13 @@ impl Driver {
         self.retry_calls();
         self.check_runs();
         self.retry_storing();
+    }
+
+    /// Sets the peers whose lookups have failed or not yet ended, each with the host name in question.
+    #[doc(hidden)]
+    pub fn on_unresolved_peers(&mut self, now: Now, peers: BTreeMap<NodeId, String>) {
+        self.on_input(now, Input::Timer);
+        self.node.set_unresolved_peers(peers);
     }
 
     /// See [`Node::request_permit`].

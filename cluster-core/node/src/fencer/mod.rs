@@ -22,6 +22,9 @@ mod reset;
 mod sbd;
 mod two_node;
 mod unfencing;
+mod unresolved;
+
+pub(crate) use unresolved::UNRESOLVED_ATTRIBUTE;
 
 use crate::context::{ComponentContext, extends};
 use crate::coverage::cover;
@@ -52,6 +55,7 @@ pub(crate) struct Fencer {
     calls: Calls,
     permits: permits::Permits,
     power: power::PowerCheck,
+    unresolved: unresolved::Unresolved,
     /// This node's history entries, until their final state is sequenced. `None`: cancelled.
     history: BTreeMap<u64, Option<FenceEvent>>,
     /// The results of calls for which this node was both owner and delegate.

@@ -47,7 +47,10 @@ impl Fencer {
             if op.obsolete {
                 return Advanced::Ended;
             }
-            if let Some(reason) = cancellation_reason(cx, op) {
+            let awaits_name = op.may_be_dropped() && self.awaits_name_of(cx, &op.target);
+            if let Some(reason) =
+                cancellation_reason(cx, op).or(awaits_name.then_some("its name does not resolve"))
+            {
                 report_cancellation(cx, op, reason);
                 self.operations[i].obsolete = true;
                 return Advanced::Ended;

@@ -119,10 +119,15 @@ impl<'a> Cluster<'a> {
         view.members.get(&id).is_some_and(|current| *current >= incarnation)
     }
 
+    /// Whether no member has seen the node, or knows that it is down.
+    pub fn is_unseen(&self, id: NodeId) -> bool {
+        // A restarted process has lost the status, but remembers the members.
+        !self.status().nodes.contains_key(&id) && !self.quorum_memory().met.contains(&id)
+    }
+
     /// Until when a node that was never seen may still be booting, and is not fenced (`dc-deadtime`); 0 if it was seen.
     pub fn awaited_until(&self, id: NodeId) -> u64 {
-        // A restarted process has lost the status, but remembers the members.
-        if self.status().nodes.contains_key(&id) || self.quorum_memory().met.contains(&id) {
+        if !self.is_unseen(id) {
             return 0;
         }
         self.membership.begun_at + self.options().duration_ms("dc-deadtime")

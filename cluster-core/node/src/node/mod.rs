@@ -48,7 +48,7 @@ use crate::wire::{Message, Submission};
 use crate::{Config, Input, NodeId, Now, Output, Start};
 use rhapsody_protocol::{EventData, Request};
 use statistics::Counters;
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
 /// The attribute with the program's version, from which status reports mixed versions.
 const PROGRAM_ATTRIBUTE: &str = "#program";
@@ -141,6 +141,11 @@ impl Node {
     /// The next output. Drain the outputs after each [`handle`](Self::handle).
     pub fn next_output(&mut self) -> Option<Output> {
         self.outputs.pop_front()
+    }
+
+    /// Takes effect with the next input.
+    pub(crate) fn set_unresolved_peers(&mut self, peers: BTreeMap<NodeId, String>) {
+        self.fencer.set_unresolved_peers(peers);
     }
 
     fn route_input(&mut self, input: Input) {

@@ -3,7 +3,7 @@
 use super::{Lifecycle, Node};
 use crate::clients::Clients;
 use crate::controller::Controller;
-use crate::fencer::Fencer;
+use crate::fencer::{Fencer, UNRESOLVED_ATTRIBUTE};
 use crate::heartbeat::Beacon;
 use crate::local::LocalOperations;
 use crate::membership::Membership;
@@ -57,6 +57,7 @@ impl Node {
             self.local(LocalOperations::tick);
             self.replica(Replica::tick);
             self.watchdog(Watchdog::tick);
+            self.tick_unresolved_peers();
             self.tick_fencer();
             self.tick_controller();
             self.clients(Clients::tick_detaching);
@@ -82,6 +83,14 @@ impl Node {
             self.beacon = beacon.clone();
             self.output(Output::Advertise(beacon));
         }
+    }
+
+    fn tick_unresolved_peers(&mut self) {
+        let value = self.fencer.unresolved_attribute(&self.fencer_reads());
+        if self.own_attribute(UNRESOLVED_ATTRIBUTE) != value.as_deref() {
+            self.local(|l, cx| l.publish_attribute(cx, UNRESOLVED_ATTRIBUTE, value.as_deref()));
+        }
+        self.fencer(|f, cx| f.track_unresolved_peers(cx));
     }
 
     pub(super) fn tick_fencer(&mut self) {

@@ -237,6 +237,18 @@ impl Runner {
         self.deferred.insert((until, i));
     }
 
+    /// Lets the matching actions run without waiting for this one.
+    pub(crate) fn release_followers(&mut self, id: ActionId, matches: impl Fn(&Action) -> bool) {
+        let Some(&i) = self.index.get(&id) else { return };
+        let actions = &self.transition.actions;
+        let released: Vec<usize> =
+            self.steps[i].followers.extract_if(.., |next| matches(&actions[*next])).collect();
+        for follower in released {
+            self.steps[follower].missing_inputs -= 1;
+            self.make_ready(follower);
+        }
+    }
+
     /// When the next deferred action is due.
     pub(crate) fn deadline(&self) -> Option<u64> {
         self.deferred.first().map(|(at, _)| *at)

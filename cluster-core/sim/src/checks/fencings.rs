@@ -33,6 +33,19 @@ impl Checks {
         }
     }
 
+    /// Checks that only an administrator fences a peer which machine `m` cannot reach for want of a name server.
+    pub(crate) fn unresolved_peer_is_spared(world: &mut World, m: usize, event: &Event) {
+        if let EventData::FenceStarted { node, reason, .. } = event.data()
+            && let Some(target) = world.machines.iter().position(|machine| machine.name == node)
+            && target != m
+            && world.names.failing.contains(&m)
+            && world.names.separates(m, target)
+            && reason.as_deref() != Some(REQUESTED)
+        {
+            Self::fail(world, format!("n{} cannot look up {node}: {}", m + 1, event.text));
+        }
+    }
+
     /// S11: a power switch does not fence a machine whose node has left cleanly or has never started.
     pub(crate) fn fencing_has_a_reason(world: &mut World, m: usize) {
         if world.checks.must_not_be_fenced.contains(&m) && world.machines[m].process.is_none() {

@@ -16,6 +16,7 @@ pub mod links;
 pub(crate) mod maintenance;
 mod manual_edits;
 pub mod migration;
+mod names;
 mod nodes;
 mod odd_devices;
 mod operators;
@@ -95,6 +96,9 @@ const ALL: &[(&str, Topic)] = &[
     ("odd devices", odd_devices::TOPIC),
     ("repairs", repairs::TOPIC),
     ("recoveries", recoveries::TOPIC),
+    ("impaired links", links::IMPAIRED),
+    ("lagging status", power_checks::LAGGING),
+    ("names", names::TOPIC),
 ];
 
 /// Applies the first `topics` topics to a plan.

@@ -99,7 +99,7 @@ impl World {
     /// Delivers a packet to machine `m`.
     pub(super) fn receive_packet(&mut self, m: usize, from: Sender, link: usize, packet: Packet) {
         let now_ms = self.clock(m).mono_ms;
-        if !self.ensure_session(m, now_ms, from) {
+        if self.names.separates(m, from.m) || !self.ensure_session(m, now_ms, from) {
             return;
         }
         let (machine, peer) = (&mut self.machines[m], node_id(from.m));
@@ -191,7 +191,8 @@ impl World {
         };
         let Some(queue_ms) = queue_ms else { return };
         for link in (0..NETWORKS).filter(|link| (links >> *link) & 1 == 1) {
-            let Some(detour_ms) = self.network.detour_ms(link, [from.m, to], || packet.size()) else {
+            let Some(detour_ms) = self.network.detour_ms(&mut self.rng, link, [from.m, to], || packet.size())
+            else {
                 continue;
             };
             let delays = self.network.carry(&mut self.rng, &mut self.tally, from.m, to);

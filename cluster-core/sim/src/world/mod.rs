@@ -11,6 +11,7 @@ mod executor;
 mod fencing;
 mod lifecycle;
 mod links;
+mod names;
 mod pauses;
 mod power;
 mod process;
@@ -56,6 +57,7 @@ pub struct World {
     pub plan: Plan,
     pub machines: Vec<Machine>,
     pub network: Network,
+    pub(crate) names: names::NameOutage,
     pub witness: witness::Witness,
     pub tally: Tally,
     pub log: Log,
@@ -117,6 +119,7 @@ impl World {
             rng: Rng::new(seed ^ SEED_SALT),
             machines,
             network: Network::default(),
+            names: names::NameOutage::default(),
             witness: witness::Witness::default(),
             tally: Tally::default(),
             log: Log { keep: keep_log, ..Log::default() },

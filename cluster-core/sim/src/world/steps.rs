@@ -8,8 +8,9 @@ use crate::disk::Version;
 use crate::machine::Process;
 use rhapsody_node::config::CorosyncConf;
 use rhapsody_node::driver::{Driver, Effect};
-use rhapsody_node::{Agent, Executed, Input, Node, Now, Start};
+use rhapsody_node::{Agent, Executed, Input, Node, NodeId, Now, Start};
 use rustix::time::{ClockId, clock_gettime};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// The wall clock at the start of a run, in milliseconds since 1970.
@@ -25,6 +26,8 @@ pub enum Step {
     Reload { id: u64, corosync: Box<CorosyncConf>, unchanged: u8 },
     /// The result of an operation. With `never_started`, its agent could not be spawned.
     Executed { executed: Executed, never_started: bool },
+    /// The peers whose names do not resolve.
+    Unresolved(BTreeMap<NodeId, String>),
     /// The metadata of an agent.
     Described(Agent),
     /// The result of writing corosync.conf.
@@ -48,6 +51,7 @@ impl Step {
                 driver.on_run_reported(executed.id);
                 driver.on_executed(now, executed, never_started);
             }
+            Step::Unresolved(peers) => driver.on_unresolved_peers(now, peers),
             Step::Described(agent) => {
                 let has_responded = true;
                 driver.on_description(now, agent, has_responded);

@@ -7,6 +7,7 @@ mod driver;
 mod fencing;
 mod links;
 mod migrations;
+mod names;
 mod power_checks;
 mod requests;
 mod restarts;

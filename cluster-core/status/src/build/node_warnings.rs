@@ -22,6 +22,10 @@ const OTHER_CONF: &str = "#other-corosync-conf";
 const EDITED_CONF: &str = "#edited-corosync-conf";
 /// The links on which the node cannot reach some other node.
 const LINKS_DOWN: &str = "#links-down";
+/// The links that lose packets between the node and some other node.
+const LINKS_LOSSY: &str = "#links-lossy";
+/// `ID=NAME` for each unseen peer that the node cannot look up.
+const UNRESOLVED: &str = "#unresolved";
 /// The node's disk cannot store configuration changes.
 const DISK_REFUSES: &str = "#disk-refuses";
 /// The node's core is detached, and its resources are unmanaged.
@@ -36,6 +40,8 @@ pub fn node_warnings(cluster: &Cluster) -> Vec<Warning> {
     warnings.extend(differing_corosync_conf(cluster));
     warnings.extend(edited_corosync_conf(cluster));
     warnings.extend(failed_links(cluster));
+    warnings.extend(lossy_links(cluster));
+    warnings.extend(unresolved_peers(cluster));
     warnings.extend(failing_disks(cluster));
     warnings.extend(detached_cores(cluster));
     warnings.extend(differing_versions(cluster));
@@ -143,21 +149,28 @@ fn edited_corosync_conf(cluster: &Cluster) -> Option<Warning> {
     Some(Warning::new("COROSYNC_CONF_EDITED", text))
 }
 
-/// One warning for each link that an online node reports as down.
-fn failed_links(cluster: &Cluster) -> Vec<Warning> {
+/// The links that online nodes list in an attribute, each with the names of those nodes.
+fn reported_links<'a>(cluster: &'a Cluster, attribute: &str) -> Vec<(&'a str, String)> {
     let mut nodes_by_link: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
     for (node, state) in nodes_with_states(cluster).filter(|(_, state)| state.online) {
-        for link in state.attr(LINKS_DOWN).unwrap_or_default().split_whitespace() {
+        for link in state.attr(attribute).unwrap_or_default().split_whitespace() {
             nodes_by_link.entry(link).or_default().push(&node.name);
         }
     }
-    let mut warnings = Vec::new();
-    for (link, nodes) in nodes_by_link {
-        let names = nodes.join(", ");
+    nodes_by_link.into_iter().map(|(link, nodes)| (link, nodes.join(", "))).collect()
+}
+
+fn failed_links(cluster: &Cluster) -> impl Iterator<Item = Warning> {
+    reported_links(cluster, LINKS_DOWN).into_iter().map(|(link, names)| {
         let text = format!("Link {link} carries nothing between some of {names}: 'rhapsody status links'");
-        warnings.push(Warning::new("LINK_DOWN", text));
-    }
-    warnings
+        Warning::new("LINK_DOWN", text)
+    })
+}
+
+fn lossy_links(cluster: &Cluster) -> impl Iterator<Item = Warning> {
+    reported_links(cluster, LINKS_LOSSY).into_iter().map(|(link, names)| {
+        Warning::new("LINK_LOSSY", format!("Link {link} has recently lost packets of {names}"))
+    })
 }
 
 fn failing_disks(cluster: &Cluster) -> Option<Warning> {
@@ -167,6 +180,24 @@ fn failing_disks(cluster: &Cluster) -> Option<Warning> {
          Check the free space in /var/lib/rhapsody there"
     );
     Some(Warning::new("DISK_REFUSES", text))
+}
+
+/// One warning for each unseen peer that a member cannot look up.
+fn unresolved_peers(cluster: &Cluster) -> impl Iterator<Item = Warning> {
+    nodes_with_states(cluster).filter(|(_, state)| state.unseen).filter_map(|(peer, peer_state)| {
+        let mut members = nodes_with_states(cluster).filter(|(_, state)| state.online);
+        let (member, host) = members.find_map(|(member, state)| {
+            let mut words = state.attr(UNRESOLVED)?.split(' ').filter_map(|word| word.split_once('='));
+            words.find(|(id, _)| peer.id == *id).map(|(_, host)| (&member.name, host))
+        })?;
+        let name = &peer.name;
+        let mut text =
+            format!("{name} has not been seen since the start, and {member} cannot resolve the name {host}");
+        if peer_state.is_unclean() {
+            text += &format!(", so {name} is not fenced, and nothing starts that it might run");
+        }
+        Some(Warning::new("NAME_UNRESOLVED", text))
+    })
 }
 
 fn detached_cores(cluster: &Cluster) -> Option<Warning> {

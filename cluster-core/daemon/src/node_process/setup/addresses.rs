@@ -2,69 +2,93 @@
 
 use super::Setup;
 use crate::links::{Addresses, LINKS_MAX};
+use rhapsody_host::Paths;
+use rhapsody_host::names::Resolver;
 use rhapsody_node::NodeId;
 use std::collections::BTreeMap;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, ToSocketAddrs, UdpSocket};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
+use std::time::Duration;
+
+/// How long a start waits for the name server, to see whether another program has bound this node's address.
+const OWN_LOOKUP_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// IP addresses or host names, by node and link number. `None` stands for a link that the node does not have.
 pub type WrittenAddresses = BTreeMap<NodeId, Vec<Option<String>>>;
 
-/// The way in which [`resolve`] treats a host name.
-#[derive(Clone, Copy)]
-pub enum HostNames<'a> {
-    /// Leaves it without an address, and so never blocks.
-    Skip,
-    /// Asks the name server, which may take long. `ip_version` is the value of `totem.ip_version`.
-    LookUp { ip_version: &'a str },
+/// The part of corosync.conf from which the socket addresses follow.
+#[derive(Clone)]
+pub struct Endpoints {
+    pub written: WrittenAddresses,
+    ports: [u16; LINKS_MAX],
+    ip_version: String,
 }
 
 impl Setup {
-    /// The addresses of all nodes, with `None` for each host name.
-    pub fn literal_addresses(&self) -> Addresses {
-        resolve(&self.written, &self.ports, HostNames::Skip)
+    pub fn endpoints(&self) -> Endpoints {
+        Endpoints { written: self.written.clone(), ports: self.ports, ip_version: self.ip_version.clone() }
     }
 
-    /// The addresses of all nodes. This waits for the name server.
-    pub(super) fn look_up_addresses(&self) -> Addresses {
-        resolve(&self.written, &self.ports, HostNames::LookUp { ip_version: &self.ip_version })
+    /// The addresses of all nodes, with `None` for each host name.
+    pub fn literal_addresses(&self) -> Addresses {
+        self.endpoints().addresses(|_| Vec::new())
+    }
+
+    /// The addresses by which this machine finds itself in the nodelist. An outdated one might be another node's by now,
+    /// so this waits for the name server, and takes a stored address only if the lookup fails.
+    pub(super) fn look_up_addresses(&self, paths: &Paths) -> Addresses {
+        let (endpoints, resolver) = (self.endpoints(), Resolver::new(paths));
+        endpoints.look_up(&resolver, Duration::MAX);
+        endpoints.addresses(|name| resolver.last_good(name))
     }
 
     /// This node's addresses, for the check that they are free. Names are resolved only if one of the ports is taken
     /// on this machine, so that an ordinary start never waits for a name server.
-    pub fn own_addresses_to_check(&self) -> Addresses {
-        let links = self.written.get(&self.id).cloned().unwrap_or_default();
-        let needs_lookup = links
+    pub fn own_addresses_to_check(&self, paths: &Paths) -> Addresses {
+        let (mut own, resolver) = (self.endpoints(), Resolver::new(paths));
+        own.written.retain(|id, _| *id == self.id);
+        let mut links = own.written.values().flatten().zip(self.ports);
+        if links.any(|(text, port)| text.as_deref().is_some_and(is_host_name) && is_port_taken(port)) {
+            own.look_up(&resolver, OWN_LOOKUP_TIMEOUT);
+        }
+        own.addresses(|name| resolver.fresh(name))
+    }
+}
+
+impl Endpoints {
+    /// The host names among the addresses.
+    pub fn names(&self) -> Vec<&str> {
+        self.written
+            .values()
+            .flatten()
+            .flatten()
+            .map(String::as_str)
+            .filter(|text| is_host_name(text))
+            .collect()
+    }
+
+    /// Looks all names up side by side. Returns false if a lookup still runs after `limit`.
+    pub fn look_up(&self, resolver: &Resolver, limit: Duration) -> bool {
+        let names = self.names();
+        names.iter().for_each(|name| resolver.look_up(name));
+        resolver.wait(&names, limit)
+    }
+
+    /// Converts the written addresses. A host name for which `addresses_of` returns no usable one becomes `None`.
+    pub fn addresses(&self, addresses_of: impl Fn(&str) -> Vec<SocketAddr>) -> Addresses {
+        let convert = |(text, port): (&Option<String>, u16)| {
+            let text = text.as_deref()?;
+            let mut address = match text.parse::<IpAddr>() {
+                Ok(address) => SocketAddr::new(address, 0),
+                Err(_) => preferred(addresses_of(text).into_iter(), &self.ip_version)?,
+            };
+            address.set_port(port);
+            Some(address)
+        };
+        self.written
             .iter()
-            .zip(self.ports)
-            .any(|(text, port)| text.as_deref().is_some_and(is_host_name) && is_port_taken(port));
-        let host_names =
-            if needs_lookup { HostNames::LookUp { ip_version: &self.ip_version } } else { HostNames::Skip };
-        resolve(&BTreeMap::from([(self.id, links)]), &self.ports, host_names)
+            .map(|(id, links)| (*id, links.iter().zip(self.ports).map(convert).collect()))
+            .collect()
     }
-
-    /// Whether host names are among the addresses.
-    pub fn has_names(&self) -> bool {
-        self.written.values().flatten().flatten().any(|text| is_host_name(text))
-    }
-}
-
-/// Converts the written addresses. A host name that is skipped, or whose lookup fails, becomes `None`.
-pub fn resolve(written: &WrittenAddresses, ports: &[u16; LINKS_MAX], host_names: HostNames) -> Addresses {
-    let mut addresses = Addresses::new();
-    for (id, links) in written {
-        let links = links.iter().enumerate();
-        let resolved = links.map(|(link, text)| resolve_one(text.as_deref()?, ports[link], host_names));
-        addresses.insert(*id, resolved.collect());
-    }
-    addresses
-}
-
-fn resolve_one(text: &str, port: u16, host_names: HostNames) -> Option<SocketAddr> {
-    if let Ok(address) = text.parse::<IpAddr>() {
-        return Some(SocketAddr::new(address, port));
-    }
-    let HostNames::LookUp { ip_version } = host_names else { return None };
-    preferred((text, port).to_socket_addrs().ok()?, ip_version)
 }
 
 /// The first of a name's addresses in the family that `ip_version` prefers. `ipv4-6` and `ipv6-4` fall back to the

@@ -10,15 +10,15 @@ use std::net::IpAddr;
 
 impl Setup {
     /// Fills in this node's id and name from its entry in the nodelist.
-    pub(super) fn identify(self, node_name: Option<&str>) -> anyhow::Result<Setup> {
-        let node = self.find_local_node(node_name)?;
+    pub(super) fn identify(self, paths: &Paths, node_name: Option<&str>) -> anyhow::Result<Setup> {
+        let node = self.find_local_node(paths, node_name)?;
         let (id, name) = (node.id, node.name.clone());
         Ok(Setup { id, name, ..self })
     }
 
     /// Finds this node by `node_name` if given, else by a local address, else by the host name. Names are resolved
     /// only if all that fails.
-    fn find_local_node(&self, node_name: Option<&str>) -> anyhow::Result<&Peer> {
+    fn find_local_node(&self, paths: &Paths, node_name: Option<&str>) -> anyhow::Result<&Peer> {
         if let Some(name) = node_name {
             return self.node_named(name).with_context(|| format!("node '{name}' is not in the nodelist"));
         }
@@ -29,7 +29,7 @@ impl Setup {
         let host = host_name();
         let node = self
             .node_on_host(&host)
-            .or_else(|| self.only_node_at(&local_addresses, &self.look_up_addresses()));
+            .or_else(|| self.only_node_at(&local_addresses, &self.look_up_addresses(paths)));
         node.with_context(|| {
             let names: Vec<&str> = self.nodes.iter().map(|node| node.name.as_str()).collect();
             format!(

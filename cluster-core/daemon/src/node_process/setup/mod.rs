@@ -7,7 +7,7 @@ mod reading;
 #[cfg(test)]
 mod tests;
 
-pub use addresses::{HostNames, WrittenAddresses, resolve};
+pub use addresses::{Endpoints, WrittenAddresses};
 pub use identity::host_name;
 pub use parsing::{parse, refuse_errors};
 

@@ -54,7 +54,7 @@ impl Setup {
             // The file is valid, but it may no longer have the node's last name.
             Err(_) if is_file_usable(paths, in_force) => Setup::read_without_key(paths, node_name, in_force)?,
             Err(error) => {
-                let setup = parse(in_force)?.identify(Some(&last.node_name))?;
+                let setup = parse(in_force)?.identify(paths, Some(&last.node_name))?;
                 log::error(format!("{error:#}; the corosync.conf that was in force stays so"));
                 setup
             }
@@ -101,7 +101,7 @@ impl Setup {
         let setup = if discovery::is_needed(paths, &conf) {
             discovery::initial_setup(paths, &conf, node_name)?
         } else {
-            parse(text)?.identify(node_name)?
+            parse(text)?.identify(paths, node_name)?
         };
         log_problems(&conf);
         Ok(setup)

@@ -47,7 +47,9 @@ quorum {
 ";
 
 fn identify(conf: &str, node_name: Option<&str>) -> anyhow::Result<(u32, String)> {
-    parse(conf).unwrap().identify(node_name).map(|setup| (setup.id, setup.name))
+    let root = tempfile::tempdir()?;
+    let paths = rhapsody_host::Paths::below(root.path());
+    parse(conf).unwrap().identify(&paths, node_name).map(|setup| (setup.id, setup.name))
 }
 
 /// [`CONF`] with another address for n3, and without the host name of n2.
@@ -62,7 +64,7 @@ fn settings_nodes_and_addresses_are_parsed() {
     let nodes: Vec<_> = setup.nodes.iter().map(|node| (node.id, node.name.as_str())).collect();
     assert_eq!(nodes, [(2, "n2"), (3, "n3"), (4, "n1")]);
     assert_eq!(setup.quorum.expected_votes, 3);
-    assert!(setup.has_names());
+    assert!(!setup.endpoints().names().is_empty());
     let addresses = setup.literal_addresses();
     assert_eq!(addresses[&4], ["192.0.2.1:5405".parse().ok(), "[fd00::1]:6000".parse().ok()]);
     assert_eq!(addresses[&2], [None]);

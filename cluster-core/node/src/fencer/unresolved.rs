@@ -1,0 +1,63 @@
+//! Spares a peer that no member has seen while a member cannot look up its name. After a power failure the nodes may
+//! boot before their name server, and the peer is then healthy but out of reach.
+//!
+//! Each member publishes such peers in an attribute, because one member that cannot reach a peer keeps it out of the
+//! view. The peer stays unclean meanwhile, so nothing starts that it might run.
+
+use super::{Fencer, Reads};
+use crate::NodeId;
+use std::collections::BTreeMap;
+
+/// The node attribute with `ID=NAME` for each unseen peer that the node cannot look up, separated by spaces.
+pub(crate) const UNRESOLVED_ATTRIBUTE: &str = "#unresolved";
+
+#[derive(Default)]
+pub(super) struct Unresolved {
+    /// The peers that this node cannot look up, each with the name that fails.
+    own: BTreeMap<NodeId, String>,
+    /// The unseen peers that a member has published, each with the time at which all members could look it up again.
+    resolved_at: BTreeMap<NodeId, Option<u64>>,
+}
+
+impl Fencer {
+    pub fn set_unresolved_peers(&mut self, peers: BTreeMap<NodeId, String>) {
+        self.unresolved.own = peers;
+    }
+
+    /// The value that [`UNRESOLVED_ATTRIBUTE`] should have on this node.
+    pub fn unresolved_attribute(&self, cx: &Reads) -> Option<String> {
+        let unseen = self.unresolved.own.iter().filter(|(id, _)| cx.is_unseen(**id));
+        let words: Vec<String> = unseen.map(|(id, name)| format!("{id}={name}")).collect();
+        (!words.is_empty()).then(|| words.join(" "))
+    }
+
+    /// Follows the members' attributes. Every node does so, because it may become the DC.
+    pub fn track_unresolved_peers(&mut self, cx: &Reads) {
+        let Unresolved { own, resolved_at } = &mut self.unresolved;
+        for at in resolved_at.values_mut() {
+            at.get_or_insert(cx.now.mono_ms);
+        }
+        let members = cx.status().nodes.values().filter(|state| state.member);
+        let published = members
+            .filter_map(|state| state.attributes.get(UNRESOLVED_ATTRIBUTE))
+            .flat_map(|value| value.split(' '))
+            .filter_map(|word| word.split_once('=')?.0.parse::<NodeId>().ok());
+        // This node's own lookups count once it is in a view. Until then they are usually just not finished.
+        let own = own.keys().copied().filter(|_| cx.last_view().is_some());
+        resolved_at.extend(published.chain(own).map(|id| (id, None)));
+        resolved_at.retain(|id, _| cx.is_unseen(*id));
+    }
+
+    /// Whether no transition may fence this node yet. Once its name resolves, it gets as long to join as at any start:
+    /// its own lookups may still be waiting for their timeout.
+    pub fn awaits_name_of(&self, cx: &Reads, target: &str) -> bool {
+        let join_ms = || cx.options().duration_ms("dc-deadtime").max(cx.token_ms());
+        let resolved_at = cx.id_of(target).and_then(|id| self.unresolved.resolved_at.get(&id));
+        resolved_at.is_some_and(|at| at.is_none_or(|at| cx.now.mono_ms < at.saturating_add(join_ms())))
+    }
+
+    /// Whether [`awaits_name_of`](Self::awaits_name_of) holds for any node.
+    pub fn awaits_names(&self, cx: &Reads) -> bool {
+        self.unresolved.resolved_at.keys().any(|id| self.awaits_name_of(cx, &cx.name(*id)))
+    }
+}
