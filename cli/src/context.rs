@@ -32,6 +32,8 @@ pub fn with_wait(mut params: Value, wait: Wait) -> Value {
 /// The argument of every command.
 pub struct Context {
     pub options: Options,
+    /// The words after those of the verb.
+    pub(crate) arguments: Vec<String>,
     /// The hosts that get the requests instead of this machine.
     pub remote: Option<Remote>,
     /// `None` until the command first needs its target.
@@ -48,6 +50,7 @@ impl Context {
     pub fn new(options: Options) -> Self {
         Context {
             options,
+            arguments: Vec::new(),
             remote: None,
             target: None,
             origin: None,
@@ -139,6 +142,8 @@ impl Context {
         if self.options.force() {
             response.reports.iter_mut().for_each(reports::drop_force_hint);
         }
+        response.reports.iter_mut().for_each(|report| crate::output::advice::name_stopped_host(self, report));
+        crate::misspelt::in_reports(self, &response.reports);
         reports::print(&response.reports, self.options.has("--debug"));
         if response.succeeded { Ok(response.result) } else { Err(Failure::Reported) }
     }

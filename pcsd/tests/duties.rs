@@ -14,19 +14,29 @@ async fn status(pcsd: &Pcsd, token: &str, full: bool) -> String {
 
 /// The name of each duty, and whether its last step has succeeded.
 async fn results(pcsd: &Pcsd, token: &str) -> Vec<(String, bool)> {
-    let text = status(pcsd, token, true).await;
-    text.lines().filter(|line| line.contains(": failed")).for_each(|line| println!("{line}"));
-    let lines = text.lines().skip_while(|line| !line.starts_with("Duties")).skip(1);
-    lines
-        .map_while(|line| line.trim().split_once(": "))
-        .map(|(name, result)| (name.to_owned(), result.starts_with("ok")))
+    let scrape = client().get(pcsd.url("/metrics")).bearer_auth(token).send().await.unwrap();
+    let metrics = scrape.text().await.unwrap();
+    metrics
+        .lines()
+        .filter_map(|line| line.strip_prefix("rhapsody_duty_last_success{duty=\"")?.split_once("\"} "))
+        .map(|(name, value)| (name.to_owned(), value == "1"))
         .collect()
+}
+
+#[tokio::test]
+async fn sound_duties_get_one_line_which_names_those_that_are_off() {
+    let pcsd = Pcsd::start();
+    let (_core, token) = (FakeCore::start(&pcsd.root), pcsd.token().await);
+    until(async || status(&pcsd, &token, true).await.contains("\nDuties (this node): no errors\n\n")).await;
+    let request = json!({"options": {"sync_thread_disable": ""}});
+    pcsd.run_command(&token, rhapsody_rest::UPDATE_SYNC_OPTIONS.name, request).await;
+    until(async || status(&pcsd, &token, true).await.contains("sync-hosts are off\n\n")).await;
 }
 
 async fn each_duty_has(fault: &str) {
     let mut pcsd = Pcsd::start();
     let (core, token) = (FakeCore::start(&pcsd.root), pcsd.token().await);
-    until(async || results(&pcsd, &token).await.iter().filter(|(_, is_ok)| *is_ok).count() > 20).await;
+    until(async || results(&pcsd, &token).await.iter().filter(|(_, is_ok)| *is_ok).count() > 21).await;
     assert!(!status(&pcsd, &token, false).await.to_lowercase().contains("dut"));
     std::fs::create_dir_all(pcsd.root.join("var/lib/pcsd")).unwrap();
     until(async || pcsd.root.join("var/lib/pcsd/pcsd.key").exists()).await;
@@ -36,6 +46,7 @@ async fn each_duty_has(fault: &str) {
         until(async || pcsd.log().contains(&format!("the duty {name} has"))).await;
         let warning = format!("The duty {name} of rhapsody-pcsd keeps failing");
         until(async || status(&pcsd, &token, false).await.contains(&warning)).await;
+        until(async || status(&pcsd, &token, true).await.contains(&format!("  {name}: failed"))).await;
         until(async || results(&pcsd, &token).await.iter().all(|(other, is_ok)| *is_ok == (*other != name)))
             .await;
         let scrape = client().get(pcsd.url("/metrics")).bearer_auth(&token).send().await.unwrap();

@@ -82,6 +82,11 @@ impl Remote {
         &self.list
     }
 
+    /// Whether the hosts were typed, so that the next command needs them again.
+    pub(crate) fn is_option(&self) -> bool {
+        self.is_option
+    }
+
     pub fn is_list(&self) -> bool {
         self.list.contains(',')
     }

@@ -2,6 +2,7 @@
 //!
 //! A module named `*_text` produces the text format, and one named `*_cmd` the commands of `--output-format cmd`.
 
+pub mod advice;
 pub mod cmd;
 mod command_line;
 pub mod constraints_cmd;

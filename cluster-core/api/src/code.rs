@@ -328,6 +328,7 @@ codes! {
     OP_ON_CLONE: Invalid,
     ORDER_DOES_NOT_AWAIT_CLONE: Invalid,
     ORDER_DOES_NOT_DEMOTE: Invalid,
+    PACKETS_LOST: Unavailable,
     PAIR_WITHOUT_WAITING: Invalid,
     PARSE_ERROR_COROSYNC_CONF: Invalid,
     PCSD_CERTIFICATE_CHANGED: Invalid,

@@ -13,6 +13,8 @@
 pub mod code;
 pub mod engine;
 pub mod messages;
+#[doc(hidden)]
+pub mod problems;
 pub mod readiness;
 pub mod report;
 pub mod task;

@@ -1,7 +1,8 @@
 //! The dated facts of `cluster check`: what has really happened, as opposed to what is predicted. All times are in
 //! seconds since 1970.
 
-use crate::readiness::Readiness;
+use crate::problems::Problem;
+use crate::readiness::{LossCause, Readiness};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -18,11 +19,17 @@ pub struct Checked {
     /// because a client of 0.4.0 takes such a line as a doubt.
     #[serde(default)]
     pub simplified: bool,
+    /// What is wrong now. A pcsd of 0.5.0 sends none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub problems: Vec<Problem>,
+    /// Why services are down already. The problems are made from it.
+    #[serde(skip)]
+    pub stopped: Vec<LossCause>,
 }
 
 impl From<Readiness> for Checked {
     fn from(readiness: Readiness) -> Checked {
-        Checked { readiness, tested: None, simplified: false }
+        Checked { readiness, ..Checked::default() }
     }
 }
 

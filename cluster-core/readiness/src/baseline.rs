@@ -9,7 +9,7 @@ use crate::quorum::Votes;
 use crate::services::{Names, ResourceOnNode, Service};
 use crate::state::{Broken, State};
 use crate::watchdogs::Watchdogs;
-use crate::{Site, acknowledged, injection, settle};
+use crate::{Site, acknowledged, injection, leaders, settle};
 use rhapsody_cib::{Cib, sbd};
 use rhapsody_scheduler::simulate::Injections;
 use rhapsody_scheduler::{Cluster, unpack};
@@ -23,6 +23,8 @@ pub struct Baseline<'a> {
     pub state: State,
     /// The services that run in `state`, by id.
     pub services: BTreeMap<String, Service>,
+    /// The checks that follow a leader, and run in `state`.
+    pub leaders: Vec<leaders::Followed>,
     /// The cluster runs Rhapsody's embedded engine, not Pacemaker.
     pub is_embedded: bool,
     pub votes: Votes,
@@ -32,6 +34,8 @@ pub struct Baseline<'a> {
     pub probes: Probes,
     /// Nodes that get no resources because their watchdog is not armed.
     pub held_back: Names,
+    /// The nodes that had yet to be fenced before the pending actions.
+    pub unclean: Names,
     /// The reason for each acknowledged loss or finding, by id.
     pub acknowledged: BTreeMap<String, String>,
     /// One line for each thing that the check could not examine.
@@ -44,6 +48,7 @@ impl<'a> Baseline<'a> {
         let mut cib = base.cib.clone();
         base.state = settle::run(&base, &mut cib, &Broken::default(), 0);
         base.services = base.state.services(&Broken::default());
+        base.leaders = leaders::followed(&cib, &base.state.cluster);
         base.cib = cib;
         base
     }
@@ -72,14 +77,21 @@ impl<'a> Baseline<'a> {
         for node in &held_back {
             injection::set_transient_attribute(&mut cib, node, "standby", "on");
         }
+        let unclean = cluster
+            .config
+            .node_indices()
+            .filter(|&node| settings.fencing && cluster.observed[node].is_unclean());
+        let unclean = unclean.map(|node| cluster.config[node].name.to_string()).collect();
         Baseline {
             site,
+            unclean,
             is_embedded,
             votes: Votes::new(site, cluster, &members),
             durations: Durations::read(&cib, cluster),
             probes: Probes::new(&cib, cluster, site),
             acknowledged: acknowledged::all(&cib),
             services: BTreeMap::new(),
+            leaders: Vec::new(),
             devices,
             watchdogs,
             held_back,

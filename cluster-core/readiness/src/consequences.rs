@@ -6,7 +6,7 @@ use crate::fencing::Attempt;
 use crate::services::{Names, ResourceOnNode, Service};
 use crate::state::{Broken, Events, State};
 use crate::verdict::{self, NOT_RUN};
-use crate::{causes, fail_open, injection, proofs, settle, text};
+use crate::{causes, fail_open, injection, leaders, proofs, settle, text};
 use rhapsody_api::readiness::{LossCause, PredictedFailure, Recovery};
 use rhapsody_cib::Cib;
 use rhapsody_scheduler::{Cluster, unpack};
@@ -25,6 +25,23 @@ pub struct Consequences {
 /// Simulates `broken` on `cib`, which is the baseline's CIB or a component of it. `cluster` describes that CIB, and
 /// `before` are the services that run in it.
 pub fn simulate(
+    base: &Baseline,
+    cib: Cib,
+    cluster: &Cluster,
+    before: &Services,
+    broken: &Broken,
+) -> Consequences {
+    if base.leaders.is_empty() {
+        return simulate_with_fixed_leaders(base, cib, cluster, before, broken);
+    }
+    leaders::predict(base, &cib, broken, |cib, broken| {
+        let cluster = unpack(&cib, base.site.now);
+        simulate_with_fixed_leaders(base, cib, &cluster, before, broken)
+    })
+}
+
+/// Like [`simulate`], as if no other program elected a new leader.
+fn simulate_with_fixed_leaders(
     base: &Baseline,
     cib: Cib,
     cluster: &Cluster,
@@ -61,6 +78,9 @@ fn simulate_once(
     }
     let mut broken = broken.clone();
     let detection = injection::inject(base, cluster, &mut cib, &mut broken);
+    if broken.resources_recover && detection.undetected.is_empty() {
+        broken.resources.clear();
+    }
     let state = settle::run(base, &mut cib, &broken, detection.after_ms);
     let after = state.services(&broken);
 
@@ -188,12 +208,25 @@ fn doubt<'a>(base: &'a Baseline, id: &str, node: &str) -> Option<&'a str> {
         Some(reason)
     } else if config.resource_or_instance(id).and_then(|found| config[found].agent()).is_none_or(has_process)
     {
-        Some(NOT_RUN)
+        Some(if has_run_briefly(base, id, node) { crate::marks::TOO_SHORT } else { NOT_RUN })
     } else if base.services.get(id).is_some_and(|service| service.nodes.contains(node)) {
         None
     } else {
         base.probes.unknown.get(&ResourceOnNode::new(id, node)).map(String::as_str)
     }
+}
+
+/// Whether a service without a proof was taken over from the node. A fenced node may have had no time to record the run.
+fn has_run_briefly(base: &Baseline, id: &str, node: &str) -> bool {
+    let config = &base.state.cluster.config;
+    let Some(primitive) = config.resource_or_instance(id) else { return false };
+    let mut takeovers =
+        config.lineage(primitive).filter_map(|it| base.site.fencings.takeovers.get(config[it].name.as_str()));
+    // No run proves anything without a monitor.
+    let mut settings =
+        config[primitive].element.into_iter().flat_map(|element| base.cib.descendants(element));
+    takeovers.any(|takeover| takeover.from == node)
+        && settings.any(|it| base.cib.attr(it, "name") == Some("monitor"))
 }
 
 /// A note about the nodes that can no longer be fenced. A failed device or disk stops no service, but blocks the

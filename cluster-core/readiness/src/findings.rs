@@ -11,8 +11,10 @@ mod replication;
 mod services;
 
 pub use monitors::{is_stopped_replica, stopped_replica};
+pub(crate) use services::{is_wanted, should_be_promoted, stopped_service};
 
 use crate::baseline::Baseline;
+use crate::marks::ADDRESS_TWICE;
 use rhapsody_api::readiness::Finding;
 
 /// The fix for a file that differs between nodes. It does not suggest a copy, because some settings must differ.
@@ -34,6 +36,19 @@ pub fn code(finding: &Finding) -> &str {
     finding.id.split('@').next().unwrap_or_default()
 }
 
+/// Whether the finding makes the cluster "not ready". An address on two nodes does. It is no error all the same, because
+/// an error would stop the planned work that may remove it.
+pub(crate) fn denies_readiness(finding: &Finding) -> bool {
+    (finding.error || code(finding) == ADDRESS_TWICE) && finding.acknowledged.is_none()
+}
+
+/// Whether the finding is about harm that is being done now, and not about a risk.
+pub(crate) fn is_present(finding: &Finding) -> bool {
+    let codes =
+        ["no-quorum", "no-fence-device", "fencing-blocked", "not-running", "not-promoted", ADDRESS_TWICE];
+    codes.contains(&code(finding)) || is_stopped_replica(finding)
+}
+
 /// All findings, with errors first. Of several with the same id, the first counts.
 pub fn all(base: &Baseline) -> Vec<Finding> {
     let by_topic = [
@@ -47,6 +62,7 @@ pub fn all(base: &Baseline) -> Vec<Finding> {
         replication::findings(base),
         addresses::findings(base),
         crate::checks::findings(&base.cib, base.site.now),
+        crate::leaders::findings(base),
         crate::tested::findings(base),
         alerts::findings(&base.cib),
         base.durations.findings.clone(),

@@ -28,10 +28,14 @@ mod fencing;
 mod findings;
 mod injection;
 mod layout;
+#[doc(hidden)]
+pub mod leaders;
 pub mod marks;
 mod outlook;
 mod prediction;
 mod probes;
+#[doc(hidden)]
+pub mod problems;
 pub mod proofs;
 mod quorum;
 mod regressions;
@@ -84,7 +88,13 @@ pub fn check(cib: &Cib, site: &Site, scope: Scope) -> Readiness {
 #[doc(hidden)]
 pub fn check_with_facts(cib: &Cib, site: &Site, scope: Scope) -> tested::Checked {
     let base = Baseline::new(cib, site);
-    tested::add(&base, check_baseline(&base, scope), true)
+    let mut checked = check_baseline(&base, scope);
+    let down: Vec<String> =
+        checked.findings.iter().filter_map(findings::stopped_service).map(str::to_owned).collect();
+    if !down.is_empty() {
+        checked.stopped = causes::loss_causes(&base, &base.cib, &base.state, &Default::default(), &down);
+    }
+    tested::add(&base, checked, true)
 }
 
 fn check_baseline(base: &Baseline, scope: Scope) -> tested::Checked {
@@ -143,7 +153,7 @@ fn predict_combination(base: &Baseline, names: &[String]) -> Result<Readiness, S
 fn report(base: &Baseline, failures: Vec<PredictedFailure>) -> Readiness {
     let findings = findings::all(base);
     let is_ready = failures.iter().all(|failure| text::unacknowledged(failure).is_empty())
-        && findings.iter().all(|finding| !finding.error || finding.acknowledged.is_some());
+        && !findings.iter().any(findings::denies_readiness);
     let evidence = base.site.evidence.as_ref();
     let nodes = evidence.iter().flat_map(|evidence| evidence.nodes.values());
     Readiness {

@@ -10,6 +10,12 @@ pub const LOCAL_DATA: &str = "local-data";
 /// The code of the finding about a witness that runs on a cluster node.
 #[doc(hidden)]
 pub const WITNESS_ON_NODE: &str = "witness-on-node";
+/// The code of the finding about a service's address on a second node.
+#[doc(hidden)]
+pub const ADDRESS_TWICE: &str = "address-twice";
+/// The reason for a spare on which the service has run, but for less than the time of a watch.
+#[doc(hidden)]
+pub const TOO_SHORT: &str = "its run there has been too short for a proof";
 /// The beginning of the reason for an assumption that a finding explains.
 #[doc(hidden)]
 pub const SEE_WARNING: &str = "see the warning";

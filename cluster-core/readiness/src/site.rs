@@ -42,6 +42,9 @@ pub struct Site {
     pub runs: LastRuns,
     #[doc(hidden)]
     pub fencings: FencingRecord,
+    /// The engine's history, with the pending operations first, and then the newest.
+    #[doc(hidden)]
+    pub fence_history: Vec<rhapsody_api::core::FenceEvent>,
     /// The node whose name or address corosync.conf gives for the witness.
     witness_node: Option<String>,
 }

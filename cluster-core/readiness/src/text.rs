@@ -5,7 +5,7 @@ mod claims;
 #[doc(hidden)]
 pub use claims::{conclusion, doubts, facts};
 
-use crate::findings::code;
+use crate::findings::{code, stopped_service};
 use crate::marks::CHANGED_SINCE_START;
 use crate::tested::{Checked, Tested};
 use rhapsody_api::readiness::{FailureKind, Finding, LossCause, PredictedFailure, Readiness, Recovery};
@@ -19,6 +19,7 @@ const CAUSES_MAX: usize = 3;
 pub(crate) const FIRST_FAILS_ON: &str = " first fails on ";
 /// Precedes the cause of a resource that another one follows.
 pub(crate) const CANNOT_RUN_THERE: &str = " cannot run there: ";
+const UNAFFECTED: &str = "no service is affected";
 /// A longer title gets a line of its own.
 const TITLE_WIDTH_MAX: usize = 28;
 
@@ -47,6 +48,11 @@ pub(crate) fn list_with_and<T: ToString>(names: impl IntoIterator<Item = T>) -> 
         }
         _ => list(names),
     }
+}
+
+/// A phrase such as "a, b are".
+pub(crate) fn with_is<T: ToString>(names: &[T]) -> String {
+    format!("{} {}", list(names.iter().map(T::to_string)), if names.len() == 1 { "is" } else { "are" })
 }
 
 /// A date such as `2026-11-20`, in the local time zone.
@@ -132,13 +138,30 @@ pub fn outcome(failure: &PredictedFailure) -> Vec<String> {
         // Without a loss or a recovery, the placement changes only for clones that lose an instance.
         let shrunk: Vec<&String> = failure.placement.keys().collect();
         lines.push(match shrunk.len() {
-            0 => "no service is affected".to_owned(),
+            0 => UNAFFECTED.to_owned(),
             1 => format!("{} keeps running on the other nodes", list(shrunk)),
             _ => format!("{} keep running on the other nodes", list(shrunk)),
         });
     }
     lines.extend(failure.notes.iter().cloned());
     lines
+}
+
+/// A phrase about the services that are down now, if there are any.
+#[doc(hidden)]
+pub fn down_already(checked: &Checked) -> Option<String> {
+    let listed = checked.problems.iter().flat_map(|problem| &problem.down).map(String::as_str);
+    let down: BTreeSet<&str> = listed.chain(checked.findings.iter().filter_map(stopped_service)).collect();
+    (!down.is_empty()).then(|| format!("{} down already", with_is(&Vec::from_iter(down))))
+}
+
+/// Corrects the lines of an [`outcome`] with [`down_already`]: a failure spares no service that is down.
+#[doc(hidden)]
+pub fn during_outage(mut outcome: Vec<String>, down: Option<&str>) -> Vec<String> {
+    if let Some((first, down)) = outcome.first_mut().filter(|first| first.as_str() == UNAFFECTED).zip(down) {
+        down.clone_into(first);
+    }
+    outcome
 }
 
 /// The unacknowledged losses: first the causes that they have in common, then those of single services.
@@ -240,7 +263,13 @@ pub fn report_with_facts(checked: &Checked, is_full: bool) -> Vec<String> {
     };
     let shown = readiness.failures.iter().filter(is_notable);
     let shown: Vec<_> = shown.map(|failure| by_service(failure, tested.filter(|_| !is_full))).collect();
-    let mut lines = failure_table(readiness, &shown);
+    // That code only points to this report.
+    let mut lines =
+        crate::problems::lines(checked.problems.iter().filter(|it| it.code != "NOT_READY"), is_full);
+    if !lines.is_empty() {
+        lines.push(String::new());
+    }
+    lines.extend(failure_table(checked, &shown));
     match readiness.failures.len() - shown.len() {
         0 => {}
         1 => lines.push("--full shows 1 more failure.".to_owned()),
@@ -330,7 +359,8 @@ impl Printed {
 }
 
 /// Two columns: the title of each failure, and the lines of its outcome.
-fn failure_table(readiness: &Readiness, failures: &[PredictedFailure]) -> Vec<String> {
+fn failure_table(readiness: &Checked, failures: &[PredictedFailure]) -> Vec<String> {
+    let down = down_already(readiness);
     let widths = failures.iter().map(|failure| failure.title.chars().count());
     let width = widths.filter(|width| *width <= TITLE_WIDTH_MAX).max().unwrap_or(0);
     let (mut lines, mut printed) = (Vec::new(), Printed::default());
@@ -343,7 +373,7 @@ fn failure_table(readiness: &Readiness, failures: &[PredictedFailure]) -> Vec<St
         }
         let outcome_lines = match same_as(readiness, failure) {
             Some(node_failure) => vec![format!("as if {} fails", node_failure.name)],
-            None => printed.outcome(failure),
+            None => during_outage(printed.outcome(failure), down.as_deref()),
         };
         for line in outcome_lines {
             lines.push(format!("{title:width$}   {line}"));
@@ -376,8 +406,8 @@ fn summary_by_service(readiness: &Readiness, tested: Option<&Tested>) -> Option<
     let first = fatal.next()?;
     let more = match fatal.count() {
         0 => String::new(),
-        1 => "; 1 more failure loses a service".to_owned(),
-        count => format!("; {count} more failures lose a service"),
+        1 => "; the check lists another such case".to_owned(),
+        count => format!("; the check lists {count} other such cases"),
     };
     let lost = claims::ServiceNames::new(tested).join(&unacknowledged(first));
     Some(format!("{}, {}{more}", first.title, stay_down(&Vec::from_iter(&lost))))

@@ -5,6 +5,10 @@
 mod facts;
 #[path = "predictions/large.rs"]
 mod large;
+#[path = "predictions/leaders.rs"]
+mod leaders;
+#[path = "predictions/present.rs"]
+mod present;
 
 use rhapsody_cib::Cib;
 use rhapsody_conf::Conf;

@@ -1,5 +1,6 @@
 //! The requests and responses of `cluster check`.
 
+use rhapsody_api::problems::Problem;
 pub use rhapsody_api::readiness::{Evidence, NodeEvidence, Readiness};
 use rhapsody_api::tested::{Checked, FencingRecord, Tested};
 use rhapsody_ops::Call;
@@ -39,6 +40,9 @@ pub struct ReadinessAnswer {
     /// Whether a resource's failure was predicted without the unrelated resources. Its placement may then differ.
     #[serde(default)]
     simplified: bool,
+    /// What is wrong now, the worst first. It is absent if nothing is.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    problems: Vec<Problem>,
 }
 
 impl ReadinessAnswer {
@@ -51,6 +55,7 @@ impl ReadinessAnswer {
             unknown,
             tested: None,
             simplified: false,
+            problems: Vec::new(),
         }
     }
 
@@ -59,6 +64,7 @@ impl ReadinessAnswer {
         ReadinessAnswer {
             tested: checked.tested.clone(),
             simplified: checked.simplified,
+            problems: checked.problems.clone(),
             ..ReadinessAnswer::new(checked, verdict, unknown)
         }
     }

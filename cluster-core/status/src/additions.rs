@@ -5,24 +5,31 @@
 
 use crate::build::NO_STONITH;
 use crate::types::{Entry, Status, Warning};
-use std::cmp::Reverse;
 
 /// The codes of the warnings that pcs prints too.
 const ORIGINAL_CODES: &[&str] = &[NO_STONITH, "VERIFY"];
 
-const PLACEHOLDER: &str = "***";
+/// The sentences for the commonest warnings that have names. Any other warning with a name is left out.
+const WITHOUT_NAMES: [(&str, &str); 3] = [
+    ("NOT_READY", "The cluster is not ready for a failover"),
+    ("WAITING_FOR_FENCING", "Recovery waits until a lost node is fenced"),
+    ("NODE_IS_OUT", "A node is out for planned work"),
+];
 /// The fewer words this has, the fewer names it can contain.
 const HINT: &str = "More in 'rhapsody status'";
 
 impl Status {
-    /// Masks the names of resources and nodes in the warnings of our own, and adds one that says where to find them.
+    /// Rewords or removes the warnings of our own that name a resource or a node, and adds one that says where to find them.
     pub fn hide_names_in_warnings(&mut self) {
         let names: Vec<String> = self.names().into_iter().map(str::to_ascii_lowercase).collect();
         let before = std::mem::take(&mut self.warnings);
         for Warning { code, text } in &before {
-            let text = if ORIGINAL_CODES.contains(code) { Some(text.clone()) } else { masked(text, &names) };
+            let other = WITHOUT_NAMES.iter().filter(|(known, _)| known == code).map(|(_, text)| *text);
+            let mut texts = [text.as_str()].into_iter().chain(other);
+            let text = texts.find(|text| ORIGINAL_CODES.contains(code) || !has_name(text, &names));
             self.warnings.extend(text.map(|text| Warning::new(code, text)));
         }
+        self.warnings.dedup();
         if self.warnings != before {
             self.warnings.push(Warning::new("WARNINGS_HIDDEN", HINT));
         }
@@ -39,31 +46,15 @@ impl Status {
             let primitives = entry.primitives().into_iter();
             names.extend(primitives.filter_map(|resource| resource.id.split(':').next()));
         }
-        // The longest come first, so that `web-clone` is masked before `web`.
-        names.sort_unstable_by_key(|name| (Reverse(name.len()), *name));
+        names.sort_unstable();
         names.dedup();
         names.retain(|name| !name.is_empty());
         names
     }
 }
 
-/// The text with a placeholder for each of the lower-case `names`, in any case. It is `None` if a name is part of a longer
-/// word, which `grep` would find and a placeholder would garble.
-fn masked(text: &str, names: &[String]) -> Option<String> {
-    let mut text = text.to_owned();
-    let mut lower = text.to_ascii_lowercase();
-    for name in names {
-        let starts: Vec<usize> = lower.match_indices(name.as_str()).map(|(start, _)| start).collect();
-        for start in starts.into_iter().rev() {
-            let end = start + name.len();
-            if lower[..start].ends_with(char::is_alphanumeric)
-                || lower[end..].starts_with(char::is_alphanumeric)
-            {
-                return None;
-            }
-            text.replace_range(start..end, PLACEHOLDER);
-            lower.replace_range(start..end, PLACEHOLDER);
-        }
-    }
-    Some(text)
+/// Whether `grep -i` would find one of the lower-case `names`, even inside a longer word.
+fn has_name(text: &str, names: &[String]) -> bool {
+    let text = text.to_ascii_lowercase();
+    names.iter().any(|name| text.contains(name.as_str()))
 }

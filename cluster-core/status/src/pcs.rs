@@ -68,8 +68,27 @@ const FULL_SECTIONS: Sections =
 impl Status {
     /// The whole `pcs status`.
     pub fn pcs_text(&self, surroundings: &Surroundings, options: PcsOptions) -> String {
+        // "Fencing is off" appears in the summary instead, because it is a choice and not a mistake.
+        let warnings = self.warnings.iter().filter(|warning| warning.code != FENCING_OFF);
+        self.pcs_text_with(
+            surroundings,
+            options,
+            &Vec::from_iter(warnings.map(|warning| warning.text.clone())),
+        )
+    }
+
+    /// Like [`Status::pcs_text`], with these lines in place of the warnings.
+    #[doc(hidden)]
+    pub fn pcs_text_with(
+        &self,
+        surroundings: &Surroundings,
+        options: PcsOptions,
+        warnings: &[String],
+    ) -> String {
         let mut text = format!("Cluster name: {}\n", surroundings.cluster_name.as_deref().unwrap_or(""));
-        text += &self.pcs_warnings_section();
+        if !warnings.is_empty() {
+            let _ = writeln!(text, "\nWARNINGS:\n{}\n", warnings.join("\n"));
+        }
         let mut show = Show { inactive: !options.hide_inactive, ..self.pcs_show() };
         if options.full {
             show.sections = FULL_SECTIONS;
@@ -84,13 +103,6 @@ impl Status {
         }
         text += &surroundings.daemon_section();
         text
-    }
-
-    fn pcs_warnings_section(&self) -> String {
-        // "Fencing is off" appears in the summary instead, because it is a choice and not a mistake.
-        let warnings = self.warnings.iter().filter(|warning| warning.code != FENCING_OFF);
-        let texts: Vec<&str> = warnings.map(|warning| warning.text.as_str()).collect();
-        if texts.is_empty() { String::new() } else { format!("\nWARNINGS:\n{}\n\n", texts.join("\n")) }
     }
 
     /// Unlike the other sections, this one has its title even if it is empty.

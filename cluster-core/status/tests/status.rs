@@ -394,11 +394,13 @@ fn under_the_name_of_pcs_our_warnings_name_no_resource_or_node() {
         "A disk is full",
     ];
     status.warnings.extend(added.map(|text| rhapsody_status::Warning { code: "LATER", text: text.into() }));
+    status.warnings.push(rhapsody_status::Warning { code: "NOT_READY", text: "If n1 fails".into() });
     status.hide_names_in_warnings();
     let text = text(&status);
     assert!(text.contains("No stonith devices"), "{text}");
-    let masked = "\n*** is lost\n*** is drained\n*** lag\n'***' moves\n***:0 fails\nA disk is full\n";
-    assert!(text.contains(&format!("{masked}More in 'rhapsody status'\n")), "{text}");
+    let rest =
+        "=false)\nA disk is full\nThe cluster is not ready for a failover\nMore in 'rhapsody status'\n";
+    assert!(text.contains(rest) && !text.contains("***"), "{text}");
 }
 
 #[test]

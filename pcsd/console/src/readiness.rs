@@ -18,18 +18,20 @@ pub fn fetch(context: &Context) -> Option<Checked> {
     context.query(CHECK_WITH_FACTS, &Check { cached: true, ..Check::default() }).ok()
 }
 
-/// Renders the predicted outcome of a failure. Losses that have all been acknowledged are shown as neutral.
-fn outcome(failure: &PredictedFailure) -> Markup {
+/// Renders the predicted outcome of a failure. It is neutral if all losses are acknowledged, or if services are `down` now.
+fn outcome(failure: &PredictedFailure, down: Option<&str>) -> Markup {
     let tone = if !text::unacknowledged(failure).is_empty() {
         Tone::Bad
-    } else if failure.lost.is_empty() {
+    } else if !failure.quorate {
+        Tone::Warn
+    } else if failure.lost.is_empty() && down.is_none() {
         Tone::Good
     } else {
         Tone::Idle
     };
     html! {
         // The first line is the summary, and the others are details or a command that would prevent the loss.
-        @for (index, line) in text::outcome(failure).iter().enumerate() {
+        @for (index, line) in text::during_outage(text::outcome(failure), down).iter().enumerate() {
             @if index == 0 { p.mark.(tone) { (line) } }
             @else if let Some(fix) = line.strip_prefix("fix: ") { p.muted { "Fix: " code { (fix) } } }
             @else { p { (line) } }
@@ -39,7 +41,7 @@ fn outcome(failure: &PredictedFailure) -> Markup {
 
 /// Renders the overview's card. It omits resource failures that lose no service, and failures equivalent to another.
 pub fn card(readiness: &Checked) -> Markup {
-    let tested = readiness.tested.as_ref();
+    let (tested, down) = (readiness.tested.as_ref(), text::down_already(readiness));
     let is_shown = |failure: &&PredictedFailure| match failure.kind {
         FailureKind::Resource => !failure.lost.is_empty(),
         _ => text::same_as(readiness, failure).is_none(),
@@ -51,7 +53,7 @@ pub fn card(readiness: &Checked) -> Markup {
                     @if failure.kind == FailureKind::Node { "If " (node_link(&failure.name)) " fails" }
                     @else { (failure.title) }
                 }
-                td { (outcome(&text::by_service(failure, tested))) }
+                td { (outcome(&text::by_service(failure, tested), down.as_deref())) }
             }
         }
     };
@@ -82,7 +84,9 @@ pub fn card(readiness: &Checked) -> Markup {
 
 /// Renders the predicted placement after the loss of the node `name`, or nothing if there is no such prediction.
 pub fn without_node(context: &Context, cluster: Cluster, name: &str) -> Markup {
-    let mut failures = fetch(context).into_iter().flat_map(|checked| checked.readiness.failures);
+    let checked = fetch(context);
+    let down = checked.as_ref().and_then(text::down_already);
+    let mut failures = checked.into_iter().flat_map(|checked| checked.readiness.failures);
     let Some(failure) = failures.find(|failure| failure.kind == FailureKind::Node && failure.name == name)
     else {
         return html! {};
@@ -103,7 +107,7 @@ pub fn without_node(context: &Context, cluster: Cluster, name: &str) -> Markup {
     html! {
         section.card id="without" {
             h2 { "The cluster without " (name) }
-            (outcome(&failure))
+            (outcome(&failure, down.as_deref()))
             (table("Remaining nodes", &["Node", "Would run"], rows))
         }
     }

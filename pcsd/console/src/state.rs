@@ -13,7 +13,6 @@ pub mod label {
     // A healthy resource is labelled with its role, as `rhapsody_status` spells it.
     pub const STARTED: &str = "Started";
     pub const PROMOTED: &str = "Promoted";
-    pub const UNPROMOTED: &str = "Unpromoted";
 }
 
 pub fn is_promoted(instance: &Resource) -> bool {

@@ -84,8 +84,8 @@ fn html_in_names_descriptions_and_agent_output_is_escaped() {
 #[test]
 fn the_overview_lists_a_failure_with_a_cleanup_button() {
     let html = Console::new().request("/", "").html;
-    assert!(html.contains("Resource db is not running."), "{html}");
-    assert!(html.contains(r#"data-dialog="cleanup" data-fields="id=db&amp;node=n1""#), "{html}");
+    assert!(html.contains("The start of db failed on n1.") && html.contains("So: db is down"), "{html}");
+    assert!(html.contains(r#"data-dialog="cleanup" data-fields="id=db""#), "{html}");
 }
 
 #[test]

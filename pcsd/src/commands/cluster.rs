@@ -141,8 +141,19 @@ async fn render_status(ctx: &Ctx, options: Options) -> Done<Arc<status::Rendered
             ctx.warning(message);
         }
         super::runner::entry::unfinished(&ctx.app).into_iter().for_each(|message| ctx.warning(message));
-        refused(ctx, &error)
+        match start_error(ctx).filter(|_| error == EngineError::NotRunning && !options.as_pcs) {
+            Some(reason) => ctx.stop(messages::cluster_could_not_start(&reason)),
+            None => refused(ctx, &error),
+        }
     })
+}
+
+/// Why the core has refused its last start. That may quote a file, so it is not for every reader.
+fn start_error(ctx: &Ctx) -> Option<String> {
+    let (app, paths) = (&ctx.app, &ctx.app.paths);
+    let applies = paths.corosync_conf().exists() && !app.engine().capabilities().token_ring;
+    let may_read = ctx.user.limit().is_none() && crate::acl_filter::knows_secrets(app, &ctx.user);
+    std::fs::read_to_string(paths.core_error()).ok().filter(|_| applies && may_read)
 }
 
 async fn pcsd_states(ctx: &Ctx) -> Vec<(String, String)> {

@@ -124,7 +124,19 @@ async fn start_locally(ctx: &Ctx, wait: Wait) -> Done {
         }
     };
     started.map_err(|error| ctx.stop(messages::cluster_start_failed(error)))?;
-    super::wait::local_node_online(ctx, wait).await
+    let waited = super::wait::local_node_online(ctx, wait).await;
+    warn_if_apart(ctx, wait).await;
+    waited
+}
+
+/// A node is online even if it is alone, so the wait does not show that the nodes have found each other.
+async fn warn_if_apart(ctx: &Ctx, wait: Wait) {
+    if wait != Wait::No
+        && Box::pin(crate::status::apart::look(&ctx.app)).await
+        && let Some(apart) = ctx.app.status.apart.get()
+    {
+        ctx.warning(messages::packets_lost(&rhapsody_readiness::problems::packets_lost(&apart)));
+    }
 }
 
 /// Starts the nodes, and waits for those that started.
@@ -142,7 +154,9 @@ pub async fn start_nodes(ctx: &Ctx, nodes: &[String], wait: Wait) -> Done {
         }
         ctx.report(report);
     }
-    super::wait::nodes_online(ctx, &started, wait).await?;
+    let waited = super::wait::nodes_online(ctx, &started, wait).await;
+    warn_if_apart(ctx, wait).await;
+    waited?;
     stop_unless(started.len() == nodes.len())
 }
 

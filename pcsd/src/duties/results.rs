@@ -102,19 +102,23 @@ impl Duties {
     }
 
     /// Adds a section to a full status, before `Tickets:`, because scripts read the later sections to the end of the text.
-    pub fn add_to_status(&self, status: &mut String) {
+    pub fn add_to_status(&self, status: &mut String, paths: &rhapsody_host::Paths) {
         // `rhapsody-pcsd --stdio` runs no duties.
         if self.last_results().all(|result| result.age.is_none()) {
             return;
         }
-        let mut section = String::from("\nDuties (this node):\n");
+        let mut failures = String::new();
         for LastResult { name, age, error, .. } in self.last_results() {
-            let _ = match (age.map(|age| age.as_secs()), error) {
-                (None, _) => writeln!(section, "  {name}: no result yet"),
-                (Some(age), None) => writeln!(section, "  {name}: ok, {age} s ago"),
-                (Some(age), Some(error)) => writeln!(section, "  {name}: failed, {age} s ago: {error}"),
-            };
+            if let Some((age, error)) = age.zip(error) {
+                let _ = writeln!(failures, "  {name}: failed, {} s ago: {error}", age.as_secs());
+            }
         }
+        // Many duties have nothing to do in a given cluster, so none is said to work.
+        let state = if failures.is_empty() { "no errors" } else { "errors" };
+        let [permissions, hosts] = [Id::SyncPermissions, Id::SyncHosts].map(|id| DUTIES[id as usize].name);
+        let is_on = crate::commands::sync_options::is_on(paths);
+        let off = if is_on { String::new() } else { format!("; {permissions} and {hosts} are off") };
+        let section = format!("\nDuties (this node): {state}{off}\n{failures}");
         status.insert_str(status.rfind("\nTickets:\n").unwrap_or(status.len()), &section);
     }
 }

@@ -5,7 +5,7 @@ use super::{Wake, observer};
 use crate::commands::{alerts, fence_loops, readiness, replicas, resource, rolling};
 use crate::http::v1::events;
 use crate::replication::{Kind, Synchronize, digests};
-use crate::{daemons, local_node, mirror, renewal, state_files};
+use crate::{daemons, local_node, mirror, renewal, state_files, status};
 use std::time::Duration;
 
 const QUICK: Duration = Duration::from_secs(60);
@@ -125,7 +125,8 @@ duties! {
             and fence devices. \
             They do not call the agents' validation.",
         cause: "The CIB has been unchanged for 5 s. The probes run every 15 minutes, and every 2 while they find a \
-            problem on a node.",
+            problem on a node. Each node queries its MySQL or MariaDB replica every 20 s, and probes when an error \
+            comes or goes.",
         runs_on: "Each node predicts. The DC probes.",
         off: "Maintenance mode stops the probes.",
         without_pcsd: "If it is the DC's pcsd, the results of the probes expire after an hour.",
@@ -216,6 +217,13 @@ duties! {
         runs_on: "Each node.",
         off: "It has no switch.",
         without_pcsd: "The other nodes name the loop.",
+    }
+    AskAbsent "ask-absent": status::apart::AskAbsentNodes, wakes [Cib], limit QUICK, may Observe {
+        does: "It asks absent nodes whether they run the cluster, so that the status can name a closed port.",
+        cause: "A node is no member. It is asked every 10 s.",
+        runs_on: "Each node.",
+        off: "It has no switch.",
+        without_pcsd: "Nothing else changes.",
     }
     FollowPeers "follow-peers": digests::FollowPeers, wakes [Digests], limit QUICK, may Observe {
         does: "It keeps one request open to each other pcsd, which answers when its records or its damaged files \

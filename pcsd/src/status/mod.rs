@@ -2,6 +2,7 @@
 //! current second, so that any number of clients cost one rendering.
 
 pub mod absent_nodes;
+pub mod apart;
 mod render;
 
 use crate::app::App;
@@ -9,6 +10,7 @@ use crate::auth::User;
 use render::Inputs;
 use rhapsody_api::core::Quorum;
 use rhapsody_engine::{EngineError, VersionKey};
+use rhapsody_readiness::problems::Problem;
 use rhapsody_status::{Sections, Show, Status};
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -30,6 +32,8 @@ struct CacheKey {
     /// The time that the text shows, in seconds since 1970.
     second: i64,
     starts_at_boot: bool,
+    /// It is for a token that may ask only about its own resources.
+    is_limited: bool,
 }
 
 /// One status, ready to be sent.
@@ -38,6 +42,8 @@ pub struct Rendered {
     /// True if every user may see it, because ACLs are off and it has no secrets.
     is_for_all: bool,
     pub status: Arc<Status>,
+    /// It is empty under the name of pcs.
+    pub problems: Vec<Problem>,
     pub text: String,
     /// The text and data, serialized as the command's result.
     pub json: Arc<str>,
@@ -56,9 +62,15 @@ pub struct Cache {
     cached: Mutex<Vec<Arc<Rendered>>>,
     /// Lets one request render while the others wait for its result.
     rendering: tokio::sync::Mutex<()>,
+    pub apart: apart::LastLook,
 }
 
 impl Cache {
+    /// For a change that the CIB's version does not show.
+    pub fn clear(&self) {
+        self.cached.lock().unwrap_or_else(PoisonError::into_inner).clear();
+    }
+
     fn find(&self, key: &CacheKey) -> Option<Arc<Rendered>> {
         let cached = self.cached.lock().unwrap_or_else(PoisonError::into_inner);
         cached.iter().find(|rendered| rendered.key == *key).cloned()
@@ -86,7 +98,13 @@ pub async fn get(
         if !is_cacheable || version.is_none() {
             return None;
         }
-        let key = CacheKey { options, version, second: rhapsody_host::unix_seconds() as i64, starts_at_boot };
+        let key = CacheKey {
+            options,
+            version,
+            second: rhapsody_host::unix_seconds() as i64,
+            starts_at_boot,
+            is_limited: user.limit().is_some(),
+        };
         app.status.find(&key).filter(|cached| cached.is_unfiltered_for(user))
     };
     if let Some(rendered) = find_cached(app.engine().version().await?) {
@@ -111,6 +129,11 @@ pub async fn get(
 /// Returns the text of `pcs status`, without the states of the other nodes' pcsd.
 pub async fn text(app: &Arc<App>, user: &User, options: Options) -> Result<String, EngineError> {
     Ok(get(app, user, options, Vec::new()).await?.text.clone())
+}
+
+/// Returns what is wrong now, as far as the user may see it.
+pub async fn problems(app: &Arc<App>, user: &User) -> Result<Vec<Problem>, EngineError> {
+    Ok(Box::pin(get(app, user, Options::default(), Vec::new())).await?.problems.clone())
 }
 
 /// Returns the status in crm_mon's XML format.

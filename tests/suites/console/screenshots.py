@@ -1,4 +1,4 @@
-"""Renders the main views of a sound cluster and of one that has lost a node, in light, dark and narrow."""
+"""Renders the main views of a sound cluster, of a failover and of two outages, in light, dark and narrow."""
 
 import sys
 
@@ -107,7 +107,31 @@ def show_a_sound_cluster(page: Page, lab: Lab) -> None:
     shoot(page, "ready")
 
 
+def show_outages(page: Page, lab: Lab) -> None:
+    log_in(page)
+    lab.ok("n1", "rhapsody resource create files ocf:heartbeat:Dummy state=/run/shop/state group shop")
+    lab.ok("n1", "rhapsody resource create web ocf:heartbeat:Dummy group shop; rhapsody status wait")
+    expect(page.locator("#problems")).to_contain_text("files, web are down")
+    expect(page.locator("#readiness .good")).to_have_count(0)
+    shoot(page, "outage")
+    for node in ("n1", "n2", "n3"):
+        lab.ok(node, "mkdir /run/shop")
+    script = """
+        rhapsody constraint location shop prefers n3
+        rhapsody resource cleanup files
+        rhapsody stonith update power pcmk_host_map='n1:n1;n2:n2;n3:gone'
+        rhapsody status wait
+    """
+    lab.ok("n1", script)
+    lab.do("crash", "n3")
+    expect(page.locator("#problems")).to_contain_text("could not be fenced")
+    expect(page.locator("#readiness .good, #failover .good, .recovered, #board a.good")).to_have_count(0)
+    shoot(page, "failed-fencing")
+
+
 def main() -> None:
+    with cluster("outages") as lab, chromium() as browser:
+        show_outages(new_page(browser, lab), lab)
     with cluster("sound", systemd=True) as lab, chromium() as browser:
         show_a_sound_cluster(new_page(browser, lab), lab)
     with cluster("screenshots", token_ms=1000, systemd=True) as lab, chromium() as browser:

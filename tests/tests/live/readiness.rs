@@ -35,6 +35,36 @@ fn a_spare_that_cannot_start_the_service_is_found() {
     c.refused("n1", "rhapsody cluster check --fail n9", &["'n9' is not a node"]);
 }
 
+#[test]
+#[ignore = "needs root with namespaces: make test-system"]
+fn the_status_names_a_closed_port_and_the_cause_of_a_refused_start() {
+    if !can_run_live() || !rhapsody_tests::has("nft") {
+        return;
+    }
+    let c = Cluster::boot("apart", 2);
+    c.refused("n1", "rhapsody status", &["'rhapsody cluster setup'"]);
+    c.authenticate();
+    c.ok("n1", "rhapsody cluster setup web n1 n2");
+    assert!(!c.ok("n1", "rhapsody cluster start --wait=60 2>&1").contains("UDP"), "it is alone on purpose");
+
+    c.ok("n2", "cp /etc/corosync/corosync.conf /run/conf && echo '}' >> /etc/corosync/corosync.conf");
+    // At a boot, nobody sees this error.
+    c.refused("n2", "rhapsody-core", &["corosync.conf"]);
+    c.refused("n2", "rhapsody status", &["its start has failed", "corosync.conf"]);
+    c.ok("n2", "cp /run/conf /etc/corosync/corosync.conf");
+
+    let chain = "add table inet t; add chain inet t in { type filter hook input priority 0; }";
+    c.ok("n2", &format!("nft '{chain}; add rule inet t in udp dport 5405 drop'"));
+    assert!(c.ok("n2", "rhapsody cluster start --wait=60 2>&1").contains("UDP port 5405"));
+    c.shows("n1", "rhapsody status", &["[PACKETS_LOST]", "firewall"]);
+    c.ok("n2", "nft delete table inet t");
+    c.shows("n1", "rhapsody status", &["Online: [ n1 n2 ]"]);
+    assert!(!c.ok("n1", "rhapsody status").contains("PACKETS_LOST"));
+
+    c.ok("n2", "rhapsody cluster stop --force");
+    c.refused("n1", "rhapsody --host n2 status", &["start it with 'rhapsody --host n2 cluster start'"]);
+}
+
 /// Two nodes with a web server and its address on n1. The server needs the module `/etc/app/pricing.py`.
 fn web_server(name: &str) -> Cluster {
     let c = Cluster::start(name, 2, &[]);

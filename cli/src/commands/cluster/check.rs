@@ -6,14 +6,14 @@ use crate::commands::status::model;
 use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::output::json;
+use crate::output::{advice, json};
 use crate::target_conf;
 use crate::target_live::LiveTarget;
 use rhapsody_cib::Cib;
 use rhapsody_ops::property::set::Request;
 use rhapsody_ops::table;
 use rhapsody_readiness::tested::Checked;
-use rhapsody_readiness::{Scope, Site, Verdict, acknowledged, text, unknowns};
+use rhapsody_readiness::{Scope, Site, Verdict, acknowledged, problems, text, unknowns};
 use rhapsody_rest::CLUSTER_CHECK_CHANGE;
 use rhapsody_rest::readiness::{CHECK_WITH_FACTS, Check, CheckChange, ReadinessAnswer};
 use rhapsody_text::printable;
@@ -39,7 +39,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         )));
     } else {
         let report = text::report_with_facts(&readiness, context.options.has("--full"));
-        report.iter().for_each(|line| context.line(printable::line(line)));
+        report.iter().for_each(|line| context.line(advice::for_reader(context, &printable::line(line))));
     }
     context.flush()?;
     // `ready` is also true if the verdict is "not proven".
@@ -59,7 +59,10 @@ fn get_readiness(context: &mut Context, request: Check) -> Result<Checked, Failu
     let cib = model::cib(context)?;
     let site = Site::new(model::now(), conf.as_ref());
     if request.fail.is_empty() {
-        Ok(rhapsody_readiness::check_with_facts(&cib, &site, Scope::All))
+        let mut checked = rhapsody_readiness::check_with_facts(&cib, &site, Scope::All);
+        checked.problems =
+            problems::of_cib(&cib, &rhapsody_status::Status::new(&cib, site.now), Some(&checked));
+        Ok(checked)
     } else {
         rhapsody_readiness::check_combination(&cib, &site, &request.fail)
             .map(Checked::from)

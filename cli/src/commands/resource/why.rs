@@ -5,9 +5,11 @@ use crate::commands::status::model;
 use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::output::json;
+use crate::output::{advice, json};
 use indexmap::IndexSet;
-use rhapsody_cib::Score;
+use rhapsody_cib::{Cib, Score};
+use rhapsody_readiness::problems::{self, Problem};
+use rhapsody_rest::state::StatusOf;
 use rhapsody_scheduler::config::Role;
 use rhapsody_scheduler::explain::{FailedOperation, NodeReasons, Part, Reasons, explain};
 use rhapsody_scheduler::summary::ResourceChange;
@@ -37,6 +39,9 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         context.line(json::line(&json!(explanations(&instances, &cib, node.map(String::as_str)))));
         return Ok(());
     }
+    for line in problem_lines(context, &cib, &instances).unwrap_or_default() {
+        context.line(advice::for_reader(context, &printable::line(&line)));
+    }
     for (index, reasons) in instances.iter().enumerate() {
         if index > 0 {
             context.line("");
@@ -47,6 +52,38 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     }
     super::unit_failures::lines(context, Some(id)).into_iter().for_each(|line| context.line(line));
     Ok(())
+}
+
+/// The running cluster's problems that concern the instances. A file and a pcsd of 0.5.0 have none.
+fn problem_lines(context: &mut Context, cib: &Cib, instances: &[Reasons]) -> Option<Vec<String>> {
+    if context.target().ok()?.is_file() {
+        return None;
+    }
+    let config = rhapsody_scheduler::unpack(&cib.upgraded(), model::now()).config;
+    let primitives = instances.iter().filter_map(|it| config.resource_or_instance(&it.id));
+    let ids: IndexSet<&str> =
+        primitives.flat_map(|it| config.lineage(it)).map(|it| config[it].name.as_str()).collect();
+    let response = context.run_raw(rhapsody_rest::STATUS, &StatusOf::default()).ok()?;
+    let mut listed: Vec<Problem> =
+        serde_json::from_value(response.result["status"]["problems"].clone()).unwrap_or_default();
+    listed
+        .retain(|problem| problem.resources.iter().chain(&problem.down).any(|id| ids.contains(id.as_str())));
+    let mut lines = problems::lines(&listed, true);
+    // The reader has just run that command.
+    lines.retain(|line| {
+        let asked = line.strip_prefix("  next: rhapsody resource why ");
+        asked.is_none_or(|id| !ids.contains(id))
+    });
+    let enabling: IndexSet<String> =
+        instances.iter().filter_map(|it| problems::enable_advice(&config, &it.id)).collect();
+    if lines.is_empty() && !enabling.is_empty() {
+        lines.push("It is disabled".to_owned());
+        lines.extend(enabling.iter().map(|advice| format!("  then: {advice}")));
+    }
+    if !lines.is_empty() {
+        lines.push(String::new());
+    }
+    Some(lines)
 }
 
 /// Drops the reasons for all other nodes. Fails if the node does not exist.

@@ -7,7 +7,7 @@ use crate::commands::no_arguments;
 use crate::commands::resource::unit_failures;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::output::json;
+use crate::output::{advice, json};
 use crate::version::is_called_pcs;
 use rhapsody_rest as rest;
 use rhapsody_rest::Nothing;
@@ -36,7 +36,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         context.line(json::pretty(&shown.status));
         return Ok(());
     }
-    let mut lines = vec![shown.text.trim_end().to_owned()];
+    let mut lines = vec![advice::for_reader(context, shown.text.trim_end())];
     let has_failures = shown.status["failures"].as_array().is_some_and(|failures| !failures.is_empty());
     if context.options.has("--full") && has_failures && !is_called_pcs() {
         lines.extend(unit_failures::lines(context, None));

@@ -137,6 +137,14 @@ pub fn redis_without_notify(clone: &str) -> Message {
     Message::new(code::CLONE_WITHOUT_NOTIFY, text).with("clone_id", clone)
 }
 
+#[doc(hidden)]
+pub fn redis_replica_needs_restart(clone: &str, node: &str) -> Message {
+    let text = format!(
+        "The replica on {node} follows its primary only after a restart; run 'rhapsody resource restart {clone} {node}'"
+    );
+    Message::new(code::CLONE_WITHOUT_NOTIFY, text).with("clone_id", clone)
+}
+
 pub fn not_a_clone(id: &str) -> Message {
     Message::new(code::NOT_A_CLONE, format!("'{id}' is not a clone resource")).with("resource_id", id)
 }

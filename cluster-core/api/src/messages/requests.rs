@@ -17,6 +17,21 @@ pub fn cluster_not_set_up() -> Message {
     Message::new(code::CLUSTER_NOT_RUNNING, text)
 }
 
+#[doc(hidden)]
+pub fn cluster_could_not_start(reason: &str) -> Message {
+    let text = format!(
+        "the cluster is not running on this node, because its start has failed: {reason}; correct that, and run \
+         'rhapsody cluster start'"
+    );
+    Message::new(code::CLUSTER_NOT_RUNNING, text)
+}
+
+#[doc(hidden)]
+pub fn packets_lost(problem: &crate::problems::Problem) -> Message {
+    let text = format!("{}: {}. {}", problem.text, problem.evidence.join("; "), problem.advice.join(". "));
+    Message::new(code::PACKETS_LOST, text)
+}
+
 pub fn cluster_not_ready(reason: &str) -> Message {
     prefixed_reason(code::CLUSTER_NOT_READY, "the cluster is not ready yet: ", reason)
 }

@@ -19,6 +19,14 @@ pub(super) fn check(old: &Cib, new: &Cib, findings: &mut Findings) {
     let checks = added(old, new, |cib| check::not_awaited(cib)).into_iter();
     findings.warn(checks.map(|(check, dependent)| messages::check_not_awaited(&check, &dependent)));
     findings.warn(added(old, new, redis_without_notify).into_iter().map(messages::redis_without_notify));
+    // Only the replicas are restarted, because a restart of the primary could promote an empty one.
+    let unnotified = redis_without_notify(old);
+    for (id, clone) in
+        self::clones(new).filter(|(id, clone)| unnotified.contains(id) && is_on(new, *clone, "notify"))
+    {
+        let nodes = replica_nodes(new, clone).into_iter();
+        findings.warn(nodes.map(|node| messages::redis_replica_needs_restart(id, node)));
+    }
 }
 
 fn clones(cib: &Cib) -> impl Iterator<Item = (&str, Element)> {
@@ -100,9 +108,49 @@ fn redis_without_notify(cib: &Cib) -> Vec<&str> {
         .collect()
 }
 
+/// The nodes on which the last operation has left an instance of the clone running and unpromoted.
+fn replica_nodes(cib: &Cib, clone: Element) -> Vec<&str> {
+    let ids: Vec<String> = tree::primitives_in(cib, clone)
+        .into_iter()
+        .map(|it| format!("{}_last_0", tree::id(cib, it)))
+        .collect();
+    let is_of_replica = |op: Element| {
+        ids.iter().any(|id| cib.attr(op, "id") == Some(id.as_str()))
+            && matches!(cib.attr(op, "operation"), Some("start" | "demote" | "monitor"))
+            && cib.attr(op, "rc-code") == Some("0")
+    };
+    let states = cib.status().into_iter().flat_map(|status| cib.children_named(status, "node_state"));
+    states
+        .filter(|&state| cib.descendants(state).any(is_of_replica))
+        .filter_map(|state| cib.attr(state, "uname"))
+        .collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn turning_notifications_on_asks_for_a_restart_of_the_redis_replica_only() {
+        let state = |(node, task): (&str, &str)| {
+            format!(
+                "<node_state uname='{node}'><lrm_rsc_op id='r_last_0' operation='{task}' rc-code='0'/></node_state>"
+            )
+        };
+        let states = [("n1", "promote"), ("n2", "start"), ("n3", "stop")].map(state).concat();
+        let [old, new] = [false, true].map(|notify| {
+            Cib::parse(&format!(
+                "<cib><configuration><resources><clone id='c'><meta_attributes id='m'>\
+                 <nvpair id='p' name='promotable' value='true'/><nvpair id='n' name='notify' value='{notify}'/>\
+                 </meta_attributes><primitive id='r' class='ocf' provider='heartbeat' type='redis'/></clone>\
+                 </resources></configuration><status>{states}</status></cib>"
+            ))
+            .unwrap()
+        });
+        let reports = crate::guards::warnings(&old, &new, 0);
+        assert!(reports.len() == 1 && reports[0].message.message.ends_with("restart c n2'"), "{reports:?}");
+        assert!(crate::guards::warnings(&new, &new, 0).is_empty());
+    }
 
     #[test]
     fn each_spelling_of_require_all_false_warns_of_the_start_of_a_clone() {

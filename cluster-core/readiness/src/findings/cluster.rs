@@ -27,6 +27,13 @@ fn blockers(base: &Baseline) -> Vec<Finding> {
     for cause in base.state.events.causes.iter().filter(|cause| cause.code == FENCING_CODE) {
         findings.push(error("fencing-blocked", cause.text.clone(), cause.fix.clone().unwrap_or_default()));
     }
+    // The simulation lets a fencing succeed unless a probe speaks against that.
+    for node in &base.unclean {
+        if crate::problems::failed_fencing(&base.site.fence_history, node, base.site.now).is_some() {
+            let text = format!("{node} could not be fenced, so nothing that it ran is recovered");
+            findings.push(error("fencing-blocked", text, format!("rhapsody stonith test {}", quote(node))));
+        }
+    }
     if config.settings.fencing && !config.can_fence() && config.units().next().is_some() {
         let text = "Fencing is enabled and there is no fence device, so no resource starts";
         findings.push(error("no-fence-device", text, "rhapsody stonith create ID AGENT"));

@@ -26,7 +26,10 @@ pub fn findings(base: &Baseline) -> Vec<Finding> {
             }
             Some(_) => continue,
         };
-        if should_run(cluster, &order, primitive) {
+        let observed = &cluster.observed[primitive];
+        // A failure that blocks a resource makes it unmanaged, but nobody has asked for that.
+        let is_blocked = observed.blocked && observed.failed && config[primitive].managed;
+        if (observed.managed || is_blocked) && is_wanted(cluster, &order, primitive) {
             let fix = format!("rhapsody resource why {id}");
             findings.push(error(format!("{code}@{id}"), format!("{id} {state}"), fix));
         }
@@ -34,20 +37,26 @@ pub fn findings(base: &Baseline) -> Vec<Finding> {
     findings
 }
 
-fn should_be_promoted(config: &Config, primitive: ResourceIdx) -> bool {
+/// The service of an unacknowledged finding of this module.
+pub fn stopped_service(finding: &Finding) -> Option<&str> {
+    let (code, id) = finding.id.split_once('@')?;
+    (matches!(code, "not-running" | "not-promoted") && finding.acknowledged.is_none()).then_some(id)
+}
+
+pub fn should_be_promoted(config: &Config, primitive: ResourceIdx) -> bool {
     config[primitive].target_role != Some(Role::Unpromoted)
         && config.clone_of(primitive).is_some_and(|(_, clone)| clone.promotable && clone.promoted_max > 0)
 }
 
-fn should_run(cluster: &Cluster, order: &StartOrder, primitive: ResourceIdx) -> bool {
+/// Whether the configuration wants the primitive to run.
+pub fn is_wanted(cluster: &Cluster, order: &StartOrder, primitive: ResourceIdx) -> bool {
     let resource = &cluster.config[primitive];
-    cluster.observed[primitive].managed
-        && resource.target_role != Some(Role::Stopped)
+    resource.target_role != Some(Role::Stopped)
         // A health check is down when its service is, which may be intended.
         && resource.container.is_none()
         // At a site without the ticket, a service and its dependents are meant to be down.
         && !waits_for_ticket(cluster, primitive)
-        && !order.predecessors(primitive).into_iter().any(|earlier| waits_for_ticket(cluster, earlier))
+        && (cluster.config.ticket_dependencies.is_empty() || !order.predecessors(primitive).into_iter().any(|earlier| waits_for_ticket(cluster, earlier)))
 }
 
 fn waits_for_ticket(cluster: &Cluster, primitive: ResourceIdx) -> bool {

@@ -1,8 +1,8 @@
 //! Words what the check claims: the dated facts, the doubts, and the verdict with its reach.
 
 use super::{date, list, list_with_and, summary_by_service};
-use crate::findings::code;
-use crate::marks::SEE_WARNING;
+use crate::findings::{code, denies_readiness, is_present, is_stopped_replica};
+use crate::marks::{SEE_WARNING, TOO_SHORT};
 use crate::tested::{LastRun, NodeFacts, ServiceFacts, Tested};
 use crate::verdict::{self, NOT_RUN, assumptions, unknowns};
 use rhapsody_api::readiness::Readiness;
@@ -96,7 +96,7 @@ pub fn doubts(readiness: &Readiness, tested: Option<&Tested>) -> Vec<String> {
             Some((id, node, reason)) => {
                 // One reason is enough for a service, and any other says more than that one.
                 let chosen = reasons.entry((names.of(id), node)).or_insert(reason);
-                if *chosen == NOT_RUN {
+                if *chosen == NOT_RUN || (*chosen == TOO_SHORT && reason != NOT_RUN) {
                     *chosen = reason;
                 }
             }
@@ -118,25 +118,40 @@ pub fn doubts(readiness: &Readiness, tested: Option<&Tested>) -> Vec<String> {
 /// A sentence about the services that have not run on their spares, if nothing else is unknown.
 pub fn only_not_run(readiness: &Readiness, tested: Option<&Tested>) -> Option<String> {
     let names = ServiceNames::new(tested);
-    let (mut services, mut nodes) = (BTreeSet::new(), BTreeSet::new());
+    let (mut services, mut nodes, mut reasons) = (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
     for unknown in unknowns(readiness) {
-        let (id, node, _) = verdict::parse_assumption(unknown).filter(|(.., reason)| *reason == NOT_RUN)?;
+        let (id, node, reason) = verdict::parse_assumption(unknown)
+            .filter(|(.., reason)| [NOT_RUN, TOO_SHORT].contains(reason))?;
         services.insert(names.of(id));
         nodes.insert(node);
+        reasons.insert(reason);
     }
     let verb = if services.len() == 1 { "has" } else { "have" };
     let place = if nodes.len() == 1 { nodes.first()? } else { "their spares" };
-    (!services.is_empty()).then(|| format!("{} {verb} not run on {place} yet; {REHEARSE}", list(services)))
+    let services = list(services);
+    match (reasons.contains(NOT_RUN), reasons.contains(TOO_SHORT)) {
+        (false, false) => None,
+        (true, false) => Some(format!("{services} {verb} not run on {place} yet; {REHEARSE}")),
+        (false, true) => {
+            Some(format!("the run of {services} on {place} was too short for a proof; {REHEARSE}"))
+        }
+        (true, true) => Some(format!("{services} {verb} not run long enough on {place}; {REHEARSE}")),
+    }
 }
 
 /// The verdict, and how far it reaches.
 pub fn conclusion(readiness: &Readiness, tested: Option<&Tested>) -> String {
-    let mut errors =
-        readiness.findings.iter().filter(|finding| finding.error && finding.acknowledged.is_none());
-    if let Some(reason) =
-        summary_by_service(readiness, tested).or_else(|| errors.next().map(|finding| finding.text.clone()))
-    {
+    let errors = || readiness.findings.iter().filter(|finding| denies_readiness(finding));
+    let present = errors().find(|finding| is_present(finding)).map(|finding| finding.text.clone());
+    let predicted = || summary_by_service(readiness, tested).or_else(|| Some(errors().next()?.text.clone()));
+    if let Some(reason) = present.or_else(predicted) {
         return format!("Not ready. {reason}.");
+    }
+    // The predictions promote such a replica, and count no loss of data.
+    if let Some(replica) =
+        readiness.findings.iter().find(|it| is_stopped_replica(it) && it.acknowledged.is_none())
+    {
+        return format!("Not proven. {}.", replica.text);
     }
     match only_not_run(readiness, tested).or_else(|| doubted(readiness, tested)) {
         Some(doubt) => format!("Not proven. No loss is predicted, but {doubt}."),

@@ -171,6 +171,11 @@ impl OpenFailover {
                 // Whatever ran on the fenced node has to be recovered, even if the cause was a single resource.
                 self.affected = None;
             }
+            // It takes the failover's time, but is no progress.
+            EventData::FenceFailed { node, .. } if self.unclean.contains(&node) => {
+                self.failover.extend_phase("fencing", now_ms);
+                return;
+            }
             EventData::ViewInstalled { members, .. } => {
                 // Stop waiting for the operations of nodes that have left. A new view is no progress of the failover,
                 // so it does not restart the timeout.

@@ -1,7 +1,7 @@
 //! The board on the overview: a card for each node, with a tile for each resource on it.
 
 use super::{node, service};
-use crate::state::{State, is_promoted, label};
+use crate::state::{State, Tone, is_promoted, label};
 use crate::widgets::{base_id, node_link, resource_url, time};
 use crate::{Cluster, Context};
 use maud::{Markup, html};
@@ -25,14 +25,16 @@ struct Board<'a> {
     cluster: Cluster<'a>,
     /// Each node is drawn as one row of small tiles, without its links and buttons.
     is_dense: bool,
+    is_fencing_failing: bool,
     addresses: HashMap<&'a str, &'a str>,
 }
 
-pub fn render(context: &Context, cluster: Cluster) -> Markup {
+pub fn render(context: &Context, cluster: Cluster, is_fencing_failing: bool) -> Markup {
     let nodes = &cluster.status.nodes;
     let tiles = tiles_by_node(&cluster.status.resources);
     let is_dense = nodes.len() > CARDS_MAX || tiles.values().any(|tiles| tiles.len() > TILES_ON_CARD_MAX);
-    let board = Board { context, cluster, is_dense, addresses: service::addresses(cluster.cib) };
+    let board =
+        Board { context, cluster, is_dense, is_fencing_failing, addresses: service::addresses(cluster.cib) };
     html! {
         div.board.dense[is_dense] id="board" {
             @for node in nodes {
@@ -134,7 +136,11 @@ impl Board<'_> {
     }
 
     fn instance_link(&self, instance: &Resource, tag: Option<&str>) -> Markup {
-        let state = State::of_resource(instance);
+        let mut state = State::of_resource(instance);
+        // A device's monitor can succeed while its fencing fails, and the history does not say which device that is.
+        if self.is_fencing_failing && state.tone == Tone::Good && instance.agent.starts_with("stonith:") {
+            state.tone = Tone::Idle;
+        }
         let agent_type = instance.agent.rsplit(':').next().unwrap_or_default();
         let address = self.addresses.get(base_id(&instance.id)).copied();
         let description = instance.description.as_deref().filter(|text| Some(*text) != address);

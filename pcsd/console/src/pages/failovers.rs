@@ -1,6 +1,7 @@
 //! Failovers as timelines of their phases.
 
 use super::{Page, history_page};
+use crate::state::{State, Tone};
 use crate::widgets::{base_id, commas, duration, resource_link, time};
 use crate::{Cluster, Context, Error, Failover, Phase};
 use maud::{Markup, html};
@@ -59,13 +60,14 @@ pub fn page(context: &Context) -> Result<Page, Error> {
 pub fn timeline(context: &Context, failover: &Failover, detected_by: Option<&str>) -> Markup {
     let detection = detected_by.and_then(Detection::parse);
     let outage_ms = context.backend.outage_ms(failover.started_ms);
+    let (tone, result) = result(context, failover);
     html! {
         div.heading {
             b { (cause(failover, detection)) }
-            (result_badge(context, failover))
+            span.badge.(tone) { (result) }
             span.more { (time(failover.started_ms / 1000)) }
         }
-        (phase_bars(&failover.phases))
+        (phase_bars(&failover.phases, tone == Tone::Good))
         @match detection {
             Some(Detection::PowerOff) => { p.muted { "Its fence device reported it as off." } }
             Some(Detection::NewBoot) => { p.muted { "It was heard from a new boot." } }
@@ -90,22 +92,27 @@ fn cause(failover: &Failover, detection: Option<Detection>) -> String {
     }
 }
 
-fn result_badge(context: &Context, failover: &Failover) -> Markup {
+fn result(context: &Context, failover: &Failover) -> (Tone, String) {
     let not_recovered = context.backend.not_recovered(failover.started_ms);
-    let Some(duration_ms) = failover.duration_ms else {
-        return html! { span.badge.busy { "In progress" } };
-    };
+    let status = context.cluster().ok().map(|cluster| cluster.status);
+    let is_unfenced =
+        status.is_some_and(|it| it.nodes.iter().any(|node| node.name == failover.node && node.unclean));
+    let is_down =
+        |id: &String| status.is_some_and(|it| State::of_instances(&it.find(base_id(id))).tone <= Tone::Warn);
+    let Some(duration_ms) = failover.duration_ms else { return (Tone::Busy, "In progress".to_owned()) };
     let elapsed = duration(duration_ms);
-    html! {
-        @if !not_recovered.is_empty() {
-            span.badge.bad { "Not recovered: " (not_recovered.join(", ")) }
-        } @else if may_still_fail(context, failover, duration_ms) {
-            span.badge.busy { "Started in " (elapsed) }
-        } @else if failover.recovered.is_empty() {
-            span.badge.idle { "Ended after " (elapsed) ", nothing started" }
-        } @else {
-            span.badge.good { "Recovered in " (elapsed) }
-        }
+    if !not_recovered.is_empty() {
+        (Tone::Bad, format!("Not recovered: {}", not_recovered.join(", ")))
+    } else if may_still_fail(context, failover, duration_ms) {
+        (Tone::Busy, format!("Started in {elapsed}"))
+    } else if failover.recovered.is_empty() {
+        (Tone::Idle, format!("Ended after {elapsed}, nothing started"))
+    } else if is_unfenced {
+        (Tone::Idle, format!("Ended after {elapsed}"))
+    } else {
+        // A past success must not look like a sound present.
+        let has_lasted = !failover.recovered.keys().take(RECOVERED_SHOWN).any(is_down);
+        (if has_lasted { Tone::Good } else { Tone::Idle }, format!("Recovered in {elapsed}"))
     }
 }
 
@@ -119,11 +126,11 @@ fn may_still_fail(context: &Context, failover: &Failover, duration_ms: u64) -> b
         && failover.recovered.keys().any(is_systemd_unit)
 }
 
-fn phase_bars(phases: &[Phase]) -> Markup {
+fn phase_bars(phases: &[Phase], is_recovered: bool) -> Markup {
     let total_ms = phases.last().map_or(0, |phase| phase.start_ms + phase.duration_ms).max(1);
     let percent = |ms: u64| ms as f64 * TIMELINE_PERCENT / total_ms as f64;
     html! {
-        ol.timeline aria-label="Phases" {
+        ol.timeline.recovered[is_recovered] aria-label="Phases" {
             @for phase in phases {
                 @let left = format!("{:.1}%", percent(phase.start_ms));
                 @let width = format!("{:.1}%", percent(phase.duration_ms).max(BAR_PERCENT_MIN));

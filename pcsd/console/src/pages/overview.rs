@@ -1,11 +1,12 @@
 //! The overview page: problems, key indicators, the placement of resources, and recent events.
 
 use super::{Page, board, failovers, vitals};
-use crate::problems::{self, Problem};
+use crate::problems::{self, HIDDEN_BY_ACLS};
 use crate::state::Tone;
 use crate::widgets::{button, count, filter};
 use crate::{Cluster, Context, Error, readiness};
 use maud::{Markup, html};
+use rhapsody_readiness::problems::{Problem, of_cib};
 
 /// Further problems are folded, so that the nodes stay in view.
 const PROBLEMS_SHOWN: usize = 4;
@@ -13,25 +14,31 @@ const PROBLEMS_SHOWN: usize = 4;
 pub fn page(context: &Context) -> Result<Page, Error> {
     let cluster = context.cluster()?;
     let readiness = readiness::fetch(context);
-    let problems = problems::collect(context, cluster, readiness.as_deref());
+    let problems = match &readiness {
+        Some(checked) => checked.problems.clone(),
+        None => of_cib(cluster.cib, cluster.status, None),
+    };
+    let is_fencing_failing = problems.iter().any(|problem| problem.code == "FENCING_FAILS");
+    let hidden = cluster.status.warnings.iter().find(|warning| warning.code == HIDDEN_BY_ACLS);
     // The cluster's state must be shown even if the failovers cannot be read. The page of all failovers has the error.
     let latest_failover = context.backend.failovers_with_detection().unwrap_or_default().into_iter().next();
     let is_failing_over =
         latest_failover.as_ref().is_some_and(|(failover, _)| failover.duration_ms.is_none());
-    // An entry with the tone `Idle` is only a notice. The first entry is the most urgent.
-    let (tone, title) = match problems.iter().filter(|problem| problem.tone != Tone::Idle).count() {
-        0 => (Tone::Good, "No problems".to_owned()),
-        number => (problems[0].tone, count(number, "problem")),
+    let (tone, title) = match problems.first() {
+        Some(worst) => (problems::tone(worst), count(problems.len(), "problem")),
+        None if cluster.status.nodes.iter().any(|node| node.online) => (Tone::Good, "No problems".to_owned()),
+        None => (Tone::Idle, "No state to show".to_owned()),
     };
     let content = html! {
         div.heading {
             h1.mark.(tone) aria-live="polite" { (title) }
             @if is_failing_over { a.badge.busy href="#failover" { "Failover in progress" } }
-            (vitals::render(cluster, readiness.as_deref()))
+            (vitals::render(cluster, readiness.as_deref(), is_fencing_failing))
         }
-        @if !problems.is_empty() { (problem_list(&problems)) }
+        @if !problems.is_empty() { (problem_list(context, cluster, &problems)) }
+        @if let Some(hidden) = hidden { p.muted { (hidden.text) "." } }
         (board_heading(context, cluster))
-        (board::render(context, cluster))
+        (board::render(context, cluster, is_fencing_failing))
         @if let Some(readiness) = &readiness { (readiness::card(readiness)) }
         div.columns id="latest" {
             section.card id="failover" {
@@ -52,13 +59,14 @@ pub fn page(context: &Context) -> Result<Page, Error> {
     Ok(Page { title, content })
 }
 
-fn problem_list(problems: &[Problem]) -> Markup {
+fn problem_list(context: &Context, cluster: Cluster, problems: &[Problem]) -> Markup {
+    let item = |problem| problems::render(context, cluster, problem);
     let (shown, folded) = problems.split_at(problems.len().min(PROBLEMS_SHOWN));
     html! {
         section id="problems" aria-label="Problems" {
-            ul { @for problem in shown { (problem) } }
+            ul { @for problem in shown { (item(problem)) } }
             @if !folded.is_empty() {
-                details { summary { (folded.len()) " more" } ul { @for problem in folded { (problem) } } }
+                details { summary { (folded.len()) " more" } ul { @for problem in folded { (item(problem)) } } }
             }
         }
     }

@@ -8,6 +8,7 @@ use rhapsody_cib::{Cib, Element, constraints, nvpair};
 use rhapsody_ops::cib_diff::masked;
 use rhapsody_ops::resource::{check, tree};
 use rhapsody_readiness::checks::failing;
+use rhapsody_readiness::leaders::follows_leader;
 use rhapsody_rest::services::UnitLogOf;
 use std::collections::HashMap;
 
@@ -73,7 +74,7 @@ pub fn checks(cluster: Cluster, element: Element, family: &[&str]) -> Markup {
                 }
                 td {
                     @if check::service_of(cib, check).is_some() { (service_result(cluster, &id)) }
-                    @else { (node_results(cluster, &id)) }
+                    @else { (node_results(cluster, &id, follows_leader(cib, check))) }
                 }
             }
         }
@@ -98,7 +99,7 @@ fn service_result(Cluster { cib, status, .. }: Cluster, id: &str) -> Markup {
     }
 }
 
-fn node_results(Cluster { cib, status, .. }: Cluster, id: &str) -> Markup {
+fn node_results(Cluster { cib, status, .. }: Cluster, id: &str, follows_leader: bool) -> Markup {
     let result = |node: &str| {
         let attributes = cib.child(cib.node_state(node)?, "transient_attributes")?;
         nvpair::value(cib, attributes, "instance_attributes", &check::attribute(id))
@@ -107,6 +108,7 @@ fn node_results(Cluster { cib, status, .. }: Cluster, id: &str) -> Markup {
         @for node in status.nodes.iter().filter(|node| node.online) {
             @let (tone, text) = match result(&node.name) {
                 Some("1") => (Tone::Good, "passes on "),
+                Some("0") if follows_leader => (Tone::Idle, "finds no leader on "),
                 Some("0") => (Tone::Bad, "fails on "),
                 _ => (Tone::Idle, "has no result on "),
             };

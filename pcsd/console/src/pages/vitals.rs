@@ -36,12 +36,12 @@ impl Reading {
 }
 
 /// Renders the indicators. Those of the witness and the watchdogs appear only if `readiness` reports any.
-pub fn render(cluster: Cluster, readiness: Option<&Readiness>) -> Markup {
+pub fn render(cluster: Cluster, readiness: Option<&Readiness>, is_fencing_failing: bool) -> Markup {
     let mut indicators = vec![
         ("Quorum", quorum(cluster.quorum)),
         ("Nodes", Reading::ratio(cluster.status.nodes.iter().map(|node| node.online), "online")),
         ("Resources", resources(cluster.status)),
-        ("Fencing", fencing(cluster, readiness)),
+        ("Fencing", fencing(cluster, readiness, is_fencing_failing)),
         ("Links to peers", links(cluster.members)),
     ];
     if let Some(readiness) = readiness {
@@ -77,13 +77,20 @@ fn resources(status: &Status) -> Reading {
     Reading::ratio(tones.filter(|tone| *tone != Tone::Idle).map(|tone| tone == Tone::Good), "healthy")
 }
 
-fn fencing(Cluster { cib, status, .. }: Cluster, readiness: Option<&Readiness>) -> Reading {
+fn fencing(
+    Cluster { cib, status, .. }: Cluster,
+    readiness: Option<&Readiness>,
+    is_fencing_failing: bool,
+) -> Reading {
     // The hidden part of the CIB may include the devices.
     if status.warnings.iter().any(|warning| warning.code == HIDDEN_BY_ACLS) {
         return Reading::new(Tone::Idle, "Hidden");
     }
     if !status.summary.stonith_enabled {
         return Reading::new(Tone::Warn, "Off");
+    }
+    if is_fencing_failing {
+        return Reading::new(Tone::Bad, "Failing");
     }
     let has_unfenceable_node = readiness.is_some_and(|readiness| {
         readiness.findings.iter().any(|finding| finding.id.starts_with(UNFENCEABLE_PREFIX))

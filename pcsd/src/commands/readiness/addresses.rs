@@ -2,12 +2,17 @@
 //!
 //! An agent may report a stop that it has not done, for example while the interface is down.
 
+use rhapsody_readiness::marks::ADDRESS_TWICE;
 use rhapsody_readiness::{Candidate, Finding, Layout, warning};
 use std::net::IpAddr;
 
 /// The id of the finding.
 pub fn twice_id(id: &str, node: &str) -> String {
-    format!("address-twice@{id}@{node}")
+    format!("{ADDRESS_TWICE}@{id}@{node}")
+}
+
+pub fn is_twice(finding: &Finding) -> bool {
+    finding.id.split('@').next() == Some(ADDRESS_TWICE)
 }
 
 /// `present` are the addresses that this node had both before and after `layout` was read, so that a move in between

@@ -157,7 +157,13 @@ pub(super) async fn site(app: &App) -> Site {
     site.conf_errors = Site::new(now, crate::corosync::usable(&app.paths).as_ref()).conf_errors;
     site.file_findings = crate::state_files::findings(app);
     site.file_findings.extend(crate::commands::copy::findings(app));
-    site.expected_votes = app.engine().quorum().await.ok().map(|quorum| quorum.expected_votes);
+    let quorum = app.engine().quorum().await.ok();
+    site.expected_votes = quorum.as_ref().map(|quorum| quorum.expected_votes);
+    // Pacemaker's history costs a process, so it is read only while a vote is missing.
+    if !app.engine().capabilities().token_ring || quorum.is_some_and(|it| it.total_votes < it.expected_votes)
+    {
+        site.fence_history = app.engine().fence_history().await.unwrap_or_default();
+    }
     let cached = app.readiness.cached();
     let evidence = cached.evidence.clone();
     site.alike = cached.alike.clone();

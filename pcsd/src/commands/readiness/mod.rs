@@ -8,7 +8,8 @@ pub mod monitor;
 pub mod planned;
 pub mod preview;
 pub mod probes;
-pub mod replication;
+pub mod replica_errors;
+mod replication;
 mod resources;
 pub mod spares;
 mod store;
@@ -40,20 +41,28 @@ async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) 
     tokio::task::spawn_blocking(work).await.map_err(failed)
 }
 
+/// The latest result, for a status. That of a single node shows no prediction, and needs only the findings.
+pub async fn for_status(app: &App) -> Option<Arc<Checked>> {
+    let is_single = crate::cluster_files::node_names(app).len() < 2;
+    latest(app, if is_single { Scope::Infrastructure } else { Scope::All }).await
+}
+
 /// Returns the status's warning if the cluster is not ready. A single node gets none, since it obviously cannot fail over, and a
 /// partition without quorum has its own warning.
-pub async fn status_warning(app: &App) -> Option<Warning> {
+pub fn status_warning(app: &App, readiness: &Readiness) -> Option<Warning> {
     if crate::cluster_files::node_names(app).len() < 2 {
         return None;
     }
-    let readiness = latest(app, Scope::All).await?;
-    let text = text::summary(&readiness).or_else(|| first_problem(&readiness))?;
+    let text = text::summary(readiness).or_else(|| first_problem(readiness))?;
     Some(Warning { code: "NOT_READY", text: format!("{text}: see 'rhapsody cluster check'") })
 }
 
 /// Returns the first unacknowledged error, or `None` if the status already shows that error.
 fn first_problem(readiness: &Readiness) -> Option<String> {
-    let first = readiness.findings.iter().find(|finding| finding.error && finding.acknowledged.is_none())?;
+    let first = readiness
+        .findings
+        .iter()
+        .find(|finding| (finding.error || addresses::is_twice(finding)) && finding.acknowledged.is_none())?;
     (!SHOWN_BY_STATUS.contains(&first.id.split('@').next()?)).then(|| first.text.clone())
 }
 
@@ -82,8 +91,17 @@ pub async fn check(ctx: &Ctx, request: Check) -> Done<Checked> {
     let refused = |error| cluster::refused(ctx, &error);
     if request.probe && Access::Needs(Permission::Write).allows(&ctx.user, &ctx.app.paths) {
         let probing = probes::renew(&ctx.app, resources::Depth::Validate);
-        tokio::join!(probing, crate::state_files::refresh(&ctx.app, true)).0.map_err(refused)?;
+        let looking = Box::pin(crate::status::apart::look(&ctx.app));
+        tokio::join!(probing, crate::state_files::refresh(&ctx.app, true), looking).0.map_err(refused)?;
+        ctx.app.status.clear();
     }
+    let mut checked = predict_request(ctx, request).await?;
+    checked.problems = crate::status::problems(&ctx.app, &ctx.user).await.map_err(refused)?;
+    Ok(checked)
+}
+
+async fn predict_request(ctx: &Ctx, request: Check) -> Done<Checked> {
+    let refused = |error| cluster::refused(ctx, &error);
     if !request.fail.is_empty() {
         return check_combination(ctx, cib::whole(ctx).await?, request.fail).await;
     }

@@ -1,6 +1,7 @@
 //! Keeps the result of `cluster check` current. It works only while the CIB is quiet, so that it never competes with a
 //! failover.
 
+use super::replica_errors::ReplicaErrors;
 use super::resources::Depth;
 use super::{predict, probes};
 use crate::app::App;
@@ -27,11 +28,18 @@ pub struct CheckReadiness {
     generation: u64,
     last_probe: Instant,
     announced: Verdict,
+    replica_errors: ReplicaErrors,
 }
 
 impl Default for CheckReadiness {
     fn default() -> Self {
-        CheckReadiness { version: None, generation: 0, last_probe: Instant::now(), announced: Verdict::Ready }
+        CheckReadiness {
+            version: None,
+            generation: 0,
+            last_probe: Instant::now(),
+            replica_errors: ReplicaErrors::default(),
+            announced: Verdict::Ready,
+        }
     }
 }
 
@@ -53,6 +61,9 @@ impl Work for CheckReadiness {
 
 impl CheckReadiness {
     async fn probe_if_due(&mut self, app: &Arc<App>, version: VersionKey) -> Result<(), EngineError> {
+        if self.replica_errors.have_changed(app, version).await {
+            return probes::renew(app, Depth::Read).await;
+        }
         let (needs_early_probe, generation) = {
             let cached = app.readiness.cached();
             (cached.evidence.as_ref().is_none_or(has_problems), cached.generation)
@@ -94,7 +105,9 @@ fn has_problems(evidence: &Evidence) -> bool {
     evidence.nodes.values().any(|node| {
         node.has_witness_vote == Some(false)
             || node.resources.values().any(is_missing)
-            || node.findings.iter().any(|finding| finding.error || is_stopped_replica(finding))
+            || node.findings.iter().any(|finding| {
+                finding.error || is_stopped_replica(finding) || super::addresses::is_twice(finding)
+            })
     })
 }
 

@@ -35,6 +35,13 @@ pub fn parse(info: &str, role: Role) -> Result<Reading, String> {
         (Role::Primary, "master") => field("master_repl_offset")?,
         (Role::Primary, _) => return Err("Redis is not a primary".to_owned()),
         (Role::Replica, "master") => return Ok(stopped("follows no primary")),
+        // The agent gives this name to a replica until it is notified of a primary.
+        (Role::Replica, _) if field("master_host") == Ok("no-such-master") => {
+            return Ok(Reading::Stopped {
+                state: "has not been told of its primary".to_owned(),
+                needs_repair: true,
+            });
+        }
         (Role::Replica, _) if field("master_link_status")? != "up" => {
             return Ok(stopped("has no link to its primary"));
         }

@@ -1,8 +1,8 @@
-//! `/v1/readiness`, and the same result as an event.
+//! `/v1/problems`, `/v1/readiness`, and the verdict as an event.
 
 use super::dispatch::{Call, HandlerResult};
 use super::events::{ClusterEvent, EventKind, Hub};
-use super::execute;
+use super::{execute, view};
 use crate::app::App;
 use crate::http::JSON;
 use rhapsody_api::messages;
@@ -11,6 +11,13 @@ use rhapsody_readiness::{Verdict, text, unknowns};
 use rhapsody_rest::readiness::ReadinessAnswer;
 use serde_json::json;
 use std::sync::Arc;
+
+pub async fn problems(call: Call) -> HandlerResult {
+    let view = view::get(&call.app, &call.user).await?;
+    let mut problems = json!(crate::status::problems(&call.app, &call.user).await?);
+    crate::commands::scrub(&mut problems, &view.hidden_secrets);
+    Ok(view.mark_if_stale(call.json(200, &problems)))
+}
 
 /// Runs `cluster check`, and responds with its result and verdict.
 pub async fn get(call: Call) -> HandlerResult {

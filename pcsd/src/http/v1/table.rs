@@ -299,6 +299,8 @@ fn other_routes() -> Vec<Route> {
             serve!(lists::failovers, JSON, Vec<Failover>);
         GET "/v1/failovers/{id}" get_failover "Show the failover":
             serve!(lists::failovers, JSON, Failover);
+        GET "/v1/problems" list_problems "List what is wrong now, the worst first":
+            serve!(readiness::problems, JSON, Vec<rhapsody_api::problems::Problem>);
         GET "/v1/readiness" get_readiness "Predict what each single failure would do to the services":
             serve!(readiness::get, JSON, ReadinessAnswer);
         POST "/v1/login" login "Log in with a password, for a token that is valid on this node":

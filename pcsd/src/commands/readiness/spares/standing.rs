@@ -51,6 +51,7 @@ pub fn decide(spare: &Spare, usage: &Usage, acknowledged: &BTreeMap<String, Stri
             Some(Err(format!("{description}; run 'rhapsody cluster rehearse' after the repair")))
         }
         (Proof::Ended(reason), _) if spare.has_process => Some(Err(reason.clone())),
+        _ if spare.has_process && comparison.was_too_short => Some(Err(marks::TOO_SHORT.to_owned())),
         (_, Some(warning)) => Some(Err(format!("it has not run there with the difference [{}]", warning.id))),
         (_, None) => None,
     }

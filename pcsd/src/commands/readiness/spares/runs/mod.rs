@@ -36,6 +36,8 @@ pub struct Record {
     counted_failure: Option<i64>,
     /// The time and description of a failed start or rehearsal. It stays until the service has started again.
     failed_start: Option<(i64, String)>,
+    /// True once a watch of the service has begun here.
+    was_watched: bool,
 }
 
 /// One run of a service on this node.
@@ -77,6 +79,11 @@ pub enum Proof {
 }
 
 impl Record {
+    /// Whether the service has run here without a failure, but never for a whole watch.
+    pub fn is_too_short(&self) -> bool {
+        self.was_watched && self.run.is_none() && self.counted_failure.is_none()
+    }
+
     /// Whether the last run has used the path.
     pub fn has_input(&self, path: &str) -> bool {
         self.run.as_ref().is_some_and(|run| run.inputs.covers(path))

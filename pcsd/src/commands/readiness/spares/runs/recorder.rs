@@ -158,6 +158,9 @@ pub(super) fn follow(records: &mut Records, view: &View, here: &str) {
         .filter(|instance| instance.node == here)
         .map(|instance| (instance.id, view.running_since(&instance)))
         .collect();
+    for run in pending(records, view, here) {
+        records.entry(run.id).or_default().was_watched = true;
+    }
     let mut reader = None;
     for (id, record) in records {
         if let Some(since_s) = running.get(id.as_str()) {

@@ -217,6 +217,16 @@ fn a_failed_start_stays_on_record_after_a_cleanup_until_the_service_starts_there
 }
 
 #[test]
+fn a_run_that_has_not_outlived_its_watch_is_too_short_and_proves_nothing() {
+    let mut node = Node::new();
+    recorder::follow(&mut node.records, &cluster(WEB, ""), "n2");
+    assert!(node.records.is_empty());
+    recorder::follow(&mut node.records, &cluster(WEB, ""), "n1");
+    assert!(node.records["web"].is_too_short());
+    assert_eq!(node.proof(&Usage::default()), Proof::Never);
+}
+
+#[test]
 fn a_crash_ends_the_proof_before_a_monitor_has_counted_it() {
     let mut node = Node::new();
     node.prove();

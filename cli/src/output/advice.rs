@@ -1,0 +1,52 @@
+//! Makes advice work where it is read. pcsd words its commands for a node, and a reader with `--host` is elsewhere.
+
+use crate::context::Context;
+use rhapsody_api::Report;
+
+fn prefix(hosts: &str) -> String {
+    format!("rhapsody --host {hosts} ")
+}
+
+/// Adds the reader's `--host` to the commands of the problems in `text`.
+pub fn for_reader(context: &Context, text: &str) -> String {
+    match context.remote.as_ref().filter(|remote| remote.is_option()) {
+        Some(remote) => with_hosts(text, remote.list()),
+        None => text.to_owned(),
+    }
+}
+
+fn with_hosts(text: &str, hosts: &str) -> String {
+    let line = |line: &str| match line.get(.."  next: ".len()) {
+        Some("  next: ") => line.replacen("rhapsody ", &prefix(hosts), 1),
+        Some("  then: ") => line.replace("'rhapsody ", &format!("'{}", prefix(hosts))),
+        _ => line.to_owned(),
+    };
+    text.split_inclusive('\n').map(line).collect()
+}
+
+/// A start without a node's name acts on one host, so it must name the host that has answered.
+pub fn name_stopped_host(context: &Context, report: &mut Report) {
+    let Some(remote) = context.remote.as_ref().filter(|_| report.message.code == "CLUSTER_NOT_RUNNING")
+    else {
+        return;
+    };
+    let host = remote
+        .chosen()
+        .filter(|_| remote.is_list())
+        .map_or_else(|| remote.list().to_owned(), |host| host.name());
+    let text = &mut report.message.message;
+    *text = text.replace("'rhapsody cluster ", &format!("'{}cluster ", prefix(&host)));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_commands_of_problems_get_the_hosts() {
+        let text = "Stack: rhapsody (embedded)\n  next: rhapsody log\n  then: If so, run 'rhapsody node unstandby n2'\n";
+        let expected = "Stack: rhapsody (embedded)\n  next: rhapsody --host a,b log\n  \
+                        then: If so, run 'rhapsody --host a,b node unstandby n2'\n";
+        assert_eq!(with_hosts(text, "a,b"), expected);
+    }
+}

@@ -1,0 +1,208 @@
+//! Puts each service that is down below the problem that causes it.
+
+use super::resources::{of_resource, unmanaged_by};
+use super::{Cause, Facts, List, Problem, Urgency, advice_from_fix};
+use crate::findings::{is_wanted, should_be_promoted, stopped_service};
+use crate::services::{self, Service};
+use crate::start_order::StartOrder;
+use crate::{LossCause, text};
+use rhapsody_cib::Role;
+use rhapsody_scheduler::Cluster;
+use rhapsody_scheduler::config::{Config, ResourceIdx};
+use rhapsody_status::Entry;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The dependencies of at most this many services are followed, so that the status of a large cluster stays fast.
+const TRACED_MAX: usize = 50;
+/// The codes of the causes for which the node has a problem of its own.
+const OF_NODE: [&str; 3] = ["offline", "standby", "maintenance"];
+/// The codes of the causes that another resource passes on.
+const PASSED_ON: [&str; 5] = ["order", "colocation", "internal", "promotion", "placement"];
+
+struct Outages<'a> {
+    facts: Facts<'a>,
+    order: StartOrder<'a>,
+    /// The instances of each service that is down.
+    down: BTreeMap<&'a str, Vec<ResourceIdx>>,
+    /// Those that the cluster is not about to start.
+    lasting: BTreeSet<&'a str>,
+    /// The resources that a failure keeps off a node. An old failure of a monitor explains no outage.
+    banned: BTreeSet<&'a str>,
+}
+
+pub(super) fn add<'a>(list: &mut List<'a>, facts: Facts<'a>) {
+    let running = services::running(facts.cluster, |_, _| true);
+    let Some(outages) = Outages::new(facts, &running) else { return };
+    for (number, &id) in outages.down.keys().enumerate() {
+        let causes = match outages.direct_cause(list, id) {
+            Some(cause) => vec![cause],
+            None => outages.indirect_causes(list, id, number < TRACED_MAX),
+        };
+        let positions: BTreeSet<usize> =
+            causes.iter().filter_map(|it| list.positions.get(it).copied()).collect();
+        let is_intended = matches!(causes[..], [Cause::Maintenance | Cause::StopAll | Cause::Unmanaged(_)]);
+        for position in positions {
+            list.problems[position].down.push(id.to_owned());
+            if !is_intended {
+                list.problems[position].severity = Urgency::Critical;
+            }
+        }
+    }
+    let place = if facts.status.summary.quorate { "" } else { " in this partition" };
+    for problem in &mut list.problems {
+        let (unpromoted, stopped): (Vec<_>, Vec<_>) =
+            problem.down.iter().partition(|id| running.contains_key(*id));
+        // What could not be stopped may still serve.
+        let is_unknown =
+            ["RESOURCE_BLOCKED", "FENCING_FAILS", "WAITING_FOR_FENCING"].contains(&problem.code.as_str());
+        for (ids, state) in
+            [(stopped, if is_unknown { "not recovered" } else { "down" }), (unpromoted, "promoted nowhere")]
+        {
+            if !ids.is_empty() {
+                problem.consequences.push(format!("{} {state}{place}", text::with_is(&ids)));
+            }
+        }
+    }
+}
+
+impl<'a> Outages<'a> {
+    fn new(facts: Facts<'a>, running: &BTreeMap<String, Service>) -> Option<Outages<'a>> {
+        let (config, status) = (&facts.cluster.config, facts.status);
+        let mut down: BTreeMap<&str, Vec<ResourceIdx>> = BTreeMap::new();
+        for primitive in config.units().filter(|&it| config[it].target_role != Some(Role::Stopped)) {
+            let Some(id) = services::name(config, primitive) else { continue };
+            if running
+                .get(id)
+                .is_none_or(|it| it.promoted.is_empty() && should_be_promoted(config, primitive))
+            {
+                down.entry(id).or_default().push(primitive);
+            }
+        }
+        if down.is_empty() {
+            return None;
+        }
+        let order = StartOrder::new(facts.cib, config);
+        down.retain(|_, instances| is_wanted(facts.cluster, &order, instances[0]));
+        let lasting = match facts.checked {
+            Some(checked) => checked.findings.iter().filter_map(stopped_service).collect(),
+            None if status.resources.iter().flat_map(Entry::primitives).any(|it| it.pending.is_some()) => {
+                BTreeSet::new()
+            }
+            None => down.keys().copied().collect(),
+        };
+        let histories = status.node_history.iter().flat_map(|node| &node.resources);
+        let at_threshold = histories.filter(|it| (1..=it.fail_count).contains(&it.migration_threshold));
+        let mut banned: BTreeSet<&str> = at_threshold.filter_map(|it| it.id.split(':').next()).collect();
+        banned.extend(status.failures.iter().filter(|it| it.interval_ms == 0).map(|it| it.resource()));
+        Some(Outages { facts, order, down, lasting, banned })
+    }
+
+    /// A problem of the cluster, of the service itself, or of the node on which it was active.
+    fn direct_cause(&self, list: &List<'a>, id: &'a str) -> Option<Cause<'a>> {
+        let Cluster { config, observed, .. } = self.facts.cluster;
+        let instances = self.down.get(id)?;
+        let mut nodes = instances.iter().flat_map(|&it| observed[it].active.iter().copied());
+        let node = nodes.find(|&node| observed[node].is_unclean());
+        let has_failed = self.banned.contains(id)
+            || instances.iter().any(|&it| observed[it].failed)
+            || self.causes(id).iter().any(|cause| ["failures", "on-fail"].contains(&cause.code.as_str()));
+        let candidates = [
+            Some(Cause::NoQuorum),
+            Some(Cause::NoFenceDevice),
+            node.map(|node| Cause::Node(config[node].name.as_str())),
+            Some(Cause::Maintenance),
+            Some(Cause::StopAll),
+            unmanaged_by(config, instances[0]).map(|owner| Cause::Unmanaged(config[owner].name.as_str())),
+            has_failed.then_some(Cause::Failure(id)),
+        ];
+        candidates.into_iter().flatten().find(|cause| list.has(*cause))
+    }
+
+    /// The problem of what the service needs, or those that keep it off all nodes. It adds one that the list lacks.
+    fn indirect_causes(&self, list: &mut List<'a>, id: &'a str, may_trace: bool) -> Vec<Cause<'a>> {
+        let (config, own) = (&self.facts.cluster.config, self.causes(id));
+        let is_passed_on = |it: &&LossCause| {
+            PASSED_ON.contains(&it.code.as_str()) || it.text.contains(text::CANNOT_RUN_THERE)
+        };
+        let follows = may_trace && (own.is_empty() || own.iter().any(is_passed_on));
+        let needed = if follows { self.order.predecessors(self.down[id][0]) } else { Vec::new() };
+        let names = needed.iter().filter_map(|&it| services::name(config, it));
+        let also_down: Vec<&str> = names.filter(|other| self.down.contains_key(other)).collect();
+        if let Some(cause) = also_down.iter().find_map(|other| self.direct_cause(list, other)) {
+            return vec![cause];
+        }
+        let unclean = self.facts.status.nodes.iter().find(|node| node.unclean && config.settings.fencing);
+        if let Some(node) = unclean.filter(|_| own.is_empty()) {
+            return vec![Cause::Node(&node.name)];
+        }
+        if !self.lasting.contains(id) {
+            return Vec::new();
+        }
+        let disabled = needed.iter().find_map(|&it| disabled_by(config, it));
+        let root = disabled.or(also_down.into_iter().rfind(|it| self.lasting.contains(it))).unwrap_or(id);
+        let causes = self.causes(root);
+        let of_node = |cause: &&'a LossCause| {
+            let node = Cause::Node(cause.node.as_deref()?);
+            (OF_NODE.contains(&cause.code.as_str()) && list.has(node)).then_some(node)
+        };
+        if let Some(nodes) =
+            causes.iter().map(of_node).collect::<Option<Vec<_>>>().filter(|it| !it.is_empty())
+        {
+            return nodes;
+        }
+        if !list.has(Cause::Placement(root)) {
+            list.add(
+                Cause::Placement(root),
+                if disabled.is_some() { needed_but_disabled(root) } else { unplaced(root, &causes) },
+            );
+        }
+        vec![Cause::Placement(root)]
+    }
+
+    fn causes(&self, id: &str) -> Vec<&'a LossCause> {
+        let all = self.facts.checked.into_iter().flat_map(|checked| &checked.stopped);
+        all.filter(|cause| cause.resource.as_deref() == Some(id)).collect()
+    }
+}
+
+fn unplaced(id: &str, causes: &[&LossCause]) -> Problem {
+    let state = if causes.is_empty() { "is not in service" } else { "finds no node that can take it" };
+    let mut problem = of_resource("RESOURCE_DOWN", format!("Resource {id} {state}"), id);
+    for cause in causes {
+        problem.evidence.push(text::cause(cause));
+        let condition = match cause.code.as_str() {
+            code if OF_NODE.contains(&code) => continue,
+            "location" => "If that node may run it,",
+            "history" | "failures" | "probe" | "watchdog" => "Repair the cause, and",
+            "ticket" => "If this site is to run it,",
+            _ => "For the details,",
+        };
+        let fix = cause.fix.as_ref().filter(|fix| **fix != problem.command);
+        let advice = fix.map(|fix| advice_from_fix(condition, fix)).filter(|it| !problem.advice.contains(it));
+        problem.advice.extend(advice);
+    }
+    problem
+}
+
+fn needed_but_disabled(id: &str) -> Problem {
+    let mut problem =
+        of_resource("RESOURCE_DOWN", format!("Resource {id} is disabled, and others need it"), id);
+    problem.advice.push(enable_sentence(id));
+    problem
+}
+
+/// The outermost resource whose `target-role` stops the primitive.
+fn disabled_by(config: &Config, primitive: ResourceIdx) -> Option<&str> {
+    let owner =
+        config.lineage(primitive).take_while(|&it| config[it].target_role == Some(Role::Stopped)).last()?;
+    Some(config[owner].name.as_str())
+}
+
+fn enable_sentence(id: &str) -> String {
+    format!("If {id} is meant to run, run 'rhapsody resource enable {id}'")
+}
+
+/// How to start a disabled primitive. That is no problem, so it is only for someone who asks about it.
+pub fn enable_advice(config: &Config, id: &str) -> Option<String> {
+    disabled_by(config, config.resource_or_instance(id)?).map(enable_sentence)
+}

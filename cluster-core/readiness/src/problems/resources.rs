@@ -1,0 +1,143 @@
+//! The problems of resources that have failed, are blocked, or are left alone.
+
+use super::{Cause, Facts, List, Problem, Urgency, problem};
+use crate::text;
+use rhapsody_scheduler::Cluster;
+use rhapsody_scheduler::config::{Config, ResourceIdx};
+use rhapsody_status::Failure;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The `op-status` of an agent that ran to completion. Only then is its exit code meaningful.
+const STATUS_DONE: i32 = 0;
+
+pub(super) fn add<'a>(list: &mut List<'a>, facts: Facts<'a>) {
+    let Cluster { config, observed, .. } = facts.cluster;
+    let mut failures: BTreeMap<&str, Vec<&Failure>> = BTreeMap::new();
+    for failure in &facts.status.failures {
+        // A check fails because its service does.
+        let service = config.resource_or_instance(failure.resource()).and_then(|it| config[it].container);
+        failures
+            .entry(service.map_or(failure.resource(), |it| config[it].name.as_str()))
+            .or_default()
+            .push(failure);
+    }
+    for primitive in config.units() {
+        let (id, state) = (config[primitive].name.as_str(), &observed[primitive]);
+        if state.blocked && (state.failed || state.active.len() > 1) && !list.has(Cause::Failure(id)) {
+            let failures = failures.remove(id).unwrap_or_default();
+            list.add(Cause::Failure(id), blocked(facts.cluster, primitive, &failures));
+        }
+    }
+    for (id, failures) in failures {
+        list.add(Cause::Failure(id), failed(id, &failures));
+    }
+    if config.settings.stop_all {
+        let mut problem =
+            problem("RESOURCE_DOWN", "The property stop-all-resources is set", "property config");
+        problem
+            .advice
+            .push("Once they may run again, run 'rhapsody property set stop-all-resources=false'".to_owned());
+        list.add(Cause::StopAll, problem);
+    }
+    if config.settings.maintenance {
+        let text = "The cluster is in maintenance mode: nothing is monitored or recovered";
+        let mut problem = problem("MAINTENANCE_ON", text, "log");
+        problem
+            .advice
+            .push("Once the work is done, run 'rhapsody property set maintenance-mode=false'".to_owned());
+        return list.add(Cause::Maintenance, problem);
+    }
+    for owner in config.units().filter_map(|primitive| unmanaged_by(config, primitive)) {
+        let id = config[owner].name.as_str();
+        if !list.has(Cause::Unmanaged(id)) {
+            list.add(Cause::Unmanaged(id), unmanaged(id, config[owner].maintenance));
+        }
+    }
+}
+
+/// The outermost resource whose settings make the cluster leave the primitive alone.
+pub(super) fn unmanaged_by(config: &Config, primitive: ResourceIdx) -> Option<ResourceIdx> {
+    let is_left_alone =
+        |it: &ResourceIdx| !config[*it].is_removed() && (config[*it].maintenance || !config[*it].managed);
+    config.lineage(primitive).take_while(is_left_alone).last()
+}
+
+fn unmanaged(id: &str, is_maintenance: bool) -> Problem {
+    let (code, state, words) = match is_maintenance {
+        true => ("MAINTENANCE_ON", "in maintenance", format!("meta {id} maintenance=")),
+        false => ("RESOURCE_UNMANAGED", "unmanaged", format!("manage {id}")),
+    };
+    let mut problem = of_resource(code, format!("Resource {id} is {state} and is not recovered"), id);
+    problem.advice.push(format!("Once the work on it is done, run 'rhapsody resource {words}'"));
+    problem
+}
+
+pub(super) fn of_resource(code: &str, text: String, id: &str) -> Problem {
+    let mut problem = problem(code, text, &format!("resource why {id}"));
+    problem.resources.push(id.to_owned());
+    problem
+}
+
+fn blocked(cluster: &Cluster, primitive: ResourceIdx, failures: &[&Failure]) -> Problem {
+    let (id, state) = (cluster.config[primitive].name.as_str(), &cluster.observed[primitive]);
+    let nodes: Vec<String> = state.active.iter().map(|&node| cluster.config[node].name.to_string()).collect();
+    let names = text::list(&nodes);
+    let (reason, advice) = match state.failed {
+        true => (
+            "after a failure".to_owned(),
+            format!(
+                "Repair the cause, and stop it manually; once nothing of it runs, run 'rhapsody resource cleanup {id}'"
+            ),
+        ),
+        false => (
+            format!("because it is active on {names}"),
+            format!("Stop it manually on all nodes but one, and run 'rhapsody resource refresh {id}'"),
+        ),
+    };
+    let mut problem = of_resource("RESOURCE_BLOCKED", format!("Resource {id} is blocked {reason}"), id);
+    (problem.severity, problem.nodes) = (Urgency::Critical, nodes);
+    problem.evidence = evidence(failures, None);
+    problem.advice.push(advice);
+    problem
+}
+
+fn action(failure: &Failure) -> String {
+    let is_probe = failure.task == "monitor" && failure.interval_ms == 0;
+    format!("{} of {}", if is_probe { "probe" } else { failure.task.as_str() }, failure.resource())
+}
+
+fn failed(id: &str, failures: &[&Failure]) -> Problem {
+    // A failed start or stop says more than the monitor that led to it.
+    let worst = failures.iter().max_by_key(|it| (it.interval_ms == 0, it.last_rc_change));
+    let worst = worst.map(|failure| action(failure)).unwrap_or_default();
+    let nodes: BTreeSet<&String> =
+        failures.iter().filter(|it| action(it) == worst).map(|it| &it.node).collect();
+    let mut problem =
+        of_resource("RESOURCE_FAILS", format!("The {worst} failed on {}", text::list(nodes)), id);
+    problem.evidence = evidence(failures, Some(&worst));
+    problem.nodes = Vec::from_iter(failures.iter().map(|it| it.node.clone()).collect::<BTreeSet<_>>());
+    let ids: BTreeSet<&str> = failures.iter().map(|failure| failure.resource()).collect();
+    problem.resources.extend(ids.iter().filter(|it| **it != id).map(|it| (*it).to_owned()));
+    let commands = text::list_with_and(ids.iter().map(|id| format!("'rhapsody resource cleanup {id}'")));
+    problem.advice.push(format!("Repair the cause, and run {commands}"));
+    problem
+}
+
+/// One line for each distinct result, with its nodes. It names the action, unless the heading has done so.
+fn evidence(failures: &[&Failure], named: Option<&str>) -> Vec<String> {
+    let mut nodes: BTreeMap<String, BTreeSet<&str>> = BTreeMap::new();
+    for failure in failures {
+        let (action, result) = (action(failure), failure_result(failure));
+        let line =
+            if named == Some(action.as_str()) { result } else { format!("the {action} failed: {result}") };
+        nodes.entry(line).or_default().insert(&failure.node);
+    }
+    nodes.into_iter().map(|(line, nodes)| format!("{}: {line}", text::list(nodes))).collect()
+}
+
+/// How an action has failed, with its agent's reason.
+pub fn failure_result(failure: &Failure) -> String {
+    let result =
+        if failure.status_code == STATUS_DONE { failure.rc_text } else { failure.status }.to_lowercase();
+    if failure.exit_reason.is_empty() { result } else { format!("{result} ({})", failure.exit_reason) }
+}

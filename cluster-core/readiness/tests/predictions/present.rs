@@ -1,0 +1,231 @@
+//! The list of what is wrong now, and its place in the check's report.
+
+use super::*;
+use rhapsody_api::core::{FenceEvent, FenceState};
+use rhapsody_readiness::problems::{self, Apart, Facts, Problem, Urgency};
+use rhapsody_status::{Status, Warning};
+
+fn list_with(cluster: &Cluster, apart: Option<&Apart>, change: impl FnOnce(&mut Status)) -> Vec<Problem> {
+    let cib = cluster.cib();
+    let (model, checked) = (unpack(&cib, NOW), check_with_facts(&cib, &cluster.site(), Scope::All));
+    let mut status = Status::of(&cib, &model, NOW);
+    change(&mut status);
+    let mut facts = Facts::new(&cib, &model, &status);
+    (facts.checked, facts.apart) = (Some(&checked), apart);
+    let list = problems::list(facts);
+    let changes =
+        ["confirm", "fence", "start", "cleanup", "set", "unstandby", "unmaintenance", "enable", "clear"];
+    assert!(list.iter().all(|it| !it.command.split(' ').any(|word| changes.contains(&word))), "{list:?}");
+    list
+}
+
+fn shown(cluster: &Cluster) -> String {
+    problems::lines(&list_with(cluster, None, |_| {}), false).join("\n")
+}
+
+fn group(first: &str) -> String {
+    format!("<group id='www'>{}{}</group>", dummy("svc", first), dummy("web", ""))
+}
+
+fn banned_everywhere() -> Cluster {
+    Cluster::with(|c| {
+        c.resources = group("");
+        c.constraints = ["n1", "n2"]
+            .map(|node| location(&format!("cli-ban-www-on-{node}"), "www", node, "-INFINITY"))
+            .concat();
+    })
+}
+
+fn lost(nodes: &[&str]) -> Cluster {
+    Cluster::with(|c| {
+        c.injections.nodes_fail = nodes.iter().map(|node| (*node).to_owned()).collect();
+        c.injections.quorum = Some((nodes.len() < 2).to_string());
+    })
+}
+
+fn fencing(state: FenceState, completed: Option<i64>) -> FenceEvent {
+    let (target, action, reason) = ("n1".to_owned(), "reboot".to_owned(), Some("no login".to_owned()));
+    FenceEvent {
+        target,
+        action,
+        state,
+        completed,
+        reason,
+        client: String::new(),
+        origin: String::new(),
+        delegate: None,
+    }
+}
+
+fn apart(nodes: &[&str]) -> Apart {
+    let mut apart = Apart::default();
+    (apart.local, apart.ports) = ("n3".to_owned(), vec![5415]);
+    apart.nodes = nodes.iter().map(|node| (*node).to_owned()).collect();
+    apart
+}
+
+#[test]
+fn a_sound_cluster_a_disabled_service_and_a_coming_start_are_no_problems() {
+    assert_eq!(shown(&Cluster::new()), "");
+    assert_eq!(
+        shown(&Cluster::with(|c| c.resources = dummy("svc", "{meta_attributes target-role=Stopped}"))),
+        ""
+    );
+    assert_eq!(
+        shown(&Cluster::with(|c| c.injections.operations = vec![OpSpec::parse("svc_stop_0@n1=0").unwrap()])),
+        ""
+    );
+}
+
+#[test]
+fn a_start_that_fails_everywhere_is_one_problem() {
+    let cluster = Cluster::with(|c| {
+        c.resources = group("");
+        let results = ["web_stop_0@n1=0", "svc_start_0@n1=1", "svc_start_0@n2=1"];
+        c.injections.operations = results.map(|it| OpSpec::parse(it).unwrap()).into();
+    });
+    let list = list_with(&cluster, None, |_| {});
+    let expected = [
+        "The start of svc failed on n1, n2 [RESOURCE_FAILS]",
+        "  seen: n1, n2: error occurred (Simulated action result)",
+        "  so:   svc, web are down",
+        "  next: rhapsody resource why svc",
+        "  then: Repair the cause, and run 'rhapsody resource cleanup svc'",
+    ];
+    assert_eq!(problems::lines(list.iter().filter(|it| it.code != "NOT_READY"), false), expected);
+}
+
+#[test]
+fn each_setting_that_keeps_a_service_down_is_named_with_its_remedy() {
+    let standby = "{instance_attributes standby=on}";
+    for (cluster, remedy) in [
+        (banned_everywhere(), "If that node may run it, run 'rhapsody resource clear www n1'"),
+        (
+            Cluster::with(|c| c.resources = group("{meta_attributes target-role=Stopped}")),
+            "'rhapsody resource enable svc'",
+        ),
+        (Cluster::with(|c| c.nodes = vec![standby; 3]), "is done, run 'rhapsody node unstandby n1'"),
+        (
+            Cluster::with(|c| c.properties = "maintenance-mode=true"),
+            "is done, run 'rhapsody property set maintenance-mode=false'",
+        ),
+        (Cluster::with(|c| c.properties = "stop-all-resources=true"), "stop-all-resources=false'"),
+        (
+            Cluster::with(|c| c.resources = dummy("svc", "{meta_attributes is-managed=false}")),
+            "'rhapsody resource manage svc'",
+        ),
+        (Cluster::with(|c| c.fence.clear()), "add a fence device"),
+    ] {
+        let text = shown(&cluster);
+        assert!(text.contains(remedy) && text.matches("  so: ").count() == 1, "{remedy}:\n{text}");
+    }
+}
+
+#[test]
+fn a_confirmation_comes_last_and_only_with_quorum_for_a_node_that_may_be_off() {
+    let fails = |status: &mut Status| {
+        status.fencing = vec![fencing(FenceState::Pending, None), fencing(FenceState::Failed, Some(NOW))]
+    };
+    let first = list_with(&lost(&["n1"]), None, fails).remove(0);
+    assert_eq!((first.code.as_str(), first.severity), ("FENCING_FAILS", Urgency::Critical));
+    assert_eq!([first.evidence, first.down], [["no login"], ["svc"]]);
+    assert!(
+        first.advice[0].starts_with("Repair")
+            && first.advice[1].ends_with("off, run 'rhapsody stonith confirm n1'")
+    );
+
+    for list in [
+        list_with(&lost(&["n1", "n2"]), None, fails),
+        list_with(&lost(&["n1"]), Some(&apart(&["n1"])), fails),
+    ] {
+        let text = problems::lines(&list, false).join("\n");
+        assert!(
+            text.contains("svc is") && !text.contains("stonith confirm") && !text.contains("stonith fence"),
+            "{text}"
+        );
+    }
+    let of_last_week = [fencing(FenceState::Pending, None), fencing(FenceState::Failed, Some(NOW - 600_000))];
+    assert!(problems::failed_fencing(&of_last_week, "n1", NOW).is_none());
+}
+
+#[test]
+fn lost_packets_are_the_cause_of_a_missing_quorum_and_forbid_an_unblock() {
+    let mut apart = apart(&["n1", "n2"]);
+    let text = |apart: &Apart| {
+        let waiting = Warning { code: "WAITING_FOR_ALL", text: "quorum unblock".to_owned() };
+        let list = list_with(&lost(&["n1", "n2"]), Some(apart), |status| status.warnings.push(waiting));
+        assert_eq!(list.len(), 1, "{list:?}");
+        problems::lines(&list, false).join("\n")
+    };
+    let closed = text(&apart);
+    assert!(
+        closed.contains("firewall probably drops UDP port 5415") && closed.contains("no quorum"),
+        "{closed}"
+    );
+    assert!(!closed.contains("unblock") && !closed.contains("cluster start"), "{closed}");
+    apart.dropped.push("wrong_key".to_owned());
+    assert!(text(&apart).contains("authkey") && !text(&apart).contains("firewall"));
+    assert_eq!(list_with(&Cluster::new(), Some(&apart), |_| {}), [], "the nodes have joined since");
+}
+
+#[test]
+fn an_unresolved_name_replaces_the_wait_for_a_fencing() {
+    let warning = Warning { code: "NAME_UNRESOLVED", text: "The name of n1 does not resolve".to_owned() };
+    let list = list_with(&lost(&["n1"]), None, |status| status.warnings.push(warning));
+    assert!(
+        list[0].code == "NAME_UNRESOLVED"
+            && list[0].down == ["svc"]
+            && list[0].advice[0].contains("/etc/hosts")
+    );
+    assert!(list.iter().all(|problem| problem.code != "WAITING_FOR_FENCING"));
+}
+
+#[test]
+fn the_report_begins_with_the_outage_and_calls_nothing_unaffected() {
+    let cluster = banned_everywhere();
+    let mut checked = check_with_facts(&cluster.cib(), &cluster.site(), Scope::All);
+    checked.problems = list_with(&cluster, None, |_| {});
+    let report = text::report_with_facts(&checked, true).join("\n");
+    assert!(
+        report.starts_with("Resource svc finds no node") && report.contains("svc, web are down already"),
+        "{report}"
+    );
+    assert!(!report.contains("affected") && report.ends_with("Not ready. svc does not run now."), "{report}");
+}
+
+#[test]
+fn a_failing_fencing_is_not_ready_although_the_probes_find_nothing() {
+    let cluster = Cluster { nodes: vec![""; 5], fence: FENCE.replace("n3", "n3,n4,n5"), ..lost(&["n1"]) };
+    let mut site = cluster.site();
+    assert!(check(&cluster.cib(), &site, Scope::All).ready);
+    site.fence_history = vec![fencing(FenceState::Failed, Some(NOW))];
+    assert!(
+        text::verdict(&check(&cluster.cib(), &site, Scope::All))
+            .starts_with("Not ready. n1 could not be fenced")
+    );
+}
+
+#[test]
+fn the_verdict_agrees_with_an_address_on_two_nodes_and_with_a_replica_that_is_behind() {
+    let behind = stopped_replica("svc", "n2", "has no link");
+    for (finding, verdict, codes) in [
+        (
+            warning("address-twice@svc@n2", "It is twice", "remove it"),
+            "Not ready. It is twice",
+            "ADDRESS_TWICE",
+        ),
+        (behind.clone(), "Not proven. The replica of svc", ""),
+        (Finding { error: true, ..behind }, "Not ready. The replica of svc", "REPLICA_STOPPED"),
+    ] {
+        let cluster = Cluster::with(|c| {
+            c.evidence = Some(Evidence { findings: vec![finding.clone()], ..Evidence::default() })
+        });
+        let readiness = cluster.check();
+        assert!(text::verdict(&readiness).starts_with(verdict), "{}", text::verdict(&readiness));
+        assert!(readiness.findings.contains(&finding), "the gates see it unchanged");
+        assert_eq!(
+            list_with(&cluster, None, |_| {}).into_iter().map(|it| it.code).collect::<String>(),
+            codes
+        );
+    }
+}
