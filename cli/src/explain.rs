@@ -68,6 +68,7 @@ mod tests {
         "EXIT_",
         "JOB_",
         "NO_PROXY",
+        "VERSION_ID",
         "VI_",
         "DATE_EXPRESSION",
         "HA_",
