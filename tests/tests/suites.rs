@@ -21,6 +21,7 @@ const SUITES: &[&str] = &[
     "engines",
     "exhaustive",
     "fuzz",
+    "links",
     "machines",
     "packages",
     "public-items",

@@ -62,10 +62,10 @@ pub fn check_tools() -> Result<()> {
     Ok(())
 }
 
-/// Checks that `nft` is installed. Only partitions and pauses need it.
+/// Checks that `nft` is installed. Only partitions, pauses and lossy links need it.
 pub fn check_nft() -> Result<()> {
     if !is_installed("nft") {
-        bail!("partitions and pauses need the program nft; install nftables");
+        bail!("partitions, pauses and lossy links need the program nft; install nftables");
     }
     Ok(())
 }

@@ -144,6 +144,9 @@ pub const KEPT: &str = "kept/";
 
 /// The maximum size of a datagram, in bytes.
 pub const DATAGRAM_MAX: usize = 1200;
+/// The longest datagram that this release sends. With 72 bytes for encryption, 8 for UDP and 40 for IPv6, it fits an MTU
+/// of 1280.
+pub(crate) const DATAGRAM_SENT_MAX: usize = 1160;
 
 /// Why the node process ends.
 #[derive(Debug, Clone, PartialEq, Eq)]

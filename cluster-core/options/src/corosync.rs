@@ -6,7 +6,7 @@ use crate::Setting;
 const NO_TOKEN_RING: &str = "There is no token ring.";
 const COROSYNC_1: &str = "It was for Corosync 1.";
 const NO_KNET_PING: &str = "Heartbeats test every link, at a rate derived from `token`.";
-const FIXED_MTU: &str = "Packets between members always fit into 1500 bytes.";
+const FIXED_MTU: &str = "Packets between members always fit into 1280 bytes.";
 const UNCOMPRESSED: &str = "Packets are not compressed.";
 const LOG_FORMAT: &str = "The log has one format, with timestamps.";
 const NO_IPC: &str = "Corosync's IPC is not offered.";
@@ -44,9 +44,10 @@ pub const COROSYNC: &[Setting] = &[
     option("totem.nodeid", "", "ID of this node where there is no nodelist"),
     option("totem.clear_node_high_bit", "no", "Keep node IDs that are derived from addresses below 2^31"),
     option("totem.secauth", "off", "Short for `crypto_cipher: aes256` with `crypto_hash: sha256`"),
-    option("totem.crypto_cipher", "none", "Encrypt the links").note("Every cipher means AES-256-GCM."),
-    option("totem.crypto_hash", "none", "Authenticate the links")
-        .note("Every hash means the tag of AES-256-GCM. A node does not start with it and without a key."),
+    option("totem.crypto_cipher", "none", "Encrypt the links").note("Every cipher means AES-256-GCM-SIV."),
+    option("totem.crypto_hash", "none", "Authenticate the links").note(
+        "Every hash means the tag of AES-256-GCM-SIV. A node does not start with it and without a key.",
+    ),
     option("totem.keyfile", "/etc/corosync/authkey", "File with the shared key, 16 to 4096 bytes")
         .note("A reload puts a new key into use."),
     option("totem.key", "", "The shared key itself, where `keyfile` is not set").note(

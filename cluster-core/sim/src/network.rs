@@ -5,7 +5,7 @@ use crate::tally::{Fault, Tally};
 use std::collections::BTreeMap;
 
 /// Heartbeats fit into this MTU, but the longest datagrams do not.
-const SMALL_MTU: usize = 1100;
+const SMALL_MTU: usize = 1060;
 /// A packet with more jitter than this is counted as reordered.
 const REORDERING_JITTER_MS: u64 = 5;
 /// A duplicate arrives less than this long after the original.
@@ -24,6 +24,13 @@ pub struct Link {
     pub delay_ms: u64,
     /// The maximum of a random delay in addition to `delay_ms`.
     pub jitter_ms: u64,
+}
+
+/// The faults of one direction between two machines, on only one of the networks.
+#[derive(Debug, Clone, Copy)]
+pub struct Impairment {
+    pub loss_percent: u64,
+    pub delay_ms: u64,
 }
 
 /// Limits what a machine sends to all its peers together.
@@ -67,6 +74,8 @@ pub struct Network {
     links: BTreeMap<(usize, usize), Link>,
     /// The additional delay of the second network, if there is one. The faults in [`Link`] apply to both networks.
     pub second_ms: Option<u64>,
+    /// By network, sending machine and receiving machine.
+    pub impairments: BTreeMap<(usize, [usize; 2]), Impairment>,
     /// A machine whose cable to the first network is unplugged.
     pub unplugged: Option<usize>,
     /// A machine whose path through the first network drops long datagrams.
@@ -104,13 +113,20 @@ impl Network {
 
     /// The delay that the first (0) or the second network (1) adds to a packet between the machines `ends`. `None` if
     /// that network does not exist, or drops the packet. `bytes` computes the packet's size, which is rarely needed.
-    pub fn detour_ms(&self, network: usize, ends: [usize; 2], bytes: impl Fn() -> usize) -> Option<u64> {
-        if network > 0 {
-            return self.second_ms;
+    pub fn detour_ms(
+        &self,
+        rng: &mut Rng,
+        network: usize,
+        ends: [usize; 2],
+        bytes: impl Fn() -> usize,
+    ) -> Option<u64> {
+        let affects_path = |fault: Option<usize>| network == 0 && fault.is_some_and(|m| ends.contains(&m));
+        let delay_ms = if network == 0 { 0 } else { self.second_ms? };
+        if affects_path(self.unplugged) || (affects_path(self.small_mtu) && bytes() > SMALL_MTU) {
+            return None;
         }
-        let affects_path = |fault: Option<usize>| fault.is_some_and(|m| ends.contains(&m));
-        let is_lost = affects_path(self.unplugged) || (affects_path(self.small_mtu) && bytes() > SMALL_MTU);
-        (!is_lost).then_some(0)
+        let Some(impairment) = self.impairments.get(&(network, ends)) else { return Some(delay_ms) };
+        (!rng.percent(impairment.loss_percent)).then_some(delay_ms + impairment.delay_ms)
     }
 
     /// The delays after which a packet and its duplicate arrive; `None` for a copy that does not arrive.

@@ -3,7 +3,9 @@
 use std::ffi::OsString;
 use std::path::PathBuf;
 
-use clap::{Args, Parser, Subcommand};
+use clap::{ArgGroup, Args, Parser, Subcommand};
+
+use crate::impair::Impairment;
 
 /// A cluster on one machine: each node has its own network, processes, files and power switch.
 #[derive(Parser)]
@@ -70,14 +72,17 @@ pub enum LabCommand {
         /// The name of the node
         node: String,
     },
-    /// Pull a node's network cable, or plug it in
+    /// Pull a node's network cable, make it lose packets, or repair it
     #[command(after_help = "Example: rhapsody lab link n2 down")]
+    #[command(group(ArgGroup::new("fault").multiple(true)))]
     Link {
         /// The name of the node
         node: String,
-        /// The new state of the link
-        #[arg(value_parser = ["up", "down"])]
-        to: String,
+        /// The new state of the link; `up` also ends --loss and --mtu
+        #[arg(value_parser = ["up", "down"], required_unless_present = "fault", conflicts_with = "fault")]
+        to: Option<String>,
+        #[command(flatten)]
+        impairment: Impairment,
     },
     /// Drop the traffic between groups of nodes
     #[command(after_help = "Example: rhapsody lab partition n1,n2 / n3")]

@@ -69,8 +69,15 @@ fn run(subcommand: LabCommand, selector: &LabSelector) -> Result<ExitCode> {
             selector.lab()?.crash(&node)?;
         }
         LabCommand::Boot { node } => selector.lab()?.boot(&node)?,
-        LabCommand::Link { node, to } => {
-            selector.lab()?.link(&node, to == "up")?;
+        LabCommand::Link { node, to: None, impairment } => {
+            impairment.apply(&selector.lab()?.state()?, &node)?
+        }
+        LabCommand::Link { node, to: Some(to), .. } => {
+            let lab = selector.lab()?;
+            lab.link(&node, to == "up")?;
+            if to == "up" {
+                crate::impair::remove(&lab.state()?, &node);
+            }
         }
         LabCommand::Partition { groups } => selector.lab()?.partition(&groups.join(" "))?,
         LabCommand::Heal => selector.lab()?.heal()?,

@@ -1,4 +1,4 @@
-//! `status links`: prints the state of each link to each peer, and the counts of dropped packets.
+//! `status links`: prints the state and the loss of each link to each peer, and the counts of dropped packets.
 
 use crate::Done;
 use crate::commands::no_arguments;
@@ -28,10 +28,14 @@ struct Links {
     dropped: BTreeMap<String, u64>,
 }
 
-#[derive(Deserialize)]
+#[derive(Default, Deserialize)]
+#[serde(default)]
 struct Peer {
     /// Whether each link is up, by link number.
     up: Vec<bool>,
+    loss_percent: Vec<Option<u8>>,
+    avoided: Vec<bool>,
+    older_cipher: bool,
 }
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
@@ -67,7 +71,33 @@ fn link_states(peer: &Peer) -> String {
     if peer.up.is_empty() {
         return "no link".to_owned();
     }
-    let state =
-        |(number, is_up): (usize, &bool)| format!("link {number} {}", if *is_up { "up" } else { "down" });
-    peer.up.iter().enumerate().map(state).collect::<Vec<_>>().join(", ")
+    let states: Vec<_> = (0..peer.up.len()).map(|number| link_state(peer, number)).collect();
+    states.join(", ") + if peer.older_cipher { "; older cipher until that node is upgraded" } else { "" }
+}
+
+fn link_state(peer: &Peer, number: usize) -> String {
+    let state = if peer.up[number] { "up" } else { "down" };
+    let percent = peer.loss_percent.get(number).copied().flatten().unwrap_or(0);
+    match (percent, peer.avoided.get(number)) {
+        (_, Some(true)) => format!("link {number} {state} ({percent}% loss, avoided)"),
+        (0, _) => format!("link {number} {state}"),
+        _ => format!("link {number} {state} ({percent}% loss)"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn loss_is_shown_only_where_there_is_some() {
+        let line = |json: &str| link_states(&serde_json::from_str(json).unwrap());
+        assert_eq!(line(r#"{"up": [true, false]}"#), "link 0 up, link 1 down");
+        assert_eq!(
+            line(
+                r#"{"up": [true, true, true], "loss_percent": [48, 3, 0], "avoided": [true, false, false]}"#
+            ),
+            "link 0 up (48% loss, avoided), link 1 up (3% loss), link 2 up"
+        );
+    }
 }

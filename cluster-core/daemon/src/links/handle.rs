@@ -7,7 +7,7 @@ use super::packet::Dropped;
 use super::session::Sessions;
 use super::thread::LinksThread;
 use rhapsody_node::config::CorosyncConf;
-use rhapsody_node::links::{Latency, Link, PeerLinks, Routing};
+use rhapsody_node::links::{Latency, Link, LinkLoss, PeerLinks, Routing};
 use rhapsody_node::{Beacon, Connectivity, NodeId};
 use rustix::event::{EventfdFlags, eventfd};
 use serde_json::{Value, json};
@@ -95,6 +95,8 @@ pub struct State {
     pub latency: BTreeMap<Link, Latency>,
     /// The longest silence by peer and link.
     pub longest_silence_ms: BTreeMap<Link, u64>,
+    /// The loss of the links on which packets arrive.
+    pub loss: Vec<(Link, LinkLoss)>,
     /// These links are down because they lose long datagrams.
     pub dropping_long: Vec<Link>,
     /// The incarnation of each peer that has completed a handshake.
@@ -113,6 +115,8 @@ pub struct State {
     pub real_time: bool,
     /// Peers that have not changed to the authkey of this node.
     pub on_former_key: Vec<NodeId>,
+    /// See [`Sessions::on_older_cipher`].
+    pub on_older_cipher: Vec<NodeId>,
     /// A socket has smaller buffers than were requested.
     pub small_buffers: bool,
 }
@@ -137,9 +141,13 @@ impl State {
         let latency: Vec<_> =
             links().map(|link| self.latency.get(&link).copied().map(Latency::to_json)).collect();
         let silences: Vec<_> = links().map(|link| self.longest_silence_ms.get(&link)).collect();
+        let loss_of = |link| self.loss.iter().find(|(measured, _)| *measured == link).map(|(_, loss)| loss);
+        let percents: Vec<_> = links().map(|link| loss_of(link).map(|loss| loss.percent)).collect();
+        let avoided: Vec<_> = links().map(|link| loss_of(link).is_some_and(|loss| loss.is_avoided)).collect();
         json!({
             "up": up, "incarnation": self.incarnations.get(&peer), "latency": latency,
-            "longest_silence_ms": silences,
+            "longest_silence_ms": silences, "loss_percent": percents, "avoided": avoided,
+            "older_cipher": self.on_older_cipher.contains(&peer),
         })
     }
 }

@@ -78,6 +78,7 @@ pub(super) struct LinksThread {
 
 impl LinksThread {
     pub fn new(mut setup: Setup, shared: Arc<Shared>, to_node: ToNode) -> io::Result<LinksThread> {
+        setup.peers.set_routing(setup.routing);
         let link_count = count_links(&setup.addresses);
         let inherited = std::mem::take(&mut setup.inherited);
         let inherited_socket = |link: usize| {
@@ -187,6 +188,7 @@ impl LinksThread {
             Kind::Hello => {
                 if opened.new_session {
                     self.state.incarnations.insert(from, opened.incarnation);
+                    self.state.on_older_cipher = self.setup.sessions.on_older_cipher().collect();
                     peers.on_session(from);
                     self.publish_at = 0;
                 }
@@ -247,6 +249,7 @@ impl LinksThread {
                 LinkCommand::OfferSecret(secret) => self.setup.sessions.offer_secret(secret),
                 LinkCommand::CorosyncConf { corosync, consensus_ms, addresses, routing } => {
                     self.setup.routing = routing;
+                    self.setup.peers.set_routing(routing);
                     self.setup.sessions.set_token(corosync.token_ms);
                     self.setup.peers.set_corosync_conf(&corosync, consensus_ms);
                     self.setup.sessions.set_peers(corosync.nodes.iter().map(|peer| peer.id));
@@ -379,6 +382,8 @@ impl LinksThread {
         self.state.up = peers.map(|id| (id, to_flags(links.up(now, id)))).collect();
         self.state.latency.clone_from(links.latencies());
         self.state.longest_silence_ms = links.longest_silences_ms(now).collect();
+        self.state.loss.clear();
+        self.state.loss.extend(links.losses(now));
         self.state.dropping_long = links.dropping_long().collect();
         self.state.on_former_key = self.setup.sessions.on_former_key().collect();
         self.report_new_key();

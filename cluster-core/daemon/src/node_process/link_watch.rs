@@ -1,17 +1,20 @@
-//! Reports a link that is down while its peer is reachable on another one. The cluster keeps working, so the loss of
-//! redundancy would otherwise go unnoticed.
+//! Reports a link that loses packets, or is down while its peer is reachable on another one. The cluster keeps working,
+//! so the fault would otherwise go unnoticed.
 
 use super::Shell;
+use super::lossy_links::{LossyLinks, Verdict};
 use crate::links::interfaces::interface_of;
 use crate::links::packet::Dropped;
 use rhapsody_node::NodeId;
-use rhapsody_node::links::Link;
+use rhapsody_node::links::{Link, LinkLoss};
 use rhapsody_protocol::EventData;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 /// The node attribute from which the status reads the numbers of a node's failed links.
 const LINKS_DOWN_ATTRIBUTE: &str = "#links-down";
+/// The same for its lossy links.
+const LINKS_LOSSY_ATTRIBUTE: &str = "#links-lossy";
 /// The node attribute with the state of each link to each peer: `n2/eth1/up n2/eth2/dead`.
 const LINKS_ATTRIBUTE: &str = "#links";
 const CHECK_INTERVAL_MS: u64 = 1000;
@@ -38,6 +41,7 @@ pub struct LinkWatch {
     silent: BTreeMap<Link, Silent>,
     /// Links that are known to lose long datagrams.
     dropping_long: Vec<Link>,
+    lossy: LossyLinks,
     /// The interface of each local address. It is looked up only once, because the loop must not wait for the kernel.
     interfaces: BTreeMap<IpAddr, Option<String>>,
 }
@@ -148,6 +152,7 @@ impl Shell {
         for change in self.link_watch.update(now_ms, &peers) {
             self.report_link_change(&change);
         }
+        self.report_loss(now_ms, &state.loss, &peers);
         self.publish_link_attributes(&state.bound);
     }
 
@@ -168,6 +173,24 @@ impl Shell {
                 "link {link} to {node} loses long datagrams and counts as down; check the MTU along its path"
             );
             self.publish_event(text, EventData::Link { node, link, up: false });
+        }
+    }
+
+    fn report_loss(&mut self, now_ms: u64, measured: &[(Link, LinkLoss)], peers: &PeerLinkStates) {
+        self.link_watch.lossy.retain(measured);
+        for &((peer, link), loss) in measured {
+            if peers.get(&peer).and_then(|links| links.get(link)) != Some(&Some(true)) {
+                continue;
+            }
+            let Some(verdict) = self.link_watch.lossy.update(now_ms, (peer, link), loss) else { continue };
+            let node = self.link_peer_name(peer);
+            let text = match verdict {
+                // The figure would mislead, because most of its period is from before the fault.
+                Verdict::Avoided => format!("link {link} to {node} loses packets, so a better link is used"),
+                Verdict::Lossy => format!("link {link} to {node} loses {}% of its packets", loss.percent),
+                Verdict::Sound => format!("link {link} to {node} is sound again"),
+            };
+            self.publish_event(text, EventData::Link { node, link, up: verdict != Verdict::Avoided });
         }
     }
 
@@ -207,15 +230,14 @@ impl Shell {
         peers
     }
 
-    /// Sets [`LINKS_DOWN_ATTRIBUTE`] and [`LINKS_ATTRIBUTE`]. `bound` has, for each link, whether its address is bound.
+    /// Sets the node attributes of the links. `bound` has, for each link, whether its address is bound.
     fn publish_link_attributes(&mut self, bound: &[bool]) {
-        let down: Vec<String> = self.link_watch.links_down().iter().map(usize::to_string).collect();
-        let down = (!down.is_empty()).then(|| down.join(" "));
         let links = self.local_links(bound);
         let others = self.setup.nodes.iter().filter(|node| node.id != self.setup.id);
         let others: Vec<_> = others.map(|node| (node.id, node.name.as_str())).collect();
         for (name, value) in [
-            (LINKS_DOWN_ATTRIBUTE, down),
+            (LINKS_DOWN_ATTRIBUTE, number_list(self.link_watch.links_down())),
+            (LINKS_LOSSY_ATTRIBUTE, number_list(self.link_watch.lossy.numbers())),
             (LINKS_ATTRIBUTE, self.link_watch.links_attribute(&others, &links)),
         ] {
             // The request is repeated until it has taken effect, because it may be lost between two views.
@@ -236,6 +258,12 @@ impl Shell {
         }
         links
     }
+}
+
+/// The value of an attribute with these link numbers; `None` without any.
+fn number_list(links: impl IntoIterator<Item = usize>) -> Option<String> {
+    let words: Vec<String> = links.into_iter().map(|link| link.to_string()).collect();
+    (!words.is_empty()).then(|| words.join(" "))
 }
 
 #[cfg(test)]

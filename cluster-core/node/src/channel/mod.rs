@@ -9,7 +9,7 @@ mod receiver;
 mod rtt;
 mod sender;
 
-use crate::{DATAGRAM_MAX, Incarnation, format};
+use crate::{DATAGRAM_SENT_MAX, Incarnation, format};
 use receiver::Receiver;
 use sender::{Outgoing, Pacing, Sender};
 use serde::{Deserialize, Serialize};
@@ -21,7 +21,7 @@ const SACK_BITS: u64 = 64;
 /// The room for the longest encoding of a [`Packet`] without its payload.
 const HEADER_BYTES_MAX: usize = 96;
 /// The payload bytes of a datagram.
-const PAYLOAD: usize = DATAGRAM_MAX - HEADER_BYTES_MAX;
+const PAYLOAD: usize = DATAGRAM_SENT_MAX - HEADER_BYTES_MAX;
 /// A peer with a longer backlog is treated as not receiving.
 const QUEUE_BYTES_MAX: usize = 128 << 20;
 /// The maximum size of a message.

@@ -41,7 +41,7 @@ fn exchange_over_bad_link(a: &mut Channel, b: &mut Channel, seed: u64) -> Vec<Ve
             due.reverse();
         }
         for InTransit { to_b, bytes, .. } in due {
-            assert!(bytes.len() <= DATAGRAM_MAX);
+            assert!(bytes.len() <= DATAGRAM_SENT_MAX);
             if to_b {
                 received.extend(b.receive(now, &bytes));
             } else {
@@ -176,4 +176,14 @@ fn a_short_message_overtakes_only_a_backlog() {
     a.send(&vec![0; 100_000]).unwrap();
     assert!(a.overtake(b"first"));
     assert_eq!(b.receive(0, &a.poll(0)[0]), [b"first"]);
+}
+
+#[test]
+fn the_longer_segments_of_0_5_0_are_accepted() {
+    let (mut older, mut newer) = (Channel::new(1), Channel::new(2));
+    older.set_peer(2);
+    newer.set_peer(1);
+    let bytes = vec![7; crate::DATAGRAM_MAX - HEADER_BYTES_MAX];
+    let segment = Segment { number: newer.receiver.expected, last: true, bytes: bytes.clone() };
+    assert_eq!(newer.receive(0, &older.packet(Some(segment), Vec::new())), [bytes]);
 }

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::format::Versions;
-use crate::{DATAGRAM_MAX, Input, Node, Now, Output, Peer};
+use crate::{DATAGRAM_SENT_MAX, Input, Node, Now, Output, Peer};
 use std::ops::Range;
 
 const TOKEN_MS: u64 = 1000;
@@ -190,7 +190,7 @@ fn garbage_is_ignored() {
 fn heartbeat_of_a_large_cluster_fits_a_datagram() {
     let mut mesh = Mesh::running_until(32, 400);
     for (_, bytes) in mesh.node(6).poll(1000) {
-        assert!(bytes.len() <= DATAGRAM_MAX);
+        assert!(bytes.len() < DATAGRAM_SENT_MAX);
     }
     assert_eq!(mesh.report(8, 1000).rows.len(), 32);
 }

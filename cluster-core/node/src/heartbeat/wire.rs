@@ -5,7 +5,7 @@
 //! rows as possible.
 
 use super::{Beacon, Row};
-use crate::{DATAGRAM_MAX, NodeId, format};
+use crate::{DATAGRAM_SENT_MAX, NodeId, format};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::iter::once;
@@ -15,7 +15,7 @@ use std::sync::Arc;
 #[derive(Debug)]
 pub struct Beat {
     /// The number of this heartbeat within the sender's incarnation.
-    pub(super) sequence: u64,
+    pub(crate) sequence: u64,
     pub(super) row: Arc<Row>,
     pub(super) rows: Vec<RelayedRow>,
 }
@@ -53,6 +53,8 @@ struct Wire {
 
 /// How much longer the MessagePack header of a long list is than that of an empty one.
 const LIST_BYTES: usize = 2;
+/// In its datagram, a heartbeat follows the set of links on which the sender receives.
+const LINK_SET_BYTES: usize = 1;
 /// Stands for the id in the sender's own row. As the default value, it is left out of the encoding.
 const SENDER: NodeId = 0;
 
@@ -63,7 +65,8 @@ impl Beat {
         let ids: BTreeSet<NodeId> =
             once(&self.row).chain(relayed_rows).flat_map(|row| &row.hears).copied().collect();
         let mut wire = Wire { ids: ids.into_iter().collect(), rows: Vec::new() };
-        let mut room = DATAGRAM_MAX.saturating_sub(format::write(&wire).len() + LIST_BYTES);
+        let mut room =
+            DATAGRAM_SENT_MAX.saturating_sub(format::write(&wire).len() + LIST_BYTES + LINK_SET_BYTES);
         let relayed = self.rows.iter().map(|relayed| (relayed.id, relayed.sequence, &relayed.row));
         for (id, sequence, row) in once((SENDER, self.sequence, &self.row)).chain(relayed) {
             let encoded = WireRow::encode(&wire.ids, id, sequence, row);

@@ -76,6 +76,10 @@ impl Health {
         is_due
     }
 
+    pub fn ping_now(&mut self) {
+        self.pinged_at = None;
+    }
+
     pub fn on_pong(&mut self, is_long: bool) {
         self.short_only = if is_long { 0 } else { self.short_only.saturating_add(1) };
     }

@@ -1,14 +1,19 @@
 //! The round-trip time of each link, and the pings that measure it.
 //!
 //! A ping carries its sender's clock, and the pong returns it over the same link. Releases that do not measure ignore both.
+//! A ping also carries its sender's [`LossReport`], where 0.5.0 has nothing or padding.
 
+use super::loss::LossReport;
 use serde_json::{Value, json};
 
 pub(super) const PING_INTERVAL_MS: u64 = 2000;
 /// The average follows about this many of the latest samples.
 const WINDOW: u64 = 32;
-/// The length without padding: a tag, and the clock.
+/// The length of a tag and the clock.
 const ECHO_BYTES: usize = 9;
+/// The length of a loss report with its tag.
+const REPORT_BYTES: usize = 2 + super::LINKS_MAX;
+const REPORT_TAG: u8 = 1;
 const PING_TAG: u8 = 0;
 const PONG_TAG: u8 = 1;
 /// The bit of the clock that marks a ping as padded to the longest datagram. A pong returns nothing but the clock.
@@ -20,19 +25,20 @@ pub struct Echo {
     is_pong: bool,
     /// When the ping was sent, except for the [`LONG_BIT`].
     sent_us: u64,
+    pub(super) loss: Option<LossReport>,
 }
 
 impl Echo {
-    pub(super) fn short_ping(now_us: u64) -> Echo {
-        Echo { is_pong: false, sent_us: now_us & !LONG_BIT }
+    pub(super) fn short_ping(now_us: u64, loss: LossReport) -> Echo {
+        Echo { is_pong: false, sent_us: now_us & !LONG_BIT, loss: Some(loss) }
     }
 
-    pub(super) fn long_ping(now_us: u64) -> Echo {
-        Echo { is_pong: false, sent_us: now_us | LONG_BIT }
+    pub(super) fn long_ping(now_us: u64, loss: LossReport) -> Echo {
+        Echo { is_pong: false, sent_us: now_us | LONG_BIT, loss: Some(loss) }
     }
 
     pub(super) fn reply(self) -> Echo {
-        Echo { is_pong: true, ..self }
+        Echo { is_pong: true, loss: None, ..self }
     }
 
     /// When the ping was sent, if this is its pong.
@@ -46,7 +52,11 @@ impl Echo {
 
     /// The length of its encoding.
     pub fn bytes(self) -> usize {
-        if self.is_long() && !self.is_pong { crate::DATAGRAM_MAX } else { ECHO_BYTES }
+        if self.is_long() && !self.is_pong {
+            crate::DATAGRAM_SENT_MAX
+        } else {
+            ECHO_BYTES + self.loss.map_or(0, |_| REPORT_BYTES)
+        }
     }
 
     /// The body of its packet, with the padding of a long ping.
@@ -54,19 +64,28 @@ impl Echo {
         let mut body = Vec::with_capacity(self.bytes());
         body.push(if self.is_pong { PONG_TAG } else { PING_TAG });
         body.extend(self.sent_us.to_be_bytes());
+        if let Some(loss) = self.loss {
+            body.extend([REPORT_TAG, loss.avoided]);
+            body.extend(loss.percents);
+        }
         body.resize(self.bytes(), 0);
         body
     }
 
     /// `None` if the body is too short, or has an unknown tag.
     pub fn decode(body: &[u8]) -> Option<Echo> {
-        let (tag, clock) = body.split_first()?;
+        let (tag, rest) = body.split_first()?;
         let is_pong = match *tag {
             PING_TAG => false,
             PONG_TAG => true,
             _ => return None,
         };
-        Some(Echo { is_pong, sent_us: u64::from_be_bytes(*clock.first_chunk()?) })
+        let (clock, rest) = rest.split_first_chunk()?;
+        let loss = match rest.first_chunk::<REPORT_BYTES>() {
+            Some(&[REPORT_TAG, avoided, percents @ ..]) => Some(LossReport { avoided, percents }),
+            _ => None,
+        };
+        Some(Echo { is_pong, sent_us: u64::from_be_bytes(*clock), loss })
     }
 }
 
@@ -105,10 +124,12 @@ mod tests {
 
     #[test]
     fn only_a_whole_echo_is_decoded() {
-        for echo in [Echo::short_ping(6), Echo::long_ping(u64::MAX).reply()] {
+        let loss = LossReport { avoided: 2, percents: [1, 50, 0, 0, 0, 0, 0, 9] };
+        let of_0_5_0 = Echo { loss: None, ..Echo::long_ping(6, loss) };
+        for echo in [Echo::short_ping(6, loss), of_0_5_0, Echo::long_ping(u64::MAX, loss).reply()] {
             let body = echo.encode();
             assert_eq!(Echo::decode(&body), Some(echo));
-            assert!((0..body.len()).all(|length| Echo::decode(&body[..length]).is_none()));
+            assert!((0..ECHO_BYTES).all(|length| Echo::decode(&body[..length]).is_none()));
         }
     }
 

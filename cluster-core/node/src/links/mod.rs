@@ -6,10 +6,15 @@
 mod admission;
 mod health;
 mod latency;
+mod loss;
 mod routing;
+#[cfg(test)]
+mod tests;
 
 pub use admission::{Admission, Boot, Incumbent};
 pub use latency::{Echo, Latency};
+#[doc(hidden)]
+pub use loss::LinkLoss;
 pub use routing::{LinkMode, Routing};
 
 use crate::bugs::planted;
@@ -18,23 +23,28 @@ use crate::coverage::cover;
 use crate::heartbeat::{Beat, interval_ms};
 use crate::{Beacon, Config, Connectivity, Heartbeat, NodeId};
 use health::Health;
+use loss::{OutgoingLoss, PeerLoss, without_avoided};
 use std::collections::BTreeMap;
 
 /// A set of links is a `u8` with one bit for each link.
 const LINKS_MAX: usize = 8;
 /// A link that misses this many heartbeats is no longer preferred.
 const MISSED_HEARTBEATS_MAX: u64 = 3;
+/// A link that is silent for longer is down, and has no loss to show.
+const LOSS_VALID_MS: u64 = 5000;
 
 /// A peer, and the number of a link to it.
 pub type Link = (NodeId, usize);
 
-/// The failure detector, and the health and latency of each link.
+/// The failure detector, and the health, latency and loss of each link.
 pub struct PeerLinks {
     heartbeat: Heartbeat,
     token_ms: u64,
     health: BTreeMap<Link, Health>,
     latency: BTreeMap<Link, Latency>,
     peer_reports: BTreeMap<NodeId, PeerReport>,
+    loss: BTreeMap<NodeId, PeerLoss>,
+    routing: Routing,
 }
 
 /// A peer's latest report of the links on which it receives this node's packets.
@@ -62,6 +72,8 @@ impl PeerLinks {
             health: BTreeMap::new(),
             latency: BTreeMap::new(),
             peer_reports: BTreeMap::new(),
+            loss: BTreeMap::new(),
+            routing: Routing::default(),
         }
     }
 
@@ -71,12 +83,23 @@ impl PeerLinks {
         self.heartbeat.set_corosync_conf(corosync);
         self.heartbeat.set_consensus(consensus_ms);
         self.peer_reports.retain(|id, _| corosync.nodes.iter().any(|peer| peer.id == *id));
+        self.loss.retain(|id, _| self.peer_reports.contains_key(id));
+    }
+
+    #[doc(hidden)]
+    pub fn set_routing(&mut self, routing: Routing) {
+        self.routing = routing;
     }
 
     /// Forgets the links whose addresses have changed.
     pub fn retain(&mut self, is_unchanged: impl Fn(Link) -> bool) {
         self.health.retain(|link, _| is_unchanged(*link));
         self.latency.retain(|link, _| is_unchanged(*link));
+        for (peer, loss) in &mut self.loss {
+            for number in (0..LINKS_MAX).filter(|number| !is_unchanged((*peer, *number))) {
+                loss.incoming.forget(number);
+            }
+        }
     }
 
     /// See [`Heartbeat::advertise`].
@@ -88,6 +111,10 @@ impl PeerLinks {
     pub fn on_session(&mut self, peer: NodeId) {
         for (_, health) in self.health.range_mut((peer, 0)..=(peer, usize::MAX)) {
             health.peer_restarted();
+        }
+        if let Some(loss) = self.loss.get_mut(&peer) {
+            loss.incoming.peer_restarted();
+            loss.outgoing = OutgoingLoss::Unknown;
         }
         self.heartbeat.beat_now();
     }
@@ -101,7 +128,22 @@ impl PeerLinks {
             self.heartbeat.take(now_ms, peer, heartbeat);
         }
         self.health.entry(link).or_default().on_packet(now_ms);
-        previous.is_none_or(|report| report.links != heard_on)
+        let has_new_verdict = heartbeat.is_some_and(|heartbeat| self.measure_loss(now_ms, link, heartbeat));
+        has_new_verdict || previous.is_none_or(|report| report.links != heard_on)
+    }
+
+    /// Returns true if the link is avoided from now on, or used again.
+    fn measure_loss(&mut self, now_ms: u64, (peer, number): Link, heartbeat: &Beat) -> bool {
+        if !self.loss.entry(peer).or_default().incoming.record(number, heartbeat.sequence) {
+            return false;
+        }
+        let alternatives = self.links_to(peer, |health| !self.routing.is_redundant() && !health.drops_long());
+        let has_changed = self.loss.entry(peer).or_default().incoming.judge(now_ms, number, alternatives);
+        if has_changed {
+            // The pings tell the peer.
+            self.health.range_mut((peer, 0)..(peer, LINKS_MAX)).for_each(|(_, health)| health.ping_now());
+        }
+        has_changed
     }
 
     /// Data is a sign of life too, because it can crowd out heartbeats on a narrow link.
@@ -115,7 +157,12 @@ impl PeerLinks {
 
     /// Handles a ping or a pong. For a ping it returns the pong, which goes back on the same link.
     pub fn on_echo(&mut self, now_us: u64, link: Link, echo: Echo) -> Option<Echo> {
-        let Some(sent_us) = echo.returned_us() else { return Some(echo.reply()) };
+        let Some(sent_us) = echo.returned_us() else {
+            let (peer, _) = link;
+            self.loss.entry(peer).or_default().outgoing =
+                echo.loss.map_or(OutgoingLoss::NotMeasured, OutgoingLoss::Reported);
+            return Some(echo.reply());
+        };
         self.health.entry(link).or_default().on_pong(echo.is_long());
         if !echo.is_long() {
             self.latency.entry(link).or_default().record(now_us.saturating_sub(sent_us));
@@ -140,7 +187,9 @@ impl PeerLinks {
         let mut pings = Vec::new();
         for (&link, health) in &mut self.health {
             if health.has_received_within(now_ms, fresh_ms) && health.take_ping(now_ms) {
-                pings.extend([(link, Echo::short_ping(now_us)), (link, Echo::long_ping(now_us))]);
+                let (peer, _) = link;
+                let loss = self.loss.entry(peer).or_default().incoming.report();
+                pings.extend([(link, Echo::short_ping(now_us, loss)), (link, Echo::long_ping(now_us, loss))]);
             }
         }
         pings
@@ -156,24 +205,33 @@ impl PeerLinks {
         self.heartbeat.deadline()
     }
 
-    /// The links on which this node receives the peer's packets, as a bit set.
+    /// The links on which this node receives the peer's packets, as a bit set. For a peer that reads no loss reports,
+    /// the avoided links are left out, because only that makes it leave them.
     pub fn heard_on(&self, now_ms: u64, peer: NodeId) -> u8 {
+        let older = self.loss.get(&peer).filter(|loss| loss.outgoing == OutgoingLoss::NotMeasured);
+        without_avoided(self.receiving(now_ms, peer), older.map_or(0, |loss| loss.incoming.avoided))
+    }
+
+    fn receiving(&self, now_ms: u64, peer: NodeId) -> u8 {
         self.links_to(peer, |health| {
             health.has_received_within(now_ms, self.fresh_ms()) && !health.drops_long()
         })
     }
 
     /// The links on which the peer receives this node's packets, for [`Routing::choose`]. A link may be dead in one
-    /// direction.
+    /// direction. A lossy one is left out while a better one works.
     pub fn working(&self, now_ms: u64, peer: NodeId) -> u8 {
         let is_fresh = |report: &&PeerReport| now_ms.saturating_sub(report.received_at) <= self.fresh_ms();
         let reported = self.peer_reports.get(&peer).filter(is_fresh).map_or(0, |report| report.links);
-        reported & !self.links_to(peer, Health::drops_long)
+        let working = reported & !self.links_to(peer, Health::drops_long);
+        let preferred = without_avoided(working, self.loss.get(&peer).map_or(0, PeerLoss::avoided_outgoing));
+        cover!(LossyLinkAvoided, preferred != working);
+        if planted!(UsesLossyLinks) { working } else { preferred }
     }
 
     /// The links that work in both directions, as a bit set.
     pub fn up(&self, now_ms: u64, peer: NodeId) -> u8 {
-        self.peer_reports.get(&peer).map_or(0, |report| report.links) & self.heard_on(now_ms, peer)
+        self.peer_reports.get(&peer).map_or(0, |report| report.links) & self.receiving(now_ms, peer)
     }
 
     /// The round-trip times of the links on which a ping was answered.
@@ -184,6 +242,16 @@ impl PeerLinks {
     /// Each link's longest recent gap between two packets.
     pub fn longest_silences_ms(&self, now_ms: u64) -> impl Iterator<Item = (Link, u64)> {
         self.health.iter().filter_map(move |(link, health)| Some((*link, health.longest_silence_ms(now_ms)?)))
+    }
+
+    /// The loss of each link on which packets arrive.
+    #[doc(hidden)]
+    pub fn losses(&self, now_ms: u64) -> impl Iterator<Item = (Link, LinkLoss)> {
+        self.health.iter().filter_map(move |(&(peer, number), health)| {
+            let is_measured = number < LINKS_MAX && health.has_received_within(now_ms, LOSS_VALID_MS);
+            let loss = self.loss.get(&peer).filter(|_| is_measured)?;
+            Some(((peer, number), loss.of_link(number, self.up(now_ms, peer))))
+        })
     }
 
     /// The links that are down because they lose long datagrams.

@@ -32,6 +32,11 @@ impl Routing {
         Routing { mode, priorities: std::array::from_fn(priority) }
     }
 
+    /// Whether each datagram goes out on all links, so that a lossy one costs nothing.
+    pub(super) fn is_redundant(&self) -> bool {
+        self.mode == LinkMode::Active
+    }
+
     /// The links to use, as a bit set. `working` has the links that are known to reach the peer; if it is empty, all
     /// are tried. `count` is the number of datagrams sent to this peer so far.
     pub fn choose(&self, working: u8, count: usize) -> u8 {

@@ -1,6 +1,7 @@
-//! Faults of one machine's path through the first network.
+//! Faults of one machine's path through one network.
 
 use super::Topic;
+use crate::network::Impairment;
 use crate::plan::{FIRST_MS, LAST_MS, Plan, SETUP_MS};
 use crate::rng::Rng;
 use crate::world::World;
@@ -8,6 +9,7 @@ use crate::world::World;
 const SECOND_LINK: &str = "a second link";
 const LINK_FAILURE: &str = "the first link fails";
 const LONG_DATAGRAMS_LOST: &str = "long datagrams are lost";
+const LINK_IMPAIRED: &str = "one link is lossy or slow";
 
 /// Two networks, on both of which heartbeats are sent. When a cable is pulled, messages are lost until the senders
 /// switch to the other network. When it is plugged in again, new messages overtake old ones.
@@ -17,6 +19,39 @@ pub const TOPIC: Topic =
 /// A path passes heartbeats and loses bulk data.
 pub const SMALL_MTU: Topic =
     Topic { injections: &[LONG_DATAGRAMS_LOST], draw: draw_small_mtu, repair: |_| {} };
+
+/// One of two networks, or each in its own way, loses and delays the packets to a machine, from it, or both.
+pub const IMPAIRED: Topic = Topic {
+    injections: &[LINK_IMPAIRED],
+    draw: draw_impairments,
+    repair: |world| world.network.impairments.clear(),
+};
+
+fn draw_impairments(plan: &mut Plan, rng: &mut Rng) {
+    if !plan.injections.iter().any(|injection| injection.name == SECOND_LINK) {
+        return;
+    }
+    for (network, percent) in [(0, 60), (1, 30)] {
+        if !rng.percent(percent) {
+            continue;
+        }
+        let m = rng.index(plan.nodes);
+        let directions = *rng.pick(&[[true, true], [true, false], [false, true]]);
+        let ends = (0..plan.nodes).flat_map(|other| [[m, other], [other, m]].into_iter().zip(directions));
+        let paths: Vec<_> =
+            ends.filter(|(_, is_impaired)| *is_impaired).map(|(ends, _)| (network, ends)).collect();
+        let impairment = Impairment { loss_percent: *rng.pick(&[0, 5, 30, 50, 90]), delay_ms: rng.below(80) };
+        let duration_ms = *rng.pick(&[3000, 9000, 18_000]);
+        plan.inject(rng.between(FIRST_MS, LAST_MS - duration_ms), LINK_IMPAIRED, move |world| {
+            world.network.impairments.extend(paths.iter().map(|path| (*path, impairment)));
+            world.checks.mark_disturbed(None, world.now + duration_ms);
+            world.checks.record_fault(world.now, duration_ms);
+            world.later(duration_ms, move |world| {
+                world.network.impairments.retain(|(other, _), _| *other != network)
+            });
+        });
+    }
+}
 
 fn draw_link_failure(plan: &mut Plan, rng: &mut Rng) {
     if plan.is_scripted() || !rng.percent(12) {

@@ -1,6 +1,7 @@
-//! Scenarios for which packets count as evidence that a peer is alive.
+//! Scenarios for which packets count as evidence that a peer is alive, and which link carries data.
 
 use super::*;
+use rhapsody_sim::network::Impairment;
 use rhapsody_sim::topics::slowness;
 
 fn views_change(report: &Report) -> bool {
@@ -58,4 +59,23 @@ fn a_copy_of_a_running_machine_is_not_admitted() {
     check(scenario, "CopyRefused");
     #[cfg(debug_assertions)]
     assert!(rhapsody_node::with_bug("AdmitsCopies", || scenario(1)).is_err());
+}
+
+#[test]
+fn a_lossy_link_beside_a_sound_one_delays_no_change() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = quiet(seed, 2, Rack::default());
+        plan.inject(1, "the links", |world| world.network.second_ms = Some(1));
+        plan.inject(8000, "the first link loses half of its packets", |world| {
+            let impairment = Impairment { loss_percent: 50, delay_ms: 10 };
+            world.network.impairments.extend([((0, [0, 1]), impairment), ((0, [1, 0]), impairment)]);
+        });
+        slowness::change(&mut plan, 15_000, 1, 20_000);
+        let report = run(seed, plan, true);
+        let is_quick = after(&report, 15.0, "ACKNOWLEDGED").iter().any(|at| *at < 15.3);
+        must(&report, is_quick && !views_change(&report), "the change is quick, and the view stays")
+    }
+    check(scenario, "LossyLinkAvoided");
+    #[cfg(debug_assertions)]
+    assert!(rhapsody_node::with_bug("UsesLossyLinks", || scenario(1)).is_err());
 }

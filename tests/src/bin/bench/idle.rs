@@ -1,4 +1,4 @@
-//! Measures what the pcsds of an idle cluster do, beside those of an older build. Both clusters run at the same time.
+//! Measures what the daemons of an idle cluster do, beside those of an older build. Both clusters run at the same time.
 
 use crate::table::Table;
 use rhapsody_tests::{Cluster, bin_dir, has};
@@ -18,13 +18,17 @@ const COUNTER: &str = "nft 'add table inet bench; add counter inet bench sent; \
     add chain inet bench out { type filter hook output priority 0; }; \
     add rule inet bench out tcp dport 2224 counter name sent; add rule inet bench out tcp sport 2224 counter name sent'";
 const SENT_BYTES: &str = "nft list counter inet bench sent | awk '/bytes/ { print $4 }'";
-const ROWS: [(&str, &str, &str); 5] = [
-    ("processor time", "ms", "ratio 0.3"),
-    ("bytes sent", "B", "ratio 0.1"),
-    ("requests to the core", "requests", "ratio 0.1"),
-    ("files opened", "files", "ratio 0.1"),
-    ("bytes sent with 2,000 tokens", "B", "ratio 0.1"),
+const ROWS: [(&str, &str, &str, &str); 6] = [
+    ("core", "processor time", "ms", "ratio 1.1"),
+    ("pcsd", "processor time", "ms", "ratio 0.3"),
+    ("pcsd", "bytes sent", "B", "ratio 0.1"),
+    ("pcsd", "requests to the core", "requests", "ratio 0.1"),
+    ("pcsd", "files opened", "files", "ratio 0.1"),
+    ("pcsd", "bytes sent with 2,000 tokens", "B", "ratio 0.1"),
 ];
+/// The processor time of the core's processes, without their agents.
+const CORE_CPU_MS: &str = "for pid in $(pidof rhapsody-core); do cat /proc/$pid/stat; done | \
+    awk '{ ticks += $14 + $15 } END { print ticks * 10 }'";
 
 /// Each figure is the mean of all nodes over `minutes`. With 15 it includes one round of the background probes.
 pub fn measure(table: &mut Table, minutes: usize, older: Option<&Path>) {
@@ -36,8 +40,8 @@ pub fn measure(table: &mut Table, minutes: usize, older: Option<&Path>) {
         let ours = figures(&bin_dir().join("rhapsody"), "idle", minutes);
         (ours, theirs.map(|thread| thread.join().expect("the older build is measured")))
     });
-    for (row, (name, unit, target)) in ROWS.into_iter().enumerate() {
-        let label = format!("an idle pcsd, each minute: {name}");
+    for (row, (daemon, name, unit, target)) in ROWS.into_iter().enumerate() {
+        let label = format!("an idle {daemon}, each minute: {name}");
         table.add(&label, unit, target, vec![ours[row]], Vec::from_iter(theirs.map(|theirs| theirs[row])));
     }
 }
@@ -45,7 +49,7 @@ pub fn measure(table: &mut Table, minutes: usize, older: Option<&Path>) {
 fn figures(program: &Path, name: &str, minutes: usize) -> [f64; ROWS.len()] {
     let lab = start_cluster(program, name);
     let cpu = format!("awk '{{ print ($14 + $15) * 10 }}' /proc/{PID}/stat");
-    let [cpu_ms, bytes] = growth(&lab, [&cpu, SENT_BYTES], minutes);
+    let [core_cpu_ms, cpu_ms, bytes] = growth(&lab, [CORE_CPU_MS, &cpu, SENT_BYTES], minutes);
 
     // Tracing costs processor time, so it has a period of its own.
     let trace =
@@ -59,7 +63,7 @@ fn figures(program: &Path, name: &str, minutes: usize) -> [f64; ROWS.len()] {
     sleep(SETTLE_TIME);
     assert_eq!(mean(&lab, "rhapsody token list | grep -c job-") as usize, TOKENS);
     let [bytes_with_tokens] = growth(&lab, [SENT_BYTES], MINUTES_WITH_TOKENS);
-    [cpu_ms, bytes, requests, files, bytes_with_tokens]
+    [core_cpu_ms, cpu_ms, bytes, requests, files, bytes_with_tokens]
 }
 
 fn start_cluster(program: &Path, name: &str) -> Cluster {

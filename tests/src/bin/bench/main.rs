@@ -26,6 +26,7 @@ mod http_check;
 mod idle;
 mod large_input;
 mod live;
+mod loss;
 mod machines;
 mod older;
 mod options;
@@ -166,6 +167,9 @@ fn measure_live(table: &mut Table, options: &Options) {
     }
     if options.selects(Part::Pauses) {
         detection::measure_pauses(table, runs);
+    }
+    if options.selects(Part::Loss) {
+        loss::measure(table, runs);
     }
     if options.selects(Part::Start) {
         start::measure(table, runs, &options.sizes, None);

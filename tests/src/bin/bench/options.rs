@@ -24,6 +24,7 @@ pub enum Part {
     Recovery,
     Detection,
     Pauses,
+    Loss,
     Start,
     Churn,
     Idle,
@@ -34,7 +35,7 @@ pub enum Part {
     Reboots,
 }
 
-const PART_NAMES: [(&str, Part); 23] = [
+const PART_NAMES: [(&str, Part); 24] = [
     ("files", Part::Files),
     ("probed", Part::Probed),
     ("input", Part::Input),
@@ -50,6 +51,7 @@ const PART_NAMES: [(&str, Part); 23] = [
     ("recovery", Part::Recovery),
     ("detection", Part::Detection),
     ("pauses", Part::Pauses),
+    ("loss", Part::Loss),
     ("start", Part::Start),
     ("churn", Part::Churn),
     ("idle", Part::Idle),

@@ -7,7 +7,9 @@
 //!    challenge. A replayed hello echoes a spent challenge, so it has no effect.
 //!
 //! A hello also names the sender's boot, from which [`Incumbent`] tells a reboot from a copy of a running machine.
+//! It ends with the shares of the key [`exchange`], which a node of 0.5.0 neither sends nor reads.
 
+use super::exchange::{self, Shares};
 use super::window::Window;
 use super::{Challenge, Opened, Peer, Salt, Session, SessionKeys, Sessions};
 use crate::links::crypto::{Key, Secret};
@@ -20,7 +22,7 @@ const HELLO_INTERVAL_MS: u64 = 50;
 /// The shortest interval between replies to hellos.
 const REPLY_INTERVAL_MS: u64 = 5;
 const KEY_PURPOSE: &[u8] = b"rhapsody link hello";
-/// Fills the echo of a hello that is not a reply, and the accepted salt while there is no session.
+/// Fills the echo of a hello that is not a reply, the accepted salt while there is no session, and an unknown boot.
 const ABSENT: [u8; 16] = [0; 16];
 
 /// The key of the hellos from the incarnation with this salt.
@@ -34,11 +36,14 @@ struct Hello {
     echo: Challenge,
     accepted_salt: Salt,
     boot: Option<Boot>,
+    shares: Option<Shares>,
 }
 
 impl Hello {
     fn write(&self) -> Vec<u8> {
-        [self.challenge, self.echo, self.accepted_salt].into_iter().chain(self.boot).flatten().collect()
+        let mut body = [self.challenge, self.echo, self.accepted_salt, self.boot.unwrap_or(ABSENT)].concat();
+        body.extend(self.shares.iter().flat_map(Shares::write));
+        body
     }
 
     /// Further bytes are ignored, because a later version may append fields.
@@ -46,7 +51,20 @@ impl Hello {
         let (&challenge, rest) = body.split_first_chunk()?;
         let (&echo, rest) = rest.split_first_chunk()?;
         let (&accepted_salt, rest) = rest.split_first_chunk()?;
-        Some(Hello { challenge, echo, accepted_salt, boot: rest.first_chunk().copied() })
+        let boot = rest.first_chunk().copied().filter(|boot| *boot != ABSENT);
+        let shares = rest.get(size_of::<Boot>()..).and_then(Shares::read);
+        Some(Hello { challenge, echo, accepted_salt, boot, shares })
+    }
+
+    /// Whether the sender has the keys of this session with it, or can still derive them.
+    fn allows(&self, session: &Session) -> bool {
+        self.shares.zip(session.exchange).is_none_or(|(shares, exchange)| shares.allow(&exchange))
+    }
+
+    /// Whether the sender has the other end of this session with it.
+    fn confirms(&self, session: &Session, local_salt: &Salt) -> bool {
+        self.accepted_salt == *local_salt
+            && self.shares.zip(session.exchange).is_none_or(|(shares, exchange)| shares.confirm(&exchange))
     }
 }
 
@@ -79,30 +97,36 @@ impl Sessions {
     ) -> Result<Opened, Dropped> {
         let from = header.sender;
         let hello = self.authenticate_hello(header, packet)?;
-        let has_accepted_us = hello.accepted_salt == self.salt;
         let next_challenge = (self.random)();
         let peer = self.peers.get_mut(&from).ok_or(Dropped::UnknownSender)?;
         peer.admit(now_ms, hello.boot, self.token_ms)?;
         let is_echoed = hello.echo == peer.challenge;
-        let mut new_session = false;
         if is_echoed {
             peer.challenge = next_challenge;
-            if let Some(session) = peer.session_with(&header.salt) {
-                session.mutual |= has_accepted_us;
-            } else {
-                peer.session = Some(Session {
-                    salt: header.salt,
-                    incarnation: header.incarnation,
-                    incumbent: Incumbent::new(now_ms, hello.boot),
-                    keys: SessionKeys::new(&self.secret, &self.salt, &header.salt),
-                    spare: Vec::new(),
-                    window: Window::above(header.counter),
-                    mutual: has_accepted_us,
-                });
-                new_session = true;
-            }
         }
-        let is_complete = has_accepted_us && peer.session_with(&header.salt).is_some();
+        let new_session =
+            is_echoed && !peer.session_with(&header.salt).is_some_and(|session| hello.allows(session));
+        if new_session {
+            let exchange = hello
+                .shares
+                .map(|shares| peer.offer.exchange(&shares).ok_or(Dropped::WrongKey))
+                .transpose()?;
+            peer.session = Some(Session {
+                salt: header.salt,
+                incarnation: header.incarnation,
+                incumbent: Incumbent::new(now_ms, hello.boot),
+                exchange,
+                keys: SessionKeys::new(&self.secret, &self.salt, &header.salt, exchange),
+                spare: Vec::new(),
+                window: Window::above(header.counter),
+                mutual: false,
+            });
+        }
+        let confirmed = peer.session_with(&header.salt).filter(|session| hello.confirms(session, &self.salt));
+        let is_complete = confirmed.is_some();
+        if let Some(session) = confirmed {
+            session.mutual |= is_echoed;
+        }
         // A hello that echoes the current challenge cannot be part of a flood, so it is exempt from the rate limit.
         let may_reply = is_echoed || peer.reply_sent_ms.is_none_or(|at| now_ms >= at + REPLY_INTERVAL_MS);
         let reply = if !is_complete && may_reply {
@@ -120,7 +144,9 @@ impl Sessions {
         let open = |secret: &Secret| hello_key(secret, &header.salt).open(packet, header.counter);
         self.adopt_offered_if(|secret, _| open(secret).is_some());
         let body = open(&self.secret).ok_or(Dropped::WrongKey)?;
-        Hello::read(&body).ok_or(Dropped::OtherVersion)
+        Hello::read(&body)
+            .filter(|hello| hello.shares.is_some() == exchange::is_marked(&header.salt))
+            .ok_or(Dropped::OtherVersion)
     }
 
     fn seal_hello(&mut self, to: NodeId, echo: Challenge, now_ms: u64) -> Option<Vec<u8>> {
@@ -128,7 +154,9 @@ impl Sessions {
         let peer = self.peers.get_mut(&to)?;
         peer.hello_sent_ms = Some(now_ms);
         let accepted_salt = peer.session.as_ref().map_or(ABSENT, |session| session.salt);
-        let hello = Hello { challenge: peer.challenge, echo, accepted_salt, boot: self.boot };
+        let shares =
+            Some(peer.offer.shares(peer.session.as_ref().and_then(|session| session.exchange.as_ref())));
+        let hello = Hello { challenge: peer.challenge, echo, accepted_salt, boot: self.boot, shares };
         Some(peer.hello_key.seal(&header.write(), header.counter, &hello.write()))
     }
 }

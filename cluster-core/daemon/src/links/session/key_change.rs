@@ -78,7 +78,7 @@ impl Session {
             return;
         }
         self.spare.retain(|keys| keys.secret != *secret);
-        self.spare.insert(0, SessionKeys::new(secret, local_salt, &self.salt));
+        self.spare.insert(0, SessionKeys::new(secret, local_salt, &self.salt, self.exchange));
         self.spare.truncate(SPARE_KEYS_MAX);
     }
 

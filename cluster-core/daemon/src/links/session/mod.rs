@@ -1,19 +1,21 @@
 //! The sessions with the peers, which seal and open packets. This module does no I/O: time and random numbers are
-//! inputs.
+//! inputs, except for the private keys of the [`exchange`], which `ring` draws itself.
 //!
 //! Each incarnation of a node process has a random salt. Two incarnations learn each other's salts in a [`handshake`].
-//! All other packets use a key made from *both* salts, so packets from an earlier incarnation of either side fail
-//! authentication.
+//! All other packets use a key made from *both* salts and the exchange, so packets from an earlier incarnation of either
+//! side fail authentication.
 //!
 //! Counters never repeat within an incarnation. A receiver keeps a replay [`window`], which begins at the counter of
 //! the accepted hello. A new authkey interrupts no session; see [`key_change`].
 
+mod exchange;
 mod handshake;
 mod key_change;
 mod window;
 
 use super::crypto::{Key, Secret, cluster_hash};
 use super::packet::{Dropped, HEADER_BYTES, Header, Kind, TAG_BYTES};
+use exchange::{Exchange, Offer};
 use rhapsody_node::NodeId;
 use rhapsody_node::links::{Boot, Incumbent};
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,6 +24,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use window::Window;
 
 const KEY_PURPOSE: &[u8] = b"rhapsody link session";
+const EXCHANGED_KEY_PURPOSE: &[u8] = b"rhapsody link x25519 aes-256-gcm-siv";
 
 type Salt = [u8; 16];
 type Challenge = [u8; 16];
@@ -54,6 +57,7 @@ pub struct Sessions {
 struct Peer {
     /// The challenge that the peer must echo to get a session.
     challenge: Challenge,
+    offer: Offer,
     session: Option<Session>,
     hello_sent_ms: Option<u64>,
     reply_sent_ms: Option<u64>,
@@ -73,6 +77,8 @@ struct Session {
     salt: Salt,
     incarnation: u64,
     incumbent: Incumbent,
+    /// `None` with a peer of 0.5.0 or older.
+    exchange: Option<Exchange>,
     keys: SessionKeys,
     /// Keys that are accepted but not used for data: those of a newer authkey before the change, and the former ones
     /// after it.
@@ -90,9 +96,25 @@ struct SessionKeys {
 }
 
 impl SessionKeys {
-    fn new(secret: &Secret, local_salt: &Salt, peer_salt: &Salt) -> SessionKeys {
-        let to = secret.key(&[local_salt, peer_salt], &[KEY_PURPOSE]);
-        let from = secret.key(&[peer_salt, local_salt], &[KEY_PURPOSE]);
+    fn new(secret: &Secret, local_salt: &Salt, peer_salt: &Salt, exchange: Option<Exchange>) -> SessionKeys {
+        let (to, from) = match exchange {
+            Some(Exchange { local, peer, shared }) => (
+                secret.exchanged_key(
+                    &shared,
+                    &[local_salt, peer_salt],
+                    &[EXCHANGED_KEY_PURPOSE, &local, &peer],
+                ),
+                secret.exchanged_key(
+                    &shared,
+                    &[peer_salt, local_salt],
+                    &[EXCHANGED_KEY_PURPOSE, &peer, &local],
+                ),
+            ),
+            None => (
+                secret.key(&[local_salt, peer_salt], &[KEY_PURPOSE]),
+                secret.key(&[peer_salt, local_salt], &[KEY_PURPOSE]),
+            ),
+        };
         SessionKeys { secret: secret.clone(), to: Arc::new(to), from }
     }
 }
@@ -126,7 +148,7 @@ pub struct Opened {
     pub body: Vec<u8>,
     /// A packet to send back to the peer.
     pub reply: Option<Vec<u8>>,
-    /// This packet has established a session with a new incarnation of the peer.
+    /// This packet has established a session, usually with a new incarnation of the peer.
     pub new_session: bool,
 }
 
@@ -139,7 +161,7 @@ impl Sessions {
         secret: Secret,
         mut random: Random,
     ) -> Sessions {
-        let salt = random();
+        let salt = exchange::mark(random());
         let cluster = cluster_hash(cluster_name);
         let mut sessions = Sessions {
             id,
@@ -177,6 +199,7 @@ impl Sessions {
             let random = &mut self.random;
             self.peers.entry(peer).or_insert_with(|| Peer {
                 challenge: random(),
+                offer: Offer::generate(),
                 session: None,
                 hello_sent_ms: None,
                 reply_sent_ms: None,
@@ -187,6 +210,12 @@ impl Sessions {
 
     pub fn secret(&self) -> &Secret {
         &self.secret
+    }
+
+    /// The peers of 0.5.0 or older, whose sessions have AES-GCM and no forward secrecy.
+    pub fn on_older_cipher(&self) -> impl Iterator<Item = NodeId> {
+        let is_older = |peer: &Peer| peer.session.as_ref().is_some_and(|session| session.exchange.is_none());
+        self.peers.iter().filter(move |(_, peer)| is_older(peer)).map(|(id, _)| *id)
     }
 
     /// How many packets were dropped, by reason.
@@ -244,8 +273,12 @@ impl Sessions {
         let from = header.sender;
         let is_probe = header.kind == Kind::Heartbeat && packet.len() == HEADER_BYTES + TAG_BYTES;
         if is_probe {
+            let exchange = self.peers.get(&from).and_then(|peer| peer.session.as_ref()?.exchange);
             self.adopt_offered_if(|secret, local_salt| {
-                SessionKeys::new(secret, local_salt, &header.salt).from.open(packet, header.counter).is_some()
+                SessionKeys::new(secret, local_salt, &header.salt, exchange)
+                    .from
+                    .open(packet, header.counter)
+                    .is_some()
             });
         }
         let peer = self.peers.get_mut(&from).ok_or(Dropped::UnknownSender)?;

@@ -271,3 +271,95 @@ fn another_boot_replaces_only_a_silent_session() {
     handshake(6100, &mut peer, &mut copy);
     assert_eq!(peer.incarnation_of(2), Some(30));
 }
+
+#[test]
+fn a_repeated_counter_does_not_repeat_the_key_stream() {
+    let (mut a, mut b) = two_nodes("k");
+    handshake(0, &mut a, &mut b);
+    let [first, second] = [0, 1].map(|byte: u8| {
+        // As after the restore of a snapshot.
+        a.counter.store(100, Ordering::Relaxed);
+        let packet = a.seal(2, Kind::Data, &[byte; 32]).unwrap();
+        Vec::from_iter(packet[HEADER_BYTES..][..32].iter().map(|sealed| sealed ^ byte))
+    });
+    assert_ne!(first, second);
+}
+
+#[test]
+fn the_same_authkey_and_salts_do_not_open_a_recorded_session() {
+    let ((mut a, mut b), (mut same_a, mut same_b)) = (two_nodes("k"), two_nodes("k"));
+    handshake(0, &mut a, &mut b);
+    handshake(0, &mut same_a, &mut same_b);
+    assert_eq!(same_b.open(0, &a.seal(2, Kind::Data, b"x").unwrap()), Err(Dropped::WrongKey));
+}
+
+/// Answers the hello of node 1 as node 2, with the fields of 0.5.0 and then `more`.
+fn reply_manually(a: &mut Sessions, salt: Salt, more: &[u8]) -> Result<Opened, Dropped> {
+    let key = |salt: &Salt| secret("k").key(&[salt], &[b"rhapsody link hello"]);
+    let hello = a.hellos(0).remove(0).1;
+    let header = Header::read(&hello).unwrap();
+    let challenge = &key(&header.salt).open(&hello, header.counter).unwrap()[..16];
+    let body = [&[1; 16], challenge, &header.salt, &[2; 16], more].concat();
+    let header = Header { sender: 2, receiver: 1, salt, ..header };
+    a.open(0, &key(&salt).seal(&header.write(), header.counter, &body))
+}
+
+#[test]
+fn a_peer_of_0_5_0_gets_its_own_kind_of_keys() {
+    let (mut a, salt) = (sessions_of(1, 10, "k", 10), [7; 16]);
+    assert!(reply_manually(&mut a, salt, &[]).unwrap().new_session);
+    let packet = a.seal(2, Kind::Data, b"x").unwrap();
+    let key = secret("k").key(&[&a.salt, &salt], &[b"rhapsody link session"]);
+    assert_eq!(key.open(&packet, Header::read(&packet).unwrap().counter).unwrap(), b"x");
+    assert_eq!(Vec::from_iter(a.on_older_cipher()), [2]);
+
+    let mut upgraded = sessions_of(2, 20, "k", 20);
+    handshake(100, &mut a, &mut upgraded);
+    assert_data_flows(&mut a, &mut upgraded);
+    assert_eq!(a.on_older_cipher().count(), 0);
+}
+
+#[test]
+fn a_newer_peer_gets_no_session_without_valid_shares() {
+    let shares = [0; 96];
+    for length in 0..=shares.len() {
+        let (mut a, b) = two_nodes("k");
+        assert!(reply_manually(&mut a, b.salt, &shares[..length]).is_err(), "{length}");
+        assert_eq!(a.incarnation_of(2), None);
+    }
+}
+
+/// Hellos are lost, repeated and reordered, while nodes restart or forget each other.
+#[test]
+fn both_ends_find_the_same_keys_after_any_disorder() {
+    for seed in 0..200_u32 {
+        let mut state = seed;
+        let mut below = |limit: usize| {
+            state = state.wrapping_mul(1_664_525).wrapping_add(1_013_904_223);
+            (state >> 16) as usize % limit
+        };
+        let mut nodes: [Sessions; 2] = two_nodes("k").into();
+        let mut sent: [Vec<Vec<u8>>; 2] = Default::default();
+        for step in 0..80 {
+            let (now, side) = (u64::from(step) * 50, below(2));
+            let (node, arriving) = (&mut nodes[side], &sent[1 - side]);
+            match below(30) {
+                0 => *node = sessions_of(node.id, 30 + now, "k", 30 + step),
+                1 => {
+                    node.set_peers([3]);
+                    node.set_peers([1, 2, 3]);
+                }
+                2..8 => sent[side]
+                    .extend(node.hellos(now).into_iter().filter(|(to, _)| *to != 3).map(|(_, hello)| hello)),
+                _ => {
+                    let hello = arriving.iter().rev().nth(below(3));
+                    let reply = hello.and_then(|hello| node.open(now, hello).unwrap().reply);
+                    sent[side].extend(reply);
+                }
+            }
+        }
+        let [a, b] = &mut nodes;
+        handshake(5000, a, b);
+        assert_data_flows(a, b);
+    }
+}

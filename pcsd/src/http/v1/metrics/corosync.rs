@@ -1,7 +1,7 @@
 //! The `ha_cluster_corosync_*` metrics of quorum and links, and our own metrics of links.
 
 use super::scrape::{Scrape, seconds};
-use crate::link_silence::Silence;
+use crate::link_quality::LinkQuality;
 use rhapsody_api::core::Quorum;
 use rhapsody_engine::LinkState;
 use rhapsody_rest::state::Members;
@@ -54,10 +54,18 @@ fn add_rings(scrape: &mut Scrape, members: &Members, links: &[LinkState]) {
     scrape.gauge("ha_cluster_corosync_ring_errors", "Links that do not reach all members", faulty_count);
 }
 
-pub fn add_silences(scrape: &mut Scrape, silences: &[Silence]) {
-    let series = scrape
+pub fn add_link_quality(scrape: &mut Scrape, links: &[LinkQuality]) {
+    let silence = scrape
         .series("rhapsody_link_longest_silence_seconds", "The longest gap on a link in the last ten minutes");
-    for Silence { node, link, ms } in silences {
-        series.add(&[("link", &link.to_string()), ("node", node)], seconds(*ms));
+    let loss = scrape.series("rhapsody_link_loss_ratio", "The share of recent packets that a link has lost");
+    let avoided = scrape.series("rhapsody_link_avoided", "Whether a lossy link is left for a better one");
+    for link in links {
+        let number = link.link.to_string();
+        let labels = [("link", number.as_str()), ("node", link.node.as_str())];
+        silence.add(&labels, seconds(link.silence_ms));
+        avoided.add(&labels, link.is_avoided);
+        if let Some(percent) = link.loss_percent {
+            loss.add(&labels, percent / 100.0);
+        }
     }
 }

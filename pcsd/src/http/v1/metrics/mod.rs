@@ -14,7 +14,7 @@ use super::events::Hub;
 use super::view::{self, View};
 use crate::admission::{self, header_text};
 use crate::app::App;
-use crate::link_silence;
+use crate::link_quality;
 use axum::http::header;
 use rhapsody_api::messages;
 use scrape::Scrape;
@@ -67,8 +67,8 @@ async fn add_cluster(scrape: &mut Scrape, app: &Arc<App>, view: &View) {
     if let Ok(statistics) = app.engine().link_statistics().await {
         corosync::add_links(scrape, &view.members, &statistics.links);
     }
-    let silences = link_silence::all(app).await;
-    corosync::add_silences(scrape, &silences);
+    let links = link_quality::all(app).await;
+    corosync::add_link_quality(scrape, &links);
 }
 
 fn add_duties(scrape: &mut Scrape, app: &App) {
