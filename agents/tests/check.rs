@@ -23,11 +23,12 @@ const HANGS: &str = "exec sleep 20";
 struct Node {
     directory: TempDir,
     agent: &'static str,
+    follows_leader: bool,
 }
 
 impl Node {
     fn new(agent: &'static str, scheduler: &str) -> Node {
-        let node = Node { directory: tempfile::tempdir().unwrap(), agent };
+        let node = Node { directory: tempfile::tempdir().unwrap(), agent, follows_leader: false };
         node.install("cibadmin", CIB);
         node.install("crm_simulate", scheduler);
         node.install("attrd_updater", "echo \"$*\" >> updates");
@@ -79,6 +80,7 @@ impl Node {
         command.args([&format!("ocf:rhapsody:{}", self.agent), action]).current_dir(directory);
         command.env("PATH", format!("{}:/usr/bin:/bin", directory.display())).env("HA_RSCTMP", directory);
         command.env("OCF_RESOURCE_INSTANCE", "c");
+        command.envs(self.follows_leader.then_some(("OCF_RESKEY_leader", "true")));
         command.envs(parameters.map(|(name, value)| (format!("OCF_RESKEY_{name}"), value)));
         command.output().unwrap().status.success()
     }
@@ -213,4 +215,16 @@ fn steering_without_an_answer_bans_no_node() {
         updates.contains("#check-failing-c --update 1/1") && !updates.contains("passes-c --update 0"),
         "{updates}"
     );
+}
+
+#[test]
+fn a_check_of_a_leader_leaves_no_passing_result_behind_and_never_fails_open() {
+    let node = Node { follows_leader: true, ..Node::new("NodeCheck", "exit 1") };
+    node.start_passing();
+    node.stop("1");
+    assert!(node.updates().ends_with("passes-c --delete\n"), "{}", node.updates());
+    node.start_passing();
+    assert!(node.succeeds("monitor", "20000"));
+    let updates = node.updates();
+    assert!(updates.contains("passes-c --update 0") && !updates.contains("failing-c --update"), "{updates}");
 }

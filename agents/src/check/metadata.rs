@@ -43,6 +43,11 @@ const PARAMETERS: &[Parameter] = &[
 const RISE: Parameter =
     Parameter::integer("rise", "The passes in a row after which a failed check passes again.")
         .with_default("2");
+/// Only a NodeCheck has this parameter.
+const LEADER: Parameter = Parameter::boolean(
+    "leader",
+    "The check passes only on a leader that another program elects. It then never fails open.",
+);
 
 const ACTIONS: &str = r#"<action name="start" timeout="60s"/>
 <action name="stop" timeout="20s"/>
@@ -66,7 +71,7 @@ pub fn text(kind: Kind) -> String {
             description: "Checks a URL, a port, a command or an interface on every node, as a clone. It sets \
                           the node attribute passes-ID to 1 or 0, for location rules. \
                           'rhapsody resource check steer' creates it.",
-            parameters: &[PARAMETERS, &[RISE]].concat(),
+            parameters: &[PARAMETERS, &[RISE, LEADER]].concat(),
             actions: ACTIONS,
         }
         .to_xml(),

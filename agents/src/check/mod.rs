@@ -75,12 +75,16 @@ struct Settings {
     limits: Limits,
     /// Whether the check leaves its resource running if no remedy helps.
     fails_open: bool,
+    /// Whether it is meant to pass on one node only.
+    follows_leader: bool,
 }
 
 impl Settings {
     fn read(env: &Env, kind: Kind) -> Result<Settings, Failure> {
         let timeout = env.seconds("timeout", DEFAULT_ATTEMPT_TIMEOUT)?;
+        let follows_leader = kind == Kind::Node && node::follows_leader(env);
         Ok(Settings {
+            follows_leader,
             target: Target::read(env)?,
             // An attempt must end before the operation times out, because a timeout would bypass the `fall` count.
             timeout: env.operation_timeout().map_or(timeout, |limit| timeout.min(limit / 2)),
@@ -91,6 +95,7 @@ impl Settings {
             },
             // An administrator who has chosen another response to a failure gets it.
             fails_open: env.flag("fail_open", false)
+                && !follows_leader
                 && env.get("CRM_meta_on_fail").is_none_or(|response| response.starts_with("restart")),
         })
     }

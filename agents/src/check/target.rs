@@ -81,6 +81,11 @@ impl Target {
         }
     }
 
+    /// Whether the last attempt has got no HTTP response. For the other targets, that cannot be told from a refusal.
+    pub fn was_silent(&self) -> bool {
+        matches!(self, Target::Url(request) if request.was_silent.get())
+    }
+
     /// The expiry of the certificate that an attempt has seen, in seconds since 1970. It may be [`NOT_SOON`].
     pub fn certificate_expiry_s(&self) -> Option<u64> {
         match self {
@@ -134,6 +139,7 @@ pub struct Request {
     host_header: Option<String>,
     tls: Tls,
     expiry_s: Cell<Option<u64>>,
+    was_silent: Cell<bool>,
 }
 
 impl Request {
@@ -147,6 +153,7 @@ impl Request {
             host_header: host_header.map(str::to_owned),
             tls: Tls::new(trust, &url, host_header, env.get("server_name"))?.accepting_expired(),
             expiry_s: Cell::default(),
+            was_silent: Cell::default(),
             url,
         })
     }
@@ -167,6 +174,7 @@ impl Request {
             request = request.header("Host", host);
         }
         let response = request.call();
+        self.was_silent.set(response.is_err());
         self.expiry_s.set(expiry.get().map(|expiry_s| expiry_s.unwrap_or(NOT_SOON)));
         let mut response = response.map_err(|error| http::describe_error(error, timeout))?;
         let status = response.status().as_u16();

@@ -51,6 +51,21 @@ fn a_drain_is_refused_if_a_service_would_be_lost() {
 }
 
 #[test]
+fn a_leader_that_another_program_elects_is_taken_out_only_with_force() {
+    let check = "<clone id='checks'><primitive id='c' class='ocf' provider='rhapsody' type='NodeCheck'>\
+        <instance_attributes id='i'><nvpair id='l' name='leader' value='true'/></instance_attributes></primitive></clone>";
+    let led = |check: &str| settled(&cluster(check, ""), |cib| set_transient(cib, "n1", "passes-c", "1"));
+    let (view, ordinary) = (led(check), led(&check.replace("true", "false")));
+    assert!(refusal(&view, "n1", UNFORCED).starts_with("it is the leader that c follows"));
+    for (view, node, force) in [(&view, "n1", FORCED), (&view, "n2", UNFORCED), (&ordinary, "n1", UNFORCED)] {
+        assert!(drain::check(view, &site(), node, force).is_ok());
+    }
+    assert_eq!([&view, &ordinary].map(|view| crate::reboot::outside_leader(view).is_some()), [true, false]);
+    let nodes = view.members().map(str::to_owned).collect();
+    assert_eq!(order::plan(&view, &site(), nodes, None, FORCED).unwrap().steps[2].node, "n1");
+}
+
+#[test]
 fn a_forced_drain_accepts_the_predicted_loss_and_no_other() {
     assert_eq!(
         drain::progress(&drained(&web_pinned_to_n1(), "n1", FORCED), "n1"),

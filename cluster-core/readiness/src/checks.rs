@@ -44,6 +44,7 @@ pub fn fails_open(cib: &Cib, check: Element) -> bool {
     let mut responses =
         cib.descendants(check).filter(is_examining).filter_map(|op| cib.attr(op, "on-fail").or(default));
     parameter(cib, check, "fail_open").is_some_and(boolean::is_true)
+        && !crate::leaders::follows_leader(cib, check)
         && responses.all(|response| response.starts_with("restart"))
 }
 
@@ -137,11 +138,11 @@ pub(crate) fn service_of(cib: &Cib, check: Element) -> Option<&str> {
     nvpair::value(cib, check, "meta_attributes", "container")
 }
 
-fn parameter<'a>(cib: &'a Cib, check: Element, name: &str) -> Option<&'a str> {
+pub(crate) fn parameter<'a>(cib: &'a Cib, check: Element, name: &str) -> Option<&'a str> {
     nvpair::value(cib, check, "instance_attributes", name)
 }
 
-fn attribute<'a>(cib: &'a Cib, node_state: Element, name: &str) -> Option<&'a str> {
+pub(crate) fn attribute<'a>(cib: &'a Cib, node_state: Element, name: &str) -> Option<&'a str> {
     nvpair::value(cib, cib.child(node_state, "transient_attributes")?, "instance_attributes", name)
 }
 

@@ -15,6 +15,8 @@ pub struct Broken {
     pub stopping: Names,
     /// Primitives, each with the node where it does not work.
     pub resources: Vec<ResourceOnNode>,
+    /// Those primitives fail only once, and can start there again.
+    pub resources_recover: bool,
     /// The ids of fence devices.
     pub devices: Names,
     /// The paths of sbd disks.

@@ -74,7 +74,7 @@ pub fn unknowns(readiness: &Readiness) -> Vec<&String> {
         .iter()
         .filter(|finding| {
             is_stopped_replica(finding)
-                || findings::code(finding) == marks::REPLICA_GAP
+                || [marks::REPLICA_GAP, crate::leaders::OUTSIDE_LEADER].contains(&findings::code(finding))
                 || marks::FAILED_TESTS.contains(&findings::code(finding))
         })
         .filter(|finding| finding.acknowledged.is_none());

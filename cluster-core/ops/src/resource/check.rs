@@ -23,7 +23,7 @@ use crate::work::{ForceFlags, Stop, Work};
 pub(crate) use lookup::owned_elements;
 pub use lookup::{not_awaited, of_service, service_of, steering_only, within};
 use rhapsody_api::{Report, messages};
-use rhapsody_cib::{duration, time};
+use rhapsody_cib::{boolean, duration, time};
 use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -39,6 +39,8 @@ pub const NODE_CHECK: &str = "ocf:rhapsody:NodeCheck";
 /// The parameter by which a check leaves its resource running if it fails on every node. The agents' default is false,
 /// because a check that an older version has stored may identify a primary.
 pub const FAIL_OPEN: &str = "fail_open";
+/// The parameter of a NodeCheck that passes only on a leader which another program elects.
+const LEADER: &str = "leader";
 /// The meta attribute by which pcsd repeats a start that has failed on every node.
 pub const RETRY_START: &str = "retry-start";
 /// The score of a node that passes a NodeCheck without a `weight`. Such a check bans the nodes that fail, but not a node
@@ -233,7 +235,7 @@ fn why_not_checkable(doc: &Document, resource: Element) -> Option<&'static str> 
 }
 
 /// `resource check steer`: creates a cloned NodeCheck, and location rules that prefer the nodes that pass it. Without a
-/// `weight`, the nodes that fail are banned.
+/// `weight`, the nodes that fail are banned. A check of a leader also bans those without a result.
 pub fn steer(work: &mut Work<'_>, mut request: CheckRequest) -> Result<(), Stop> {
     durations_to_seconds(&mut request.options);
     let resource = find_resource(work, &request.resource_id)?;
@@ -244,6 +246,7 @@ pub fn steer(work: &mut Work<'_>, mut request: CheckRequest) -> Result<(), Stop>
     {
         return work.stop(messages::invalid_option_value("weight", text, "a number from 1 to 999999"));
     }
+    let follows_leader = follows_leader(work, &request, weight.is_some())?;
     let score = weight.clone().unwrap_or_else(|| PASSING_SCORE.to_string());
     let scores = if weight.is_none() { vec![BAN_SCORE, &score] } else { vec![score.as_str()] };
     let existing = lookup::steering_with_scores(&work.cib, &steered_id, &scores);
@@ -253,29 +256,49 @@ pub fn steer(work: &mut Work<'_>, mut request: CheckRequest) -> Result<(), Stop>
     let primitive = request.into_primitive(&work.cib, NODE_CHECK, NODE_INTERVAL_DEFAULT, None);
     let check_id = primitive.resource_id.clone();
     create_as_clone::run(work, create_as_clone::Request { primitive, ..Default::default() })?;
+    let result = attribute(&check_id);
     if weight.is_none() {
-        let ban = SteeringRule { id_suffix: "ban", passes: false, score: BAN_SCORE };
+        let rule = if follows_leader {
+            format!("not_defined {result} or {result} ne 1")
+        } else {
+            format!("{result} eq 0")
+        };
+        let ban = SteeringRule { id_suffix: "ban", rule, score: BAN_SCORE };
         ban.create(work, &check_id, &steered_id)?;
     }
-    let bonus = SteeringRule { id_suffix: "bonus", passes: true, score: &score };
+    let bonus = SteeringRule { id_suffix: "bonus", rule: format!("{result} eq 1"), score: &score };
     bonus.create(work, &check_id, &steered_id)
+}
+
+/// Reads the option `leader`, and refuses those that would let the resource run on another node.
+fn follows_leader(work: &mut Work<'_>, request: &CheckRequest, has_weight: bool) -> Result<bool, Stop> {
+    let Some(text) = request.options.get(LEADER) else { return Ok(false) };
+    let fails_open = request.options.get(FAIL_OPEN).is_some_and(|value| boolean::is_true(value));
+    // The agent and the CIB do not agree on every other spelling.
+    match text.parse::<bool>() {
+        Err(_) => work.stop(messages::invalid_option_value(LEADER, text, "true or false")),
+        Ok(true) if has_weight || fails_open => {
+            let reason = "with weight or fail_open=true, it could run on a node that is not the leader";
+            work.stop(messages::check_not_possible(&request.resource_id, reason))
+        }
+        Ok(follows) => Ok(follows),
+    }
 }
 
 /// A location rule that scores the nodes on which a NodeCheck has a certain result.
 struct SteeringRule<'a> {
     /// Follows the id of the check in the id of the constraint.
     id_suffix: &'a str,
-    /// The result that the rule matches.
-    passes: bool,
+    rule: String,
     score: &'a str,
 }
 
 impl SteeringRule<'_> {
-    fn create(&self, work: &mut Work<'_>, check_id: &str, resource_id: &str) -> Result<(), Stop> {
+    fn create(self, work: &mut Work<'_>, check_id: &str, resource_id: &str) -> Result<(), Stop> {
         let constraint_id = ids::free(&work.cib, &format!("{check_id}-{}", self.id_suffix));
         let request = rule::Request {
             resource_id: resource_id.to_owned(),
-            rule: format!("{} eq {}", attribute(check_id), u8::from(self.passes)),
+            rule: self.rule,
             rule_options: attributes([("score", self.score)]),
             constraint_options: attributes([("id", &constraint_id)]),
             ..Default::default()

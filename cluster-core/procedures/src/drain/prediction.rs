@@ -6,14 +6,14 @@ use crate::gate::{self, Known, Refusal, Watch};
 use crate::records::{self, DRAIN, Drain, DrainStart, Instances};
 use crate::roles::Roles;
 use crate::view::{Instance, View};
-use rhapsody_readiness::{Site, text};
+use rhapsody_readiness::{Site, leaders, text};
 use rhapsody_scheduler::Cluster;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Checks that the cluster survives without the node, and returns the drain's record, without its reason and start.
 ///
-/// `force` accepts a node that is in standby already, and services that would stay down. It never accepts the loss of
-/// quorum or of another node, or a node whose resources a standby would not stop.
+/// `force` accepts a node that is in standby already, a leader, and services that would stay down. It never accepts the
+/// loss of quorum or of another node, or a node whose resources a standby would not stop.
 pub fn check(view: &View, site: &Site, node: &str, force: bool) -> Result<Drain, Refusal> {
     if let Some(reason) = standby_obstacle(view, node) {
         return Err(Refusal::absolute(reason));
@@ -25,6 +25,13 @@ pub fn check(view: &View, site: &Site, node: &str, force: bool) -> Result<Drain,
         return Err(Refusal::forceable(reason));
     }
     let prediction = gate::readiness::without(view, site, node)?;
+    let led = leaders::followed(&view.cib, &view.cluster).into_iter().find(|it| it.leaders.contains(node));
+    if let Some(followed) = led.filter(|_| !force) {
+        return Err(Refusal::forceable(format!(
+            "it is the leader that {} follows; switch over first, with the program that elects the leader",
+            followed.check
+        )));
+    }
     let lost = text::unacknowledged(&prediction);
     if !lost.is_empty() && !force {
         let reason = format!("{} would stay down ({})", comma_list(lost), text::main_causes(&prediction));

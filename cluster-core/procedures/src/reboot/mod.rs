@@ -29,6 +29,9 @@ pub async fn start(ctx: &Ctx, request: RebootRequest) -> Done<Vec<NodeReboot>> {
     let force = request.force_flags.force();
     let consent = Consent::from_flags(&request.force_flags.0);
     let nodes = select_nodes(ctx, &view, &request.nodes, force, consent)?;
+    if let Some(reason) = outside_leader(&view).filter(|_| !force) {
+        return Err(ctx.fail(Report::error(messages::rolling_reboot_refused(reason)).forceable("FORCE")));
+    }
     if let Some((node, obstacle)) = ctx.reboot_obstacle(&nodes).await {
         return Err(refuse(ctx, format!("{node} cannot reboot itself: {obstacle}")));
     }
@@ -66,6 +69,16 @@ pub async fn start(ctx: &Ctx, request: RebootRequest) -> Done<Vec<NodeReboot>> {
     continuity::mark_nodes(ctx, run.since).await?;
     update_cib(ctx, |cib| require_no_reboot(ctx, cib).map(|()| store(cib, run.clone(), ctx.now()))).await?;
     Ok(plan)
+}
+
+/// Returns the reason, if a service has replicas that the gate cannot see. The next node might then reboot before the
+/// last one has caught up.
+pub(super) fn outside_leader(view: &View) -> Option<String> {
+    let check = rhapsody_readiness::leaders::followed(&view.cib, &view.cluster).pop()?.check;
+    Some(format!(
+        "the cluster can neither switch over the leader that {check} follows, nor wait for its replicas; drain, \
+         reboot and return one node after the other, with the leader last"
+    ))
 }
 
 /// Continues a rolling reboot that has stopped.

@@ -9,7 +9,7 @@ use crate::gate::handover::{self, Handover};
 use crate::view::{Placement, View, promotion_score_attribute};
 use crate::{drain, records};
 use rhapsody_cib::{Cib, nvpair};
-use rhapsody_readiness::{Site, outlook};
+use rhapsody_readiness::{Site, leaders, outlook};
 use rhapsody_rest::rolling::NodeReboot;
 
 /// A node that could not be drained at its point in the order.
@@ -35,7 +35,7 @@ struct Candidate {
     repeated_moves: usize,
 }
 
-/// Orders the nodes and predicts the moves of each. The node `last` comes last.
+/// Orders the nodes and predicts the moves of each. The node `last` comes last, or else a leader that a check follows.
 pub fn plan(
     view: &View,
     site: &Site,
@@ -43,6 +43,8 @@ pub fn plan(
     last: Option<&str>,
     force: bool,
 ) -> Result<Plan, RefusedDrain> {
+    let leader = leaders::followed(&view.cib, &view.cluster).into_iter().flat_map(|it| it.leaders).next();
+    let last = last.or(leader.as_deref());
     let mut view = settled(&view.cib, site);
     let (mut steps, mut handovers) = (Vec::new(), Vec::new());
     while let Some(Candidate { node, drained, .. }) = best_candidate(&view, site, &remaining, last) {

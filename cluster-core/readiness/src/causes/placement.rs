@@ -142,6 +142,17 @@ impl Loss<'_> {
     pub(super) fn diagnose_ban(&self, constraint: &str, resource: &str, node: NodeIdx) -> Diagnosis {
         let (cib, name) = (self.cib, &self.cluster.config[node].name);
         let location = locations(cib).find(|location| location.id() == constraint);
+        let followed = self.base.leaders.iter().find(|followed| {
+            location.is_some_and(|it| it.tested_attributes().any(|tested| tested == followed.attribute()))
+        });
+        if let Some(followed) = followed {
+            let text = format!("{} has not found the leader there", followed.check);
+            return Diagnosis::new(
+                "location",
+                text,
+                "look at the program that elects the leader; only that can switch it over",
+            );
+        }
         let tested_values = location.map(|location| self.tested_values(location, node)).unwrap_or_default();
         if !tested_values.is_empty() {
             let text = format!("banned by the rule of {constraint}, because {}", tested_values.join(" and "));

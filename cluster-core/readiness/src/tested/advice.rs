@@ -13,7 +13,8 @@ use rhapsody_api::readiness::{FailureKind, Finding, Readiness};
 /// Older probes do not show that the replicas have caught up, or that no file has changed.
 const EVIDENCE_AGE_MAX_S: i64 = 120;
 /// With one of these findings, a fenced node might not come back, or the others might not carry on.
-const UNSAFE: [&str; 10] = [
+const UNSAFE: [&str; 11] = [
+    "outside-leader",
     "replica-behind",
     "replica-gap",
     "replica-unknown",
