@@ -134,6 +134,10 @@ fn row_of(agent: &Agent) -> Option<(&'static str, &'static str, Server)> {
     AGENTS.into_iter().find(|(_, name, _)| agent.class == "ocf" && agent.name == *name)
 }
 
+pub fn is_mysql(agent: &Agent) -> bool {
+    matches!(row_of(agent), Some((.., Server::Mysql)))
+}
+
 /// Returns the reason, if the instances of this agent cannot be compared.
 pub fn unsupported(agent: &Agent) -> Option<String> {
     row_of(agent).is_none().then(|| format!("Rhapsody cannot query the agent {}", agent.name))

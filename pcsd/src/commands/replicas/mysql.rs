@@ -43,6 +43,11 @@ pub fn password_file(password: &str) -> String {
     format!("[client]\npassword=\"{escaped}\"\n")
 }
 
+/// Too many connections, a shutdown, a failed read or write, a killed connection, and the errors of the client library.
+fn is_connection_error(number: u32) -> bool {
+    matches!(number, 1040 | 1053 | 1158..=1161 | 1927 | 2000..=2999)
+}
+
 /// Only error numbers leave the node, because error texts quote the data.
 pub fn parse(status: &str, role: Role) -> Result<Reading, String> {
     // A GTID set has a line for each server.
@@ -56,8 +61,11 @@ pub fn parse(status: &str, role: Role) -> Result<Reading, String> {
     let names = match role {
         Role::Primary => ["Server_Id", "File", "Position"],
         Role::Replica => {
-            let errno = field("Last_SQL_Errno").and_then(|number| number.parse::<u32>().ok());
-            if let Some(number @ 1..) = errno {
+            let errno = |name: &str| field(name)?.parse::<u32>().ok().filter(|number| *number != 0);
+            // A receiver that has lost its primary keeps trying, and keeps that error if the agent stops it.
+            let fatal_errno = errno("Last_IO_Errno")
+                .filter(|number| field("Slave_IO_Running") == Some("No") && !is_connection_error(*number));
+            if let Some(number) = errno("Last_SQL_Errno").or(fatal_errno) {
                 let state = format!("has stopped at the error {number}");
                 return Ok(Reading::Stopped { state, needs_repair: true });
             }

@@ -92,6 +92,23 @@ fn an_sql_error_is_reported_with_its_number_but_not_its_text() {
 }
 
 #[test]
+fn a_receiver_needs_a_repair_only_after_an_error_of_its_own() {
+    for (running, errno, expected) in [
+        ("No", 1236, true),
+        ("No", 1595, true),
+        ("Connecting", 2003, false),
+        ("No", 2013, false),
+        ("No", 0, false),
+    ] {
+        let status = format!("Last_IO_Errno: {errno}\n{}", mysql_replica(running, 0, "000010", 400));
+        let Ok(Reading::Stopped { needs_repair, .. }) = mysql::parse(&status, Role::Replica) else {
+            panic!("{status}")
+        };
+        assert_eq!(needs_repair, expected, "{status}");
+    }
+}
+
+#[test]
 fn a_standby_must_stream_on_the_timeline_of_this_primary() {
     let primary = postgres::parse("primary|77|3|5000\n").unwrap();
     let check = |row: &str| compare(&primary, &postgres::parse(row).unwrap());
