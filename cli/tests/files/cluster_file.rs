@@ -79,7 +79,7 @@ fn a_refusal_names_the_line_and_the_field() {
 /// The lines of a recipe that configure the cluster.
 fn recipe(page: &str, title: &str) -> String {
     let section = page.split("\n## ").find(|section| section.starts_with(title)).unwrap();
-    let section = section.split("### Switch over").next().unwrap().replace("\\\n", " ");
+    let section = section.replace("\\\n", " ");
     // A file has no cluster to wait for.
     let section = section.replace(" --wait", "");
     let configures =
@@ -92,7 +92,8 @@ fn recipe(page: &str, title: &str) -> String {
 #[test]
 fn each_example_is_the_configuration_of_its_recipe() {
     let read = |path: &str| fs::read_to_string(format!("{}/../{path}", env!("CARGO_MANIFEST_DIR"))).unwrap();
-    let (recipes, first) = (read("docs/recipes.md"), read("docs/first-cluster.md"));
+    let first = read("docs/first-cluster.md");
+    let set_up = |name: &str| recipe(&read(&format!("docs/recipes/{name}.md")), "Set up");
     let lab = |nodes: &str, stickiness: u8| {
         format!(
             "stonith create power fence_rhapsody_lab pcmk_host_list='{nodes}' --force\n\
@@ -104,12 +105,12 @@ fn each_example_is_the_configuration_of_its_recipe() {
     let dir = TestDir::new();
     for (name, commands) in [
         ("first-cluster", boards.collect::<String>() + &recipe(&first, "4. Add the service")),
-        ("web", lab("n1 n2", 100) + &recipe(&recipes, "Web server")),
-        ("haproxy", lab("n1 n2", 100) + &recipe(&recipes, "HAProxy")),
-        ("redis", lab("n1 n2", 100) + &recipe(&recipes, "Redis")),
-        ("mariadb", lab("n1 n2", 100) + &recipe(&recipes, "MariaDB")),
-        ("paf", lab("n1 n2 n3", 10) + &recipe(&recipes, "PostgreSQL with PAF")),
-        ("pgsql", lab("n1 n2", 100) + &recipe(&recipes, "PostgreSQL with pgsql")),
+        ("web", lab("n1 n2", 100) + &set_up("web")),
+        ("haproxy", lab("n1 n2", 100) + &set_up("haproxy")),
+        ("redis", lab("n1 n2", 100) + &set_up("redis")),
+        ("mariadb", lab("n1 n2", 100) + &set_up("mariadb")),
+        ("paf", lab("n1 n2 n3", 10) + &set_up("paf")),
+        ("pgsql", lab("n1 n2", 100) + &set_up("pgsql")),
     ] {
         let example = read(&format!("examples/{name}.toml"));
         assert!(name != "first-cluster" || example.lines().count() < 50);

@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154
-# The PAF recipe of docs/recipes.md, with a client that counts acknowledged writes.
+# The recipe docs/recipes/paf.md, with a client that counts acknowledged writes.
 
 psql() { on "$1" env PGPASSWORD=change-me /usr/lib/postgresql/15/bin/psql -XAt -h 10.77.0.100 -p 5440 -U postgres -c "$2"; }
 acknowledged() { wc -l <"$work/acknowledged"; }
@@ -7,10 +7,10 @@ more_than() { [ "$(acknowledged)" -gt "$1" ]; }
 await_writes() { await more_than $(($(acknowledged) + 10)); }
 is_candidate() { [ "$(on n1 crm_attribute -N "$1" -n master-postgres -l forever -G -q)" -gt 1 ]; }
 
-# recipe TITLE STEP: runs the step's blocks on those of their nodes that the cluster has.
+# recipe PAGE STEP: runs the step's blocks on those of their nodes that the cluster has.
 recipe() {
   local block node found
-  "$blocks" "$page" "$1" "$2" >"$work/blocks" || fail "the recipe cannot be read"
+  "$blocks" "$pages/$1.md" '' "$2" >"$work/blocks" || fail "the recipe cannot be read"
   mapfile -td '' found <"$work/blocks"
   for block in "${found[@]}"; do
     for node in "${nodes[@]}"; do
@@ -21,7 +21,7 @@ recipe() {
 
 paf() {
   local node
-  recipe 'PostgreSQL with PAF' 'Set up'
+  recipe paf 'Set up'
   for node in "${nodes[@]:1}"; do await is_candidate "$node"; done
   : >"$work/acknowledged"
   lab exec client -- "$here/../recipes/client" postgres "$work/stop" >>"$work/acknowledged" &

@@ -36,9 +36,9 @@ stored() {
 start_database() {
   cluster 2 2
   case $database in
-    redis) recipe Redis 'Set up' && port=6379 ;;
-    mariadb) recipe MariaDB 'Set up' && port=3306 ;;
-    postgres) recipe 'PostgreSQL with PAF' 'Set up' && port=5440 ;;
+    redis) recipe redis 'Set up' && port=6379 ;;
+    mariadb) recipe mariadb 'Set up' && port=3306 ;;
+    postgres) recipe paf 'Set up' && port=5440 ;;
   esac
   await runs_on address n1
   [ "$database" = postgres ] || ok n1 rhapsody node unstandby n2
@@ -211,7 +211,7 @@ test_failback() {
 test_mariadb_gap() {
   database=mariadb
   cluster 2 2
-  recipe MariaDB 'Set up'
+  recipe mariadb 'Set up'
   await runs_on address n1
   ok n1 rhapsody node unstandby n2 --wait=180
   ok n1 rhapsody resource update mariadb replication_port= --wait=180

@@ -93,7 +93,7 @@ fn run_block(c: &Cluster, place: &str, block: &[&str], tokens: &Tokens) {
 #[test]
 fn links_of_the_manual_lead_somewhere() {
     let mut pages = vec![tree().join("README.md"), tree().join("ARCHITECTURE.md")];
-    for directory in ["docs", "docs/reference", "docs/internals"] {
+    for directory in ["docs", "docs/recipes", "docs/reference", "docs/internals"] {
         let files = std::fs::read_dir(tree().join(directory)).unwrap().map(|entry| entry.unwrap().path());
         pages.extend(files.filter(|path| path.extension().is_some_and(|extension| extension == "md")));
     }

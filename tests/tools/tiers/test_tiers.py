@@ -68,7 +68,8 @@ class Aliases(unittest.TestCase):
 
     def test_a_make_target_selects_cases_of_its_suite(self):
         for suite, only, expected in [
-            ("recipes", "paf", "paf::embedded::own"),
+            ("recipes", "web", "web::embedded::own"),
+            ("recipes", "patroni", "patroni::embedded::events"),
             ("rolling", "paf:pacemaker", "paf::pacemaker"),
             ("rolling", "rolling::drain::embedded", "drain::embedded"),
             ("verdicts", "host_key", "faulty::host_key"),

@@ -8,7 +8,7 @@ from contextlib import suppress
 from ....lab import wait_until
 from .clients import ADDRESSES
 from .cluster import NODES, EnduringCluster
-from .recipes import TITLES
+from .recipes import PAGES
 from .rounds import HARMLESS, NODE_LOSSES, Round
 from .work import KEY, api
 
@@ -94,7 +94,7 @@ class Audit:
         found = []
         for name, gone in self.gone.items():
             writes = [line for line in self.cluster.lines(f"{name}.writes") if line[1] not in gone]
-            text = self.cluster.contents(name) if name in TITLES else (self.cluster.shared / f"{name}.data").read_text()
+            text = self.cluster.contents(name) if name in PAGES else (self.cluster.shared / f"{name}.data").read_text()
             stored = set(text.split())
             if lost := lost_writes(writes, stored, was_forced):
                 kinds = sorted({word for word, number in writes if number in lost})

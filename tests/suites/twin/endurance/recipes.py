@@ -1,17 +1,17 @@
-"""The command blocks of docs/recipes.md, changed so that three databases fit into one cluster."""
+"""The command blocks of docs/recipes, changed so that three databases fit into one cluster."""
 
 import re
 
 from ...recipes import page
 from .clients import ADDRESSES
 
-TITLES = {"mariadb": "MariaDB", "redis": "Redis", "postgres": "PostgreSQL with PAF"}
+PAGES = {"mariadb": "recipes/mariadb.md", "redis": "recipes/redis.md", "postgres": "recipes/paf.md"}
 HOSTS = {"mariadb": ("n1", "n2"), "redis": ("n1", "n2"), "postgres": ("n1", "n2", "n3")}
 
 
 def blocks(database: str, heading: str) -> list[tuple[list[str], str]]:
     """Each block below a heading of the recipe, with the nodes that run it."""
-    found = page.blocks("recipes.md", TITLES[database], heading)
+    found = page.blocks(PAGES[database], "", heading)
     return [(nodes, renamed(database, script)) for nodes, script in found]
 
 

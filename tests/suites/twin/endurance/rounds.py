@@ -8,7 +8,7 @@ from ..scenario import Step
 from .clients import ADDRESSES
 from .cluster import NODES
 from .faults import FAULTS
-from .recipes import TITLES
+from .recipes import PAGES
 from .work import WORK
 
 KINDS = (*FAULTS, *WORK)
@@ -18,7 +18,7 @@ HARMLESS = {"tokens", "api-changes", "log-rotation"}
 # These can take away the node or the pcsd that a command needs.
 HIT_A_NODE = NODE_LOSSES | {"pause", "full-disk", "killed-pcsd", "rolling-reboot", "removal-and-join"}
 TARGETS = {
-    "database-crash": list(TITLES),
+    "database-crash": list(PAGES),
     "slow-recovery": ["shop", "worker", "worker"],
     "backend-outage": ["shop"],
     "rehearsal": list(ADDRESSES),

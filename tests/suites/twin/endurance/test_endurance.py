@@ -18,7 +18,7 @@ class Endurance(unittest.TestCase):
             self.assertTrue(all(len(played.kinds & NODE_LOSSES) <= 1 for played in rounds))
 
     def test_the_recipes_get_names_of_their_own(self) -> None:
-        for name in recipes.TITLES:
+        for name in recipes.PAGES:
             script = "".join(script for _, script in recipes.blocks(name, "Set up"))
             self.assertIn(f"group add {name}-primary {name}-address {name}-jobs", script)
             self.assertEqual("10.77.0.100" in script, name == "postgres")
