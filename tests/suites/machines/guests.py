@@ -1,5 +1,6 @@
 """QEMU guests and their networks. Node nN has 10.77.NETWORK.1N, and the harness 10.77.NETWORK.1."""
 
+import itertools
 import os
 import re
 import socket
@@ -12,11 +13,18 @@ CLUSTER, STORAGE, MANAGEMENT = NETWORKS = range(3)
 # Only ends a run that is stuck. No check depends on how long something takes.
 PATIENCE_S = 1200
 KERNEL_OPTIONS = (
-    "root=/dev/vda rootfstype=ext4 rw console=ttyS0 loglevel=6 net.ifnames=0 systemd.show_status=0 "
+    "root=/dev/vda rootfstype=ext4 rw loglevel=6 net.ifnames=0 systemd.show_status=0 "
     "systemd.default_timeout_start_sec=600 "
     # These save work, or false alarms, under emulation.
-    "mitigations=off cryptomgr.notests no_timer_check tsc=reliable nosoftlockup audit=0 init_on_alloc=0 norandmaps"
+    "mitigations=off cryptomgr.notests no_timer_check tsc=reliable nosoftlockup init_on_alloc=0 norandmaps"
 )
+# For each system that `image` makes: QEMU's command, and more options for the kernel.
+SYSTEMS = {
+    "plain": ("qemu-system-x86_64 -accel {accel}", "console=ttyS0 audit=0"),
+    # Each denial appears on the console.
+    "selinux": ("qemu-system-x86_64 -accel {accel}", "console=ttyS0 security=selinux sysctl.kernel.printk_ratelimit=0"),
+    "arm64": ("qemu-system-aarch64 -accel tcg -machine virt -cpu cortex-a53", "console=ttyAMA0 audit=0"),
+}
 
 
 class Failure(Exception):
@@ -35,16 +43,17 @@ def ip(*commands):
 class Guest:
     """A reset ends QEMU, so `is_on` tells for certain whether the guest's kernel still runs."""
 
-    def __init__(self, site, number, hardware, modules):
+    def __init__(self, site, number, system, hardware, modules):
         self.site, self.number, self.name = site, number, f"n{number}"
-        self.hardware, self.modules = hardware, modules
+        self.system, self.hardware, self.modules = system, hardware, modules
+        self.image = site.cache / system
         self.console = site.work / f"{self.name}.console"
         self.root = site.work / f"{self.name}.disk"
         self.process = None
         self.boots = 0
         # A fence device switches it from another thread.
         self.switch = threading.Lock()
-        site.qemu("qemu-img", "create", "-q", "-f", "qcow2", "-F", "raw", "-b", site.cache / "root", self.root).wait()
+        site.qemu("qemu-img", "create", "-q", "-f", "qcow2", "-F", "raw", "-b", self.image / "root", self.root).wait()
         for network in NETWORKS:
             ip(f"tuntap add {self.name}-{network} mode tap")
             self.connect(network)
@@ -60,18 +69,20 @@ class Guest:
         return self.process is not None and self.process.poll() is None
 
     def power_on(self):
-        options = f"-accel {self.site.accel} -m 640 -nodefaults -display none -no-reboot -serial chardev:console".split()
+        command, kernel_options = SYSTEMS[self.system]
+        options = f"{command.format(accel=self.site.accel)} -m 640 -nodefaults -display none -no-reboot".split()
+        options += ["-serial", "chardev:console"]
         options += ["-chardev", f"file,id=console,path={self.console},append=on", "-device", "virtio-rng-pci"]
         options += ["-drive", f"if=none,id=root,cache=unsafe,file={self.root}", "-device", "virtio-blk-pci,drive=root"]
         for network in NETWORKS:
             options += ["-netdev", f"tap,id=eth{network},ifname={self.name}-{network},script=no,downscript=no"]
             options += ["-device", f"virtio-net-pci,netdev=eth{network},romfile=,mac=52:54:00:00:0{network}:0{self.number}"]
-        options += ["-kernel", self.site.cache / "kernel", "-initrd", self.site.cache / "initrd"]
-        options += ["-append", f"{KERNEL_OPTIONS} systemd.hostname={self.name} modules_load={self.modules}"]
+        options += ["-kernel", self.image / "kernel", "-initrd", self.image / "initrd"]
+        options += ["-append", f"{KERNEL_OPTIONS} {kernel_options} systemd.hostname={self.name} modules_load={self.modules}"]
         with self.switch:
             if not self.is_on():
                 self.boots += 1
-                self.process = self.site.qemu("qemu-system-x86_64", *self.site.firmware, *options, *self.hardware)
+                self.process = self.site.qemu(*options, *self.site.firmware, *self.hardware)
 
     def power_off(self):
         """What the guest has not written out is lost."""
@@ -123,7 +134,9 @@ class Guest:
 
 
 class Site:
-    def __init__(self, name, cache, work, accel, slowdown):
+    def __init__(self, name, systems, cache, work, accel, slowdown):
+        """The guests get the `systems` in turn."""
+        self.systems = itertools.cycle(systems)
         self.name, self.cache, self.work, self.accel, self.slowdown = name, cache, work, accel, slowdown
         self.guests = {}
         # By subject: functions that raise a Failure once something has gone wrong. Every wait calls them.
@@ -161,7 +174,7 @@ class Site:
 
     def boot(self, *hardware, modules=""):
         """Boots n1, n2, ..., each with its list of QEMU's options."""
-        guests = [Guest(self, number, options, modules) for number, options in enumerate(hardware, 1)]
+        guests = [Guest(self, number, next(self.systems), options, modules) for number, options in enumerate(hardware, 1)]
         self.guests = {guest.name: guest for guest in guests}
         for guest in guests:
             guest.power_on()
