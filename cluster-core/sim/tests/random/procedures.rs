@@ -164,7 +164,8 @@ fn an_undo_after_a_promotion_is_noticed() {
     let violations = |seed: u64, bug| run_with_database(seed, bug, false).0.violations;
     let notices =
         |seed: &u64| violations(*seed, Some("UndoesAfterPromotion")).iter().any(|text| text.contains("P10"));
-    let seed = (1..=500).find(notices).expect("the bug went unnoticed");
+    // The known seed avoids a search as long as its run does not change.
+    let seed = [26].into_iter().chain(1..=500).find(notices).expect("the bug went unnoticed");
     assert_eq!(violations(seed, None), [""; 0], "seed {seed} fails without the bug too");
     println!("seed {seed}");
 }
