@@ -7,7 +7,7 @@
 mod arguments;
 mod candidates;
 mod line;
-mod objects;
+pub mod objects;
 mod parameters;
 mod synopsis;
 mod tables;

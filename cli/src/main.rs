@@ -35,6 +35,7 @@ mod grammar;
 mod help;
 mod hold;
 mod live;
+mod misspelt;
 mod options;
 mod output;
 mod program;

@@ -140,6 +140,7 @@ fn run_operation(
 ) -> Result<Outcome, Failure> {
     let env = Env { known_hosts: known_host_addresses(context)?, resolves: &resolves, uuid: random_uuid()? };
     let outcome = rhapsody_ops::conf::run(name, params, conf, &env);
+    crate::misspelt::in_reports(context, &outcome.reports);
     reports::print(&outcome.reports, context.options.has("--debug"));
     if outcome.done { Ok(outcome) } else { Err(Failure::Reported) }
 }

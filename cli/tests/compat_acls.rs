@@ -38,3 +38,15 @@ fn a_reader_cannot_change_the_status() {
         assert_eq!(std::fs::read_to_string(&file).unwrap(), cib, "{line}");
     }
 }
+
+#[test]
+fn a_refused_ban_or_move_announces_nothing() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, CIB.replace("//nodes", "/cib")).unwrap();
+    for verb in ["--ban", "--move"] {
+        let mut tool = Command::new(env!("CARGO_BIN_EXE_rhapsody"));
+        tool.arg0("crm_resource").args([verb, "-r", "hidden", "-N", "n1", "--lifetime", "PT1H"]);
+        let output = tool.env("CIB_file", file.path()).env("CIB_user", "joe").output().unwrap();
+        assert_eq!((output.status.code(), output.stdout.len()), (Some(4), 0), "{output:?}");
+    }
+}

@@ -1,5 +1,6 @@
 //! The crate's integration tests as one program, so that they are linked once and run in parallel.
 
+mod advice;
 mod bad_cibs;
 mod bad_surroundings;
 mod cib_files;

@@ -157,7 +157,10 @@ pub fn suggest_longer_command(noun: &Noun, verb: &Verb, words: &[String]) -> Opt
     }
     let candidates =
         spellings(noun).filter_map(|longer| longer.strip_prefix(&spelling[..])?.first().copied());
-    let near = suggest::nearest(word, candidates)?;
+    // Unlike an order or a location, a colocation needs `add`.
+    let lacks_add = spelling == ["colocation"] && words.iter().any(|word| word == "with");
+    let add = (lacks_add && crate::misspelt::has_own_name()).then_some("add");
+    let near = add.or_else(|| suggest::nearest(word, candidates))?;
     let prefix = format!("{} {}", noun.name, spelling.join(" "));
     Some(format!("'{word}' is not understood here, did you mean '{} {near}'?", prefix.trim_end()))
 }

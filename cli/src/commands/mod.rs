@@ -153,12 +153,16 @@ fn refuse_options<'a>(options: impl Iterator<Item = &'a str>) -> Done {
 
 /// Runs the verb, on a copy of the CIB for `--dry-run`, and adds its usage to a failure from [`usage`].
 fn run_verb(context: &mut Context, noun: &Noun, verb: &Verb, arguments: &[String]) -> Done {
+    context.arguments = arguments.to_vec();
     // A command that changes corosync.conf takes no `-f`, and handles `--dry-run` itself.
     let result = if context.options.has("--dry-run") && verb.options.contains(&"-f") {
         crate::dry_run::run(context, verb, arguments)
     } else {
         (verb.run)(context, arguments)
     };
+    if let Err(Failure::Message(error)) = &result {
+        crate::misspelt::in_errors(context, &[error]);
+    }
     result.map_err(|failure| match failure {
         Failure::Usage { problem, usage } if usage.is_empty() => {
             let problem = problem.or_else(|| missing::suggest_longer_command(noun, verb, arguments));

@@ -193,6 +193,7 @@ pub fn apply_to_copy(
     if force {
         plan.reports.iter_mut().for_each(reports::drop_force_hint);
     }
+    crate::misspelt::in_reports(context, &plan.reports);
     reports::print(&plan.reports, context.options.has("--debug"));
     if let Some(refusal) = plan.refusal {
         return Err(refusal_failure(refusal, force));

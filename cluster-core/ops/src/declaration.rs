@@ -82,9 +82,8 @@ macro_rules! declaration {
             pub claim: Option<Claim>,
             /// The fields of the request, at any depth, that are hidden when the request is shown again.
             pub secret: &'static [&'static str],
-            /// The command as the log shows it, if its name is not what a user types. `{field}` stands for the value of
-            /// a field, and for a boolean it is the field's name, with `un` in front if it is false. What follows
-            /// ` | ` is shown instead if one of the fields before it is empty.
+            /// The command as the log shows it, if its name is not what a user types. It is a template, which
+            /// `words/template.rs` of `rhapsody-rest` describes.
             pub words: Option<&'static str>,
             /// The field that names the resources which the command starts, stops, moves or cleans up. A token that is
             /// limited to those resources may run the command.

@@ -172,22 +172,23 @@ reads! {
 changes! {
     ACL_ADD_PERMISSION "acl.add_permission" Grant
         acl::add_permission: acl::PermissionRequest => ()
-        { effect: Cib, words: "acl permission add {role_id}" }, nothing;
+        { effect: Cib, words: "acl permission add {role_id} {permission_info_list}" }, nothing;
     ACL_ASSIGN_ROLE "rhapsody.acl.assign_role" Grant
         acl::assign_any: acl::AssignAny => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "acl role assign {role_id} to {id}" }, nothing;
     ACL_ASSIGN_ROLE_TO_GROUP "acl.assign_role_to_group" Grant
         acl::assign_group: acl::AssignGroup => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "acl role assign {role_id} to group {group_id}" }, nothing;
     ACL_ASSIGN_ROLE_TO_TARGET "acl.assign_role_to_target" Grant
         acl::assign_target: acl::AssignTarget => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "acl role assign {role_id} to user {target_id}" }, nothing;
     ACL_CREATE_GROUP "acl.create_group" Grant
         acl::create_group: acl::GroupRequest => ()
         { effect: Cib, words: "acl group create {group_id} {role_list}" }, nothing;
     ACL_CREATE_ROLE "acl.create_role" Grant
         acl::create_role: acl::RoleRequest => ()
-        { effect: Cib, words: "acl role create {role_id}" }, nothing;
+        { effect: Cib,
+          words: "acl role create {role_id} [description={description}] {permission_info_list}" }, nothing;
     ACL_CREATE_TARGET "acl.create_target" Grant
         acl::create_target: acl::TargetRequest => ()
         { effect: Cib, words: "acl user create {target_id} {role_list}" }, nothing;
@@ -205,96 +206,120 @@ changes! {
         { effect: Cib, words: "acl user delete {target_id}" }, nothing;
     ACL_UNASSIGN_ROLE "rhapsody.acl.unassign_role" Grant
         acl::unassign_any: acl::AssignAny => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "acl role unassign {role_id} from {id}" }, nothing;
     ACL_UNASSIGN_ROLE_FROM_GROUP "acl.unassign_role_from_group" Grant
         acl::unassign_group: acl::AssignGroup => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "acl role unassign {role_id} from group {group_id}" }, nothing;
     ACL_UNASSIGN_ROLE_FROM_TARGET "acl.unassign_role_from_target" Grant
         acl::unassign_target: acl::AssignTarget => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "acl role unassign {role_id} from user {target_id}" }, nothing;
 
     ALERT_ADD_RECIPIENT "alert.add_recipient" Write
         alert::add_recipient: alert::RecipientRequest => ()
-        { effect: Cib, words: "alert recipient add {alert_id}" }, nothing;
+        { effect: Cib,
+          words: "alert recipient add {alert_id} [value={recipient_value}] [id={recipient_id}] \
+                  [description={description}] [options {instance_attribute_dict}] [meta {meta_attribute_dict}]" },
+        nothing;
     ALERT_CREATE_ALERT "alert.create_alert" Write
         alert::create: alert::Request => ()
-        { effect: Cib, words: "alert create {alert_id}" }, nothing;
+        { effect: Cib,
+          words: "alert create [id={alert_id}] [path={path}] [description={description}] \
+                  [options {instance_attribute_dict}] [meta {meta_attribute_dict}]" }, nothing;
     ALERT_REMOVE_ALERT "alert.remove_alert" Write
         alert::remove: alert::RemoveRequest => ()
         { effect: Cib, words: "alert delete {alert_id_list}" }, nothing;
     ALERT_REMOVE_RECIPIENT "alert.remove_recipient" Write
         alert::remove_recipient: alert::RemoveRecipientRequest => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "alert recipient delete {recipient_id_list}" }, nothing;
     ALERT_UPDATE_ALERT "alert.update_alert" Write
         alert::update: alert::Request => ()
-        { effect: Cib, words: "alert update {alert_id}" }, nothing;
+        { effect: Cib,
+          words: "alert update {alert_id} [path={path}] [description={description}] \
+                  [options {instance_attribute_dict}] [meta {meta_attribute_dict}]" }, nothing;
     ALERT_UPDATE_RECIPIENT "alert.update_recipient" Write
         alert::update_recipient: alert::RecipientRequest => ()
-        { effect: Cib }, nothing;
+        { effect: Cib,
+          words: "alert recipient update {recipient_id} [value={recipient_value}] [description={description}] \
+                  [options {instance_attribute_dict}] [meta {meta_attribute_dict}]" }, nothing;
 
     BOOTH_CREATE "rhapsody.booth.create" Write
         booth::cib::create: booth::cib::Create => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "booth create ip {ip}" }, nothing;
     BOOTH_REMOVE "rhapsody.booth.remove" Write
         booth::cib::remove: booth::cib::Remove => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "booth remove" }, nothing;
 
     CIB_ELEMENT_DESCRIPTION_SET "cib.element_description_set" Write
         cib_elements::describe: cib_elements::DescriptionRequest => ()
-        { effect: Cib }, nothing;
+        { effect: Cib,
+          words: "cib element description {element_id} {description} | cib element description {element_id} \
+                  \"\"" }, nothing;
     CIB_REMOVE_ELEMENTS "cib.remove_elements" Write
         cib_elements::remove: cib_elements::Request => ()
-        { effect: Cib, waits: Idle, words: "delete {ids}" }, nothing;
+        { effect: Cib, waits: Idle, words: "resource delete {ids}" }, nothing;
 
     CLUSTER_CIB_PUSH "rhapsody.cluster.cib_push" Full
         cluster::cib_push::run: cluster::cib_push::Request => bool
         { effect: Cib, replaces_cib, words: "cluster cib-push" }, nothing;
     CLUSTER_CIB_UPGRADE "rhapsody.cluster.cib_upgrade" Full
         cluster::cib_upgrade::run: cluster::cib_upgrade::Request => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "cluster cib-upgrade" }, nothing;
     CLUSTER_NODE_ADD_GUEST "rhapsody.cluster.node_add_guest" Full
         cluster::node_guest::add: cluster::node_guest::Add => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "cluster node add-guest {node_name} {resource_id} {options}" }, nothing;
     CLUSTER_NODE_ADD_REMOTE "rhapsody.cluster.node_add_remote" Full
         cluster::node_remote::add: cluster::node_remote::Add => ()
-        { effect: Cib }, nothing;
+        { effect: Cib,
+          words: "cluster node add-remote {node_name} {node_address} {instance_attributes} \
+                  [op {operations:op}]* [meta {meta_attributes}]" }, nothing;
     CLUSTER_NODE_FORGET "rhapsody.cluster.node_forget" Write
         cluster::node_forget::run: cluster::node_forget::Request => ()
         { effect: Cib }, nothing;
     CLUSTER_NODE_REMOVE_GUEST "rhapsody.cluster.node_remove_guest" Full
         cluster::node_guest::remove: cluster::node_guest::Remove => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "cluster node remove-guest {node_identifier}" }, nothing;
     CLUSTER_NODE_REMOVE_REMOTE "rhapsody.cluster.node_remove_remote" Full
         cluster::node_remote::remove: cluster::node_remote::Remove => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "cluster node remove-remote {node_identifier}" }, nothing;
     CLUSTER_PROPERTY_SET_PROPERTIES "cluster_property.set_properties" Write
         property::set::run: property::set::Request => ()
         { effect: Cib, words: "property set {cluster_properties}" }, nothing;
     CLUSTER_RENAME_NODE_CIB "cluster.rename_node_cib" Write
         cluster::rename_cib::run: cluster::rename_cib::Request => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "cluster node rename-cib {old_name} {new_name}" }, nothing;
 
     CONSTRAINT_COLOCATION_ADD "rhapsody.constraint.colocation_add" Write
         constraint::colocation::run: constraint::colocation::Request => ()
-        { effect: Cib, words: "constraint colocation add {resource} with {with} {options}" }, nothing;
+        { effect: Cib,
+          words: "constraint colocation add {role} {resource} with {with_role} {with} {options}" }, nothing;
     CONSTRAINT_COLOCATION_CREATE_WITH_SET "constraint.colocation.create_with_set" Write
         constraint::set::colocation: constraint::set::Request => ()
-        { effect: Cib }, nothing;
+        { effect: Cib,
+          words: "constraint colocation [set {resource_set_list:set}]* [setoptions {constraint_options}]" },
+        nothing;
     CONSTRAINT_COLOCATION_REMOVE "rhapsody.constraint.colocation_remove" Write
         constraint::colocation::remove: constraint::colocation::RemoveRequest => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "constraint colocation remove {resource} {with}" }, nothing;
     CONSTRAINT_LOCATION_ADD "rhapsody.constraint.location_add" Write
         constraint::location::run: constraint::location::Request => ()
-        { effect: Cib, words: "constraint location {resource} {preferences}" }, nothing;
+        { effect: Cib,
+          words: "constraint location add {id} [{is_pattern=true}regexp%]{resource} {preferences:place} \
+                  [resource-discovery={resource_discovery}] | constraint location \
+                  [{is_pattern=true}regexp%]{resource} prefers {preferences:preference}" }, nothing;
     CONSTRAINT_LOCATION_CREATE_WITH_RULE "constraint.location.create_with_rule" Write
         constraint::rule::create: constraint::rule::Request => ()
-        { effect: Cib, words: "constraint location {resource_id} rule {rule}" }, nothing;
+        { effect: Cib,
+          words: "constraint location [{resource_id_type=REGEX}regexp%]{resource_id}{-resource_id_type} rule \
+                  {rule_options} {constraint_options:constraint} {rule}" }, nothing;
     CONSTRAINT_ORDER_ADD "rhapsody.constraint.order_add" Write
         constraint::order::run: constraint::order::Request => ()
-        { effect: Cib, words: "constraint order {first} then {then} {options}" }, nothing;
+        { effect: Cib,
+          words: "constraint order {first_action} {first} then {then_action} {then} {options}" }, nothing;
     CONSTRAINT_ORDER_CREATE_WITH_SET "constraint.order.create_with_set" Write
         constraint::set::order: constraint::set::Request => ()
-        { effect: Cib }, nothing;
+        { effect: Cib,
+          words: "constraint order [set {resource_set_list:set}]* [setoptions {constraint_options}]" },
+        nothing;
     CONSTRAINT_ORDER_REMOVE "rhapsody.constraint.order_remove" Write
         constraint::remove::order: constraint::remove::OrderRequest => ()
         { effect: Cib }, nothing;
@@ -303,32 +328,44 @@ changes! {
         { effect: Cib }, nothing;
     CONSTRAINT_TICKET_CREATE "constraint.ticket.create" Write
         constraint::ticket::create: constraint::ticket::Request => ()
-        { effect: Cib }, nothing;
+        { effect: Cib,
+          words: "constraint ticket add {ticket_key} {options.rsc-role} {resource_id} {options:ticket}" },
+        nothing;
     CONSTRAINT_TICKET_CREATE_WITH_SET "constraint.ticket.create_with_set" Write
         constraint::set::ticket: constraint::set::Request => ()
-        { effect: Cib }, nothing;
+        { effect: Cib,
+          words: "constraint ticket [set {resource_set_list:set}]* [setoptions {constraint_options}]" },
+        nothing;
     CONSTRAINT_TICKET_REMOVE "constraint.ticket.remove" Write
         constraint::ticket::remove_ticket: constraint::ticket::RemoveRequest => bool
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "constraint ticket remove {ticket_key} {resource_id}" }, nothing;
 
     DEFAULTS_OPERATION_CREATE "rhapsody.defaults.operation_create" Write
         defaults::operation_create: defaults::CreateRequest => ()
-        { effect: Cib }, nothing;
+        { effect: Cib,
+          words: "resource op defaults set create {nvset_options} [meta {nvpairs}] [rule {nvset_rule}]" },
+        nothing;
     DEFAULTS_OPERATION_REMOVE "rhapsody.defaults.operation_remove" Write
         defaults::operation_remove: defaults::RemoveRequest => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "resource op defaults set delete {nvset_id_list}" }, nothing;
     DEFAULTS_OPERATION_UPDATE "rhapsody.defaults.operation_update" Write
         defaults::operation_update: defaults::UpdateRequest => ()
-        { effect: Cib, words: "resource op defaults update {nvpairs}" }, nothing;
+        { effect: Cib,
+          words: "resource op defaults set update {nvset_id} meta {nvpairs} | resource op defaults update \
+                  {nvpairs}" }, nothing;
     DEFAULTS_RESOURCE_CREATE "rhapsody.defaults.resource_create" Write
         defaults::resource_create: defaults::CreateRequest => ()
-        { effect: Cib }, nothing;
+        { effect: Cib,
+          words: "resource defaults set create {nvset_options} [meta {nvpairs}] [rule {nvset_rule}]" },
+        nothing;
     DEFAULTS_RESOURCE_REMOVE "rhapsody.defaults.resource_remove" Write
         defaults::resource_remove: defaults::RemoveRequest => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "resource defaults set delete {nvset_id_list}" }, nothing;
     DEFAULTS_RESOURCE_UPDATE "rhapsody.defaults.resource_update" Write
         defaults::resource_update: defaults::UpdateRequest => ()
-        { effect: Cib, words: "resource defaults update {nvpairs}" }, nothing;
+        { effect: Cib,
+          words: "resource defaults set update {nvset_id} meta {nvpairs} | resource defaults update {nvpairs}" },
+        nothing;
 
     FENCING_TOPOLOGY_ADD_LEVEL "fencing_topology.add_level" Write
         stonith::topology::add: stonith::topology::AddLevel => ()
@@ -338,7 +375,7 @@ changes! {
         { effect: Cib }, nothing;
     FENCING_TOPOLOGY_REMOVE_ALL_LEVELS "fencing_topology.remove_all_levels" Write
         stonith::level::clear: Nothing => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "stonith level clear" }, nothing;
 
     ITEM_DELETE "rhapsody.item.delete" Write
         objects::items::delete: objects::items::ItemId => ()
@@ -355,19 +392,19 @@ changes! {
         { effect: Cib, words: "node attribute {name} {attributes}" }, nothing;
     NODE_MAINTENANCE_UNMAINTENANCE_ALL "node.maintenance_unmaintenance_all" Write
         node::standby::maintenance_all: node::standby::MaintenanceAll => ()
-        { effect: Cib, words: "node {maintenance} --all" }, nothing;
+        { effect: Cib, words: "node [{maintenance=false}un]maintenance{-maintenance} --all" }, nothing;
     NODE_MAINTENANCE_UNMAINTENANCE_LIST "node.maintenance_unmaintenance_list" Write
         node::standby::maintenance_list: node::standby::MaintenanceList => ()
-        { effect: Cib, words: "node {maintenance} {node_names}" }, nothing;
+        { effect: Cib, words: "node [{maintenance=false}un]maintenance{-maintenance} {node_names}" }, nothing;
     NODE_STANDBY_UNSTANDBY_ALL "node.standby_unstandby_all" Write
         node::standby::standby_all: node::standby::StandbyAll => ()
-        { effect: Cib, words: "node {standby} --all" }, nothing;
+        { effect: Cib, words: "node [{standby=false}un]standby{-standby} --all" }, nothing;
     NODE_STANDBY_UNSTANDBY_LIST "node.standby_unstandby_list" Write
         node::standby::standby_list: node::standby::StandbyList => ()
-        { effect: Cib, words: "node {standby} {node_names}" }, nothing;
+        { effect: Cib, words: "node [{standby=false}un]standby{-standby} {node_names}" }, nothing;
     NODE_UTILIZATION "rhapsody.node.utilization" Write
         node::attribute::utilization: node::attribute::Request => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "node utilization {name} {attributes}" }, nothing;
 
     OBJECT_PATCH "rhapsody.object.patch" Write
         objects::patch: objects::Request => objects::Written
@@ -381,16 +418,30 @@ changes! {
         { effect: Cib, words: "resource ban {resource_id} {node}" }, |request, _| banned(request);
     RESOURCE_BUNDLE_CREATE "rhapsody.resource.bundle_create" Write
         resource::bundle_config::create: resource::bundle_config::Request => ()
-        { effect: Cib }, |request, _| any(&request.bundle_id);
+        { effect: Cib,
+          words: "resource bundle create {bundle_id} container {container_type} {container_options} \
+                  [network {network_options}] [port-map {port_map_add}]* [storage-map {storage_map_add}]* \
+                  [meta {meta_attributes}]" }, |request, _| any(&request.bundle_id);
     RESOURCE_BUNDLE_RESET "rhapsody.resource.bundle_reset" Write
         resource::bundle_config::reset: resource::bundle_config::Request => ()
-        { effect: Cib }, |request, _| any(&request.bundle_id);
+        { effect: Cib,
+          words: "resource bundle reset {bundle_id} [container {container_options}] \
+                  [network {network_options}] [port-map {port_map_add}]* [storage-map {storage_map_add}]* \
+                  [meta {meta_attributes}]" }, |request, _| any(&request.bundle_id);
     RESOURCE_BUNDLE_UPDATE "rhapsody.resource.bundle_update" Write
         resource::bundle_config::update: resource::bundle_config::Request => ()
-        { effect: Cib }, |request, _| any(&request.bundle_id);
+        { effect: Cib,
+          words: "resource bundle update {bundle_id} [container {container_options}] \
+                  [network {network_options}] [port-map add {port_map_add}]* \
+                  [port-map delete {port_map_remove}] [storage-map add {storage_map_add}]* \
+                  [storage-map delete {storage_map_remove}] [meta {meta_attributes}]" },
+        |request, _| any(&request.bundle_id);
     RESOURCE_CLONE "rhapsody.resource.clone" Write
         resource::clone::run: resource::clone::Request => ()
-        { effect: Cib }, |request, cib| clone_of(&request.resource_id, cib);
+        { effect: Cib,
+          words: "resource promotable{promotable=true} {resource_id} [{clone_id}] \
+                  [meta {meta_attributes:promotable}]{-meta_attributes} | resource clone {resource_id} \
+                  {clone_id} [meta {meta_attributes}]" }, |request, cib| clone_of(&request.resource_id, cib);
     RESOURCE_CHECK_ADD "rhapsody.resource.check_add" Write
         resource::check::add: resource::check::CheckRequest => ()
         { effect: Cib, words: "resource check add {resource_id} {options}" }, |request, _| any(&request.resource_id);
@@ -403,19 +454,28 @@ changes! {
         |request, cib| started(&request.resource_id, cib);
     RESOURCE_CREATE "resource.create" Write
         resource::create::run: resource::create::Request => ()
-        { effect: Cib, words: "resource create {resource_id} {resource_agent_name} {instance_attributes}" },
+        { effect: Cib,
+          words: "resource create {resource_id} {resource_agent_name} {instance_attributes} \
+                  [op {operation_list:op}]* [meta {meta_attributes}]" },
         |request, cib| started(&request.resource_id, cib);
     RESOURCE_CREATE_AS_CLONE "resource.create_as_clone" Write
         resource::create_as_clone::run: resource::create_as_clone::Request => ()
-        { effect: Cib, words: "resource create {resource_id} {resource_agent_name} {instance_attributes} clone" },
+        { effect: Cib,
+          words: "resource create {resource_id} {resource_agent_name} {instance_attributes} \
+                  [op {operation_list:op}]* [meta {meta_attributes}] clone {clone_id} \
+                  [meta {clone_meta_options} --future]" },
         |request, cib| started(&request.primitive.resource_id, cib);
     RESOURCE_CREATE_IN_BUNDLE "rhapsody.resource.create_in_bundle" Write
         resource::bundle::create_in: resource::bundle::CreateInRequest => ()
-        { effect: Cib, words: "resource create {resource_id} {resource_agent_name} {instance_attributes}" },
+        { effect: Cib,
+          words: "resource create {resource_id} {resource_agent_name} {instance_attributes} \
+                  [op {operation_list:op}]* [meta {meta_attributes}] bundle {bundle_id}" },
         |request, cib| started(&request.primitive.resource_id, cib);
     RESOURCE_CREATE_IN_GROUP "resource.create_in_group" Write
         resource::group::create: resource::group::CreateRequest => ()
-        { effect: Cib, words: "resource create {resource_id} {resource_agent_name} {instance_attributes}" },
+        { effect: Cib,
+          words: "resource create {resource_id} {resource_agent_name} {instance_attributes} \
+                  [op {operation_list:op}]* [meta {meta_attributes}] --group {group_id}" },
         |request, cib| started(&request.primitive.resource_id, cib);
     RESOURCE_DISABLE "resource.disable" Write
         resource::switch::disable: resource::switch::Request => ()
@@ -423,7 +483,7 @@ changes! {
         |request, cib| each(&request.resource_or_tag_ids, Wish::Stopped, cib);
     RESOURCE_STOP "resource.stop" Write
         resource::switch::disable: resource::switch::Request => ()
-        { effect: Cib, operates: "resource_or_tag_ids" },
+        { effect: Cib, operates: "resource_or_tag_ids", words: "resource disable {resource_or_tag_ids}" },
         |request, cib| each(&request.resource_or_tag_ids, Wish::Stopped, cib);
     RESOURCE_ENABLE "resource.enable" Write
         resource::switch::enable: resource::switch::Request => ()
@@ -441,10 +501,10 @@ changes! {
         |request, _| moved(request);
     RESOURCE_OP_ADD "rhapsody.resource.op_add" Write
         resource::op::add: resource::op::AddRequest => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "resource op add {resource_id} {operation:op}" }, nothing;
     RESOURCE_OP_REMOVE "rhapsody.resource.op_remove" Write
         resource::op::remove: resource::op::RemoveRequest => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "resource op remove {id} {operation:op}" }, nothing;
     RESOURCE_UNCLONE "rhapsody.resource.unclone" Write
         resource::unclone::unclone: resource::unclone::Request => ()
         { effect: Cib }, |request, _| any(&request.resource_id);
@@ -460,39 +520,47 @@ changes! {
         |request, _| any(&request.resource_id);
     RESOURCE_UPDATE "rhapsody.resource.update" Write
         resource::update::run: resource::update::Request => ()
-        { effect: Cib, words: "resource update {resource_id} {instance_attributes}" },
+        { effect: Cib,
+          words: "resource update {resource_id} {instance_attributes} [op {operations:op}]* \
+                  [meta {meta_attributes}]" },
         |request, _| any(&request.resource_id);
     RESOURCE_UPDATE_META "resource.update_meta" Write
         resource::update::meta: resource::update::MetaRequest => ()
         { effect: Cib, words: "resource meta {resource_id} {meta_attrs}" }, |request, _| any(&request.resource_id);
     RESOURCE_UTILIZATION "rhapsody.resource.utilization" Write
         node::attribute::resource: node::attribute::Request => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "resource utilization {name} {attributes}" }, nothing;
 
     STONITH_CREATE "stonith.create" Write
         stonith::create::run: stonith::create::Request => ()
-        { effect: Cib, words: "stonith create {stonith_id} {stonith_agent_name} {instance_attributes}" },
+        { effect: Cib,
+          words: "stonith create {stonith_id} {stonith_agent_name} {instance_attributes} [op {operations:op}]* \
+                  [meta {meta_attributes}]" },
         |request, cib| started(&request.stonith_id, cib);
     STONITH_CREATE_IN_GROUP "stonith.create_in_group" Write
         stonith::create::in_group: stonith::create::InGroup => ()
-        { effect: Cib, words: "stonith create {stonith_id} {stonith_agent_name} {instance_attributes}" },
+        { effect: Cib,
+          words: "stonith create {stonith_id} {stonith_agent_name} {instance_attributes} [op {operations:op}]* \
+                  [meta {meta_attributes}] --group {group_id}" },
         |request, cib| started(&request.device.stonith_id, cib);
     STONITH_LEVEL_ADD "rhapsody.stonith.level_add" Write
         stonith::level::add: stonith::level::AddRequest => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "stonith level add {level} {target:target} {devices} [id={level_id}]" }, nothing;
     STONITH_LEVEL_REMOVE "rhapsody.stonith.level_remove" Write
         stonith::level::remove: stonith::level::RemoveRequest => ()
-        { effect: Cib }, nothing;
+        { effect: Cib,
+          words: "stonith level delete {level} [target {target:target}] [stonith {devices}] | stonith level \
+                  clear [target {target:target}] [stonith {devices}]{-ignore_missing}" }, nothing;
 
     TAG_CREATE "rhapsody.tag.create" Write
         tag::create: tag::CreateRequest => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "tag create {tag_id} {idref_list}" }, nothing;
     TAG_REMOVE "rhapsody.tag.remove" Write
         tag::remove: tag::RemoveRequest => ()
         { effect: Cib }, nothing;
     TAG_UPDATE "rhapsody.tag.update" Write
         tag::update: tag::UpdateRequest => ()
-        { effect: Cib }, nothing;
+        { effect: Cib, words: "tag update {tag_id} [add {idref_add}] [remove {idref_remove}]" }, nothing;
 }
 
 fn all_rows() -> impl Iterator<Item = &'static Row> {

@@ -33,6 +33,8 @@ mod time_fields;
 pub mod tokens;
 pub mod wait;
 #[doc(hidden)]
+pub mod words;
+#[doc(hidden)]
 pub mod workstation;
 
 pub use released::{TOKEN_CREATE, TOKEN_LIST};

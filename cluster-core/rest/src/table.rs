@@ -21,13 +21,17 @@ commands! {
 
     // Known hosts.
     AUTH_AUTH_HOSTS "auth.auth_hosts" Full:
-        hosts::Auth => () { effect: Action, alone, secret: &["password"], words: "host auth" };
+        hosts::Auth => ()
+        { effect: Action, alone, secret: &["password"], words: "host auth {hosts:login}" };
     AUTH_KNOWN_HOSTS_CHANGE "auth.known_hosts_change" Full:
         hosts::Change => () { effect: Action, secret: &["token"] };
     HOST_AUTH_TOKEN "rhapsody.host.auth_token" Full:
-        hosts::AuthToken => () { effect: Action, alone, secret: &["token"] };
+        hosts::AuthToken => ()
+        { effect: Action, alone, secret: &["token"], words: "host auth {hosts:login} --token {token}" };
     HOST_AUTH_TOKEN_FORCED "rhapsody.host.auth_token_forced" Full:
-        hosts::AuthToken => () { effect: Action, alone, secret: &["token"] };
+        hosts::AuthToken => ()
+        { effect: Action, alone, secret: &["token"],
+          words: "host auth {hosts:login} --token {token} --force" };
     HOST_DEAUTH "rhapsody.host.deauth" Full: hosts::Deauth => () { effect: Action, alone };
     HOST_LIST "rhapsody.host.list" Read: Nothing => BTreeMap<String, hosts::Known> { effect: Read };
     PCSD_STATUS "rhapsody.pcsd.status" Read: hosts::PcsdStatus => IndexMap<String, String> { effect: Read };
@@ -45,7 +49,8 @@ commands! {
 
     // API tokens.
     API_TOKEN_CREATE "rhapsody.token.create" Full:
-        tokens::NewToken => tokens::IssuedToken { effect: Action, creates, secret_result };
+        tokens::NewToken => tokens::IssuedToken
+        { effect: Action, creates, secret_result, words: "token create {name} [resources={resources/,}]" };
     API_TOKEN_LIST "rhapsody.token.list" Read: Nothing => Vec<tokens::ApiToken> { effect: Read };
     TOKEN_REVOKE "rhapsody.token.revoke" Full: tokens::Revoke => () { effect: Action };
     TOKEN_SYNC "rhapsody.token.sync" Superuser:
@@ -54,28 +59,42 @@ commands! {
     // Secret parameters.
     SECRET_SET "rhapsody.secret.set" Full:
         secrets::SetSecret => ()
-        { effect: Action, schedules, alone, secret: &["value"], words: "secret set {resource} {parameter}" };
+        { effect: Action, schedules, alone, secret: &["value"],
+          words: "cibsecret set {resource} {parameter} {value}" };
     SECRET_GET "rhapsody.secret.get" Full: secrets::SecretName => String { effect: Read, audited };
     SECRET_CHECK "rhapsody.secret.check" Read: secrets::SecretName => () { effect: Read };
-    SECRET_STASH "rhapsody.secret.stash" Full: secrets::SecretName => () { effect: Action, schedules, alone };
-    SECRET_UNSTASH "rhapsody.secret.unstash" Full: secrets::SecretName => () { effect: Action, schedules, alone };
-    SECRET_DELETE "rhapsody.secret.delete" Full: secrets::DeleteSecret => () { effect: Action, schedules, alone };
-    SECRET_SYNC "rhapsody.secret.sync" Full: Nothing => () { effect: Action, alone };
+    SECRET_STASH "rhapsody.secret.stash" Full: secrets::SecretName => ()
+        { effect: Action, schedules, alone, words: "cibsecret stash {resource} {parameter}" };
+    SECRET_UNSTASH "rhapsody.secret.unstash" Full: secrets::SecretName => ()
+        { effect: Action, schedules, alone, words: "cibsecret unstash {resource} {parameter}" };
+    SECRET_DELETE "rhapsody.secret.delete" Full: secrets::DeleteSecret => ()
+        { effect: Action, schedules, alone, words: "cibsecret delete {resource} {parameter}" };
+    SECRET_SYNC "rhapsody.secret.sync" Full: Nothing => ()
+        { effect: Action, alone, words: "cibsecret sync" };
     SECRET_EXCHANGE "rhapsody.secret.exchange" Superuser:
         secrets::SecretRecords => secrets::SecretRecords { effect: Internal, secret: &["value"] };
 
     // pcsd's own tokens and certificate.
     PCSD_DEAUTH "rhapsody.pcsd.deauth" Superuser:
-        hosts::DropTokens => () { effect: Action, secret: &["tokens"] };
+        hosts::DropTokens => ()
+        { effect: Action, secret: &["tokens"], words: "pcsd deauth {tokens}" };
     PCSD_ACCEPT_TOKEN "rhapsody.pcsd.accept_token" Superuser:
-        hosts::AcceptToken => () { effect: Action, secret: &["token"] };
+        hosts::AcceptToken => ()
+        { effect: Action, secret: &["token"], words: "pcsd accept_token {token}" };
     PCSD_CERTKEY "rhapsody.pcsd.certkey" Full:
-        hosts::CertKey => () { effect: Action, alone, secret: &["certificate", "key"] };
-    PCSD_SYNC_CERTIFICATES "rhapsody.pcsd.sync_certificates" Full: Nothing => () { effect: Action, alone };
+        hosts::CertKey => ()
+        { effect: Action, alone, secret: &["certificate", "key"],
+          words: "pcsd certkey {certificate} {key}" };
+    PCSD_SYNC_CERTIFICATES "rhapsody.pcsd.sync_certificates" Full: Nothing => ()
+        { effect: Action, alone, words: "pcsd sync-certificates" };
 
     // Setting up, starting and stopping the cluster.
     CLUSTER_SETUP "cluster.setup" Superuser:
-        cluster::Setup => () { effect: Action, own_wait, alone, waits: StartOnRequest };
+        cluster::Setup => ()
+        { effect: Action, own_wait, alone, waits: StartOnRequest,
+          words: "cluster setup {cluster_name} {nodes:node} [transport {transport_type}] {transport_options} \
+                  [link {link_list}]* [compression {compression_options}] [crypto {crypto_options}] \
+                  [totem {totem_options}] [quorum {quorum_options}] [--engine {engine}]" };
     CLUSTER_START "rhapsody.cluster.start" Write: cluster::Where => () { effect: Action, own_wait, waits: Start };
     CLUSTER_START_WAITS_FOR "rhapsody.cluster.start_waits_for" Read:
         cluster::Where => BTreeMap<String, Vec<String>> { effect: Read, internal };
@@ -93,12 +112,15 @@ commands! {
         readiness::Document => readiness::Document { effect: Internal, secret: &["json"] };
 
     // Forming a cluster without a password. The member takes the cluster lock for a join, and the newcomer does not.
-    CLUSTER_INIT "rhapsody.cluster.init" Superuser: join::InitCluster => () { effect: Action, alone };
+    CLUSTER_INIT "rhapsody.cluster.init" Superuser: join::InitCluster => ()
+        { effect: Action, alone, words: "cluster init {cluster_name} [--engine {engine}]" };
     CLUSTER_JOIN "rhapsody.cluster.join" Superuser:
-        join::JoinCluster => () { effect: Action, secret: &["token"] };
+        join::JoinCluster => ()
+        { effect: Action, secret: &["token"], words: "cluster join{-token}" };
     JOIN_TOKEN_CREATE "rhapsody.cluster.join_token_create" Full:
         join::CreateJoinToken => join::CreatedJoinToken
-        { effect: Action, creates, secret_result, words: "cluster join-token create {node}" };
+        { effect: Action, creates, secret_result,
+          words: "cluster join-token create {node} [device={devices}]*" };
     JOIN_TOKEN_LIST "rhapsody.cluster.join_token_list" Read: Nothing => Vec<join::JoinToken> { effect: Read };
     JOIN_TOKEN_REVOKE "rhapsody.cluster.join_token_revoke" Full:
         join::RevokeJoinToken => () { effect: Action, words: "cluster join-token revoke {node}" };
@@ -106,7 +128,9 @@ commands! {
     // The engine.
     ENGINE "rhapsody.cluster.engine" Read: Nothing => engine::EngineInfo { effect: Read };
     ENGINE_SWITCH "rhapsody.cluster.engine_switch" Superuser:
-        engine::EngineSwitch => engine::SwitchProgress { effect: Action, alone, claims: Claim::Switch };
+        engine::EngineSwitch => engine::SwitchProgress
+        { effect: Action, alone, claims: Claim::Switch,
+          words: "cluster engine switch {engine}{-one_step}[{force_flags=SKIP_OFFLINE_NODES}]" };
     ENGINE_SWITCH_PART "rhapsody.cluster.engine_switch_part" Superuser:
         engine::SwitchPart => Value { effect: Internal, audited };
 
@@ -120,24 +144,30 @@ commands! {
     // Membership and corosync.conf.
     CLUSTER_ADD_NODES "cluster.add_nodes" Full:
         cluster::AddNodes => ()
-        { effect: Action, own_wait, alone, claims: Claim::Addition, words: "cluster node add {nodes}" };
+        { effect: Action, own_wait, alone, claims: Claim::Addition, words: "cluster node add {nodes:node}" };
     CLUSTER_REMOVE_NODES "cluster.remove_nodes" Full:
         nodes::Remove => ()
         { effect: Action, schedules, alone, claims: Claim::Removal, words: "cluster node remove {node_list}" };
     CLUSTER_NODE_CLEAR "cluster.node_clear" Write: cluster::ClearNode => () { effect: Action, schedules };
-    CLUSTER_RENAME_NODE_COROSYNC "cluster.rename_node_corosync" Full: rename::Node => () { effect: Conf };
-    CLUSTER_RELOAD_COROSYNC_CONF "cluster.reload_corosync_conf" Write: Nothing => () { effect: Action, schedules };
+    CLUSTER_RENAME_NODE_COROSYNC "cluster.rename_node_corosync" Full: rename::Node => ()
+        { effect: Conf, words: "cluster node rename-corosync {old_name} {new_name}" };
+    CLUSTER_RELOAD_COROSYNC_CONF "cluster.reload_corosync_conf" Write: Nothing => ()
+        { effect: Action, schedules, words: "cluster reload corosync" };
     CLUSTER_SET_COROSYNC_CONF "cluster.set_corosync_conf" Full: files::SetConf => () { effect: Action };
     CLUSTER_SYNC "rhapsody.cluster.sync" Full:
         files::Everywhere => () { effect: Action, alone, claims: Claim::ConfCopy };
     CLUSTER_CONFIG_WRITE "rhapsody.cluster.config_write" Full: Nothing => () { effect: Action, alone };
     CLUSTER_AUTHKEY "rhapsody.cluster.authkey" Superuser:
-        files::Authkey => () { effect: Action, alone, secret: &["key"], claims: Claim::Key };
+        files::Authkey => ()
+        { effect: Action, alone, secret: &["key"], claims: Claim::Key,
+          words: "cluster authkey corosync {key}" };
 
     // The files of services.
     CLUSTER_COPY "rhapsody.cluster.copy" Full:
         crate::copy::CopyFiles => crate::copy::Copied
-        { effect: Action, alone, secret: &["plan"], words: "cluster copy {paths}" };
+        { effect: Action, alone, secret: &["plan"],
+          words: "cluster copy [{undo=true}undo] {paths} [--from {from}] [--to {to/,}] \
+                  [--exclude {exclude}]*{-plan}" };
     CLUSTER_COPY_PLAN "rhapsody.cluster.copy_plan" Full:
         crate::copy::CopyFiles => crate::copy::Copied { effect: Read, secret: &["plan"] };
     CLUSTER_COPY_PART "rhapsody.cluster.copy_part" Superuser:
@@ -147,16 +177,19 @@ commands! {
     BOOTH_CONFIG_OF "rhapsody.booth.config_of" Full:
         files::BoothOf => Option<String> { effect: Read, audited };
     BOOTH_PULL "rhapsody.booth.pull" Full: files::BoothOf => () { effect: Action };
-    BOOTH_SYNC "rhapsody.booth.sync" Full: files::BoothSync => () { effect: Action, alone };
+    BOOTH_SYNC "rhapsody.booth.sync" Full: files::BoothSync => ()
+        { effect: Action, alone, words: "booth sync" };
     BOOTH_TICKET_STANDBY "booth.ticket_standby" Write: files::BoothTicket => () { effect: Action, schedules };
     BOOTH_TICKET_UNSTANDBY "booth.ticket_unstandby" Write: files::BoothTicket => () { effect: Action, schedules };
     BOOTH_TICKET_CLEANUP "booth.ticket_cleanup" Write: files::BoothTicket => () { effect: Action, schedules };
     BOOTH_TICKET_CLEANUP_AUTO "booth.ticket_cleanup_auto" Write:
-        files::BoothInstance => () { effect: Action, schedules };
+        files::BoothInstance => ()
+        { effect: Action, schedules, words: "booth ticket cleanup" };
 
     // Disaster recovery.
     DR_CONFIG "rhapsody.dr.config" Read: Nothing => dr::Sites { effect: Read };
-    DR_SET_RECOVERY_SITE "rhapsody.dr.set_recovery_site" Full: dr::SetSite => () { effect: Action, alone };
+    DR_SET_RECOVERY_SITE "rhapsody.dr.set_recovery_site" Full: dr::SetSite => ()
+        { effect: Action, alone, words: "dr set-recovery-site {node}" };
     DR_STATUS "rhapsody.dr.status" Read: state::StatusOf => dr::Statuses { effect: Read };
     DR_DESTROY "rhapsody.dr.destroy" Full: Nothing => () { effect: Action, alone };
 
@@ -165,9 +198,13 @@ commands! {
     SBD_STATUS "rhapsody.sbd.status" Read: Nothing => IndexMap<String, fencing::SbdState> { effect: Read };
     SBD_LOCAL_CONFIG "rhapsody.sbd.local_config" Read: Nothing => Option<String> { effect: Read, nested, internal };
     SBD_DISABLE_SBD "sbd.disable_sbd" Full:
-        fencing::DisableSbd => () { effect: Action, alone, claims: Claim::Sbd };
+        fencing::DisableSbd => ()
+        { effect: Action, alone, claims: Claim::Sbd, words: "stonith sbd disable" };
     SBD_ENABLE_SBD "sbd.enable_sbd" Full:
-        daemons::EnableSbd => () { effect: Action, alone, claims: Claim::Sbd };
+        daemons::EnableSbd => ()
+        { effect: Action, alone, claims: Claim::Sbd,
+          words: "stonith sbd enable [watchdog={default_watchdog}] [device={default_device_list}]* \
+                  {sbd_options}" };
     SBD_CHECK_SBD "sbd.check_sbd" Read: daemons::CheckSbd => daemons::SbdCheck { effect: Read };
     SBD_GET_CONFIG_TEXT "sbd.get_node_sbd_config_text" Read: Nothing => String { effect: Read };
     SBD_SET_CONFIG_TEXT "sbd.set_node_sbd_config_text" Full: daemons::SbdConfig => () { effect: Action };
@@ -175,17 +212,24 @@ commands! {
     SCSI_UNFENCE_NODE_MPATH "scsi.unfence_node_mpath" Write: fencing::UnfenceMpath => () { effect: Action };
 
     // The quorum device and its server.
-    QDEVICE_SETUP "rhapsody.qdevice.setup" Full: daemons::SetupServer => () { effect: Action };
-    QDEVICE_DESTROY "rhapsody.qdevice.destroy" Full: daemons::DestroyServer => () { effect: Action };
-    QDEVICE_CONTROL "rhapsody.qdevice.control" Write: daemons::ControlServer => () { effect: Action };
+    QDEVICE_SETUP "rhapsody.qdevice.setup" Full: daemons::SetupServer => ()
+        { effect: Action, words: "qdevice setup model net" };
+    QDEVICE_DESTROY "rhapsody.qdevice.destroy" Full: daemons::DestroyServer => ()
+        { effect: Action, words: "qdevice destroy net" };
+    QDEVICE_CONTROL "rhapsody.qdevice.control" Write: daemons::ControlServer => ()
+        { effect: Action, words: "qdevice {action} net" };
     QDEVICE_STATUS "rhapsody.qdevice.status" Read: daemons::ServerStatus => String { effect: Read };
     QDEVICE_CA_CERTIFICATE "qdevice.qdevice_net_get_ca_certificate" Read: Nothing => String { effect: Read };
     QDEVICE_SIGN "qdevice.qdevice_net_sign_certificate_request" Full:
         daemons::SignRequest => String { effect: Action };
-    QDEVICE_CLIENT_SETUP "qdevice.client_net_setup" Full: daemons::SetupClient => () { effect: Action };
+    QDEVICE_CLIENT_SETUP "qdevice.client_net_setup" Full: daemons::SetupClient => ()
+        { effect: Action, words: "qdevice net-client setup{-ca_certificate}" };
     QDEVICE_CLIENT_IMPORT "qdevice.client_net_import_certificate" Full:
-        daemons::ImportCertificate => () { effect: Action, secret: &["certificate"] };
-    QDEVICE_CLIENT_DESTROY "qdevice.client_net_destroy" Full: Nothing => () { effect: Action };
+        daemons::ImportCertificate => ()
+        { effect: Action, secret: &["certificate"],
+          words: "qdevice net-client import-certificate{-certificate}" };
+    QDEVICE_CLIENT_DESTROY "qdevice.client_net_destroy" Full: Nothing => ()
+        { effect: Action, words: "qdevice net-client destroy" };
     QUORUM_DEVICE_STATUS "rhapsody.quorum.device_status" Read:
         daemons::ClientStatus => String { effect: Read };
     QUORUM_CERTIFICATE_CHECK "quorum.device_net_certificate_check_local" Read:
@@ -225,7 +269,9 @@ commands! {
     CONFIG_WAIT "rhapsody.config.wait" Read: wait::Idle => () { effect: Read, waits: Idle };
     CONFIG_BACKUP "rhapsody.config.backup" Full: Nothing => String { effect: Read, audited };
     CONFIG_RESTORE "rhapsody.config.restore" Full:
-        files::Restore => () { effect: Action, alone, secret: &["tarball"], claims: Claim::Restore };
+        files::Restore => ()
+        { effect: Action, alone, secret: &["tarball"], claims: Claim::Restore,
+          words: "config restore{-tarball}" };
     CLUSTER_GET_COROSYNC_CONF "cluster.get_corosync_conf" Read: Nothing => String { effect: Read };
     CLUSTER_COROSYNC "rhapsody.cluster.corosync" Read: files::ConfOf => String { effect: Read };
 
@@ -263,14 +309,17 @@ commands! {
     RESOURCE_REFRESH "rhapsody.resource.refresh" Write:
         resource::Refresh => resource::Cleaned { effect: Action, schedules };
     RESOURCE_DISABLE_SAFE "resource.disable_safe" Write: resource::Disable => ()
-        { effect: Action, own_wait, operates: "resource_or_tag_ids", words: "resource disable {resource_or_tag_ids} --safe" };
+        { effect: Action, own_wait, operates: "resource_or_tag_ids",
+          words: "resource disable {resource_or_tag_ids} --safe [{strict=false}--no-strict]{-strict}" };
     RESOURCE_DISABLE_SIMULATE "resource.disable_simulate" Read:
         resource::Disable => resource::Simulated { effect: Read };
     RESOURCE_MOVE_AUTOCLEAN "resource.move_autoclean" Write:
         resource::Move => ()
         { effect: Action, waits: Idle, preview, operates: "resource_id", words: "resource move {resource_id} {node}" };
     RESOURCE_RESTART "resource.restart" Write:
-        resource::Restart => () { effect: Action, waits: Idle, preview, operates: "resource_id" };
+        resource::Restart => ()
+        { effect: Action, waits: Idle, preview, operates: "resource_id",
+          words: "resource restart {resource_id} {node} [--wait={timeout}]" };
     RESOURCE_STOP_BEFORE_REMOVAL "rhapsody.resource.stop_before_removal" Write:
         resource::Removed => () { effect: Action, internal };
     RESOURCE_RELOCATE_RUN "rhapsody.resource.relocate_run" Write:
@@ -285,13 +334,17 @@ commands! {
     STONITH_HISTORY_CLEANUP "rhapsody.stonith.history_cleanup" Write:
         fencing::CleanHistory => () { effect: Action };
     STONITH_FENCE "rhapsody.stonith.fence" Write:
-        fencing::Fence => () { effect: Action, waits: Idle, preview };
+        fencing::Fence => ()
+        { effect: Action, waits: Idle, preview,
+          words: "stonith fence {node} [{action=off}--off][{action=reboot}]" };
     STONITH_CONFIRM "rhapsody.stonith.confirm" Write: fencing::Confirm => () { effect: Action, schedules };
     STONITH_TEST "rhapsody.stonith.test" Write:
         fencing::Test => Vec<fencing::TestedNode> { effect: Action, waits: FencingTest, claims: Claim::FenceTest };
     // Also queries the devices whose monitor the query could disturb.
     STONITH_TEST_FORCED "rhapsody.stonith.test_forced" Write:
-        fencing::Test => Vec<fencing::TestedNode> { effect: Action, waits: FencingTest, claims: Claim::FenceTest };
+        fencing::Test => Vec<fencing::TestedNode>
+        { effect: Action, waits: FencingTest, claims: Claim::FenceTest,
+          words: "stonith test {node} --force" };
     STONITH_TEST_PART "rhapsody.stonith.test_part" Write:
         fencing::ProbeDevices => fencing::Probed { effect: Action, internal };
 
@@ -301,20 +354,27 @@ commands! {
     STATUS_FULL_CLUSTER_STATUS_PLAINTEXT "status.full_cluster_status_plaintext" Read:
         state::Plaintext => String { effect: Read, for_any_token };
     QUORUM_STATUS "rhapsody.quorum.status" Read: Nothing => state::QuorumStatus { effect: Read };
-    QUORUM_EXPECTED_VOTES "rhapsody.quorum.expected_votes" Full: state::Votes => () { effect: Action, schedules };
+    QUORUM_EXPECTED_VOTES "rhapsody.quorum.expected_votes" Full: state::Votes => ()
+        { effect: Action, schedules, words: "quorum expected-votes {votes}" };
     QUORUM_UNBLOCK "rhapsody.quorum.unblock" Full: Nothing => () { effect: Action, schedules };
     QUORUM_STATUS_TEXT "quorum.status_text" Read: Nothing => String { effect: Read };
     CLUSTER_WAIT_FOR_PCMK_IDLE "cluster.wait_for_pcmk_idle" Read:
         wait::Idle => () { effect: Read, waits: Idle, for_any_token };
 
     // Standby, drains, rolling reboots and rehearsals.
-    NODE_STANDBY "rhapsody.node.standby" Write: rolling::NodesOut => () { effect: Cib };
-    NODE_MAINTENANCE "rhapsody.node.maintenance" Write: rolling::NodesOut => () { effect: Cib };
+    NODE_STANDBY "rhapsody.node.standby" Write: rolling::NodesOut => ()
+        { effect: Cib, words: "node standby {nodes} [--reason {reason}] [--until {until}]" };
+    NODE_MAINTENANCE "rhapsody.node.maintenance" Write: rolling::NodesOut => ()
+        { effect: Cib, words: "node maintenance {nodes} [--reason {reason}] [--until {until}]" };
     NODE_DRAIN "rhapsody.node.drain" Write:
-        rolling::NodeDrain => () { effect: Action, waits: Idle, preview, claims: Claim::Drain };
+        rolling::NodeDrain => ()
+        { effect: Action, waits: Idle, preview, claims: Claim::Drain,
+          words: "node drain {node} [--reason {reason}]" };
     NODE_RETURN "rhapsody.node.return" Write: rolling::NodeReturn => () { effect: Action, schedules, waits: Idle };
     CLUSTER_REBOOT "rhapsody.cluster.reboot" Write:
-        rolling::RebootRequest => Vec<rolling::NodeReboot> { effect: Action, claims: Claim::Reboot };
+        rolling::RebootRequest => Vec<rolling::NodeReboot>
+        { effect: Action, claims: Claim::Reboot,
+          words: "cluster reboot {nodes} [{runs_command=true}--run ...]{-last}" };
     CLUSTER_REBOOT_STATUS "rhapsody.cluster.reboot_status" Read:
         Nothing => Option<rolling::RollingReboot> { effect: Read };
     CLUSTER_REBOOT_RESUME "rhapsody.cluster.reboot_resume" Write: Nothing => () { effect: Action };
@@ -324,12 +384,14 @@ commands! {
     CLUSTER_REBOOT_OBSTACLE "rhapsody.cluster.reboot_obstacle" Superuser:
         Nothing => Option<String> { effect: Internal };
     CLUSTER_REHEARSAL_PLAN "rhapsody.cluster.rehearsal_plan" Write:
-        rolling::RehearsalRequest => Vec<rolling::RehearsedMove> { effect: Action, claims: Claim::Rehearsal };
+        rolling::RehearsalRequest => Vec<rolling::RehearsedMove>
+        { effect: Action, claims: Claim::Rehearsal, words: "cluster rehearse {resources}" };
     CLUSTER_REHEARSE "rhapsody.cluster.rehearse" Write:
         rolling::Rehearse => Vec<rolling::RehearsedMove> { effect: Action, waits: Idle, claims: Claim::Rehearsal };
     #[doc(hidden)]
     CLUSTER_REHEARSAL_END "rhapsody.cluster.rehearsal_end" Write:
-        rolling::RehearsalEnd => () { effect: Action, waits: Idle };
+        rolling::RehearsalEnd => ()
+        { effect: Action, waits: Idle, words: "cluster rehearse --end" };
     #[doc(hidden)]
     CLUSTER_PLANNED_WAIT "rhapsody.cluster.planned_wait" Write:
         rolling::WaitOf => Option<String> { effect: Read, internal };
@@ -340,7 +402,8 @@ commands! {
     NODE_WAIT "rhapsody.node.wait" Read: wait::Idle => () { effect: Read, waits: Idle };
 
     // Diagnostic reports.
-    CLUSTER_REPORT "rhapsody.cluster.report" Full: journal::ReportOf => String { effect: Read, audited };
+    CLUSTER_REPORT "rhapsody.cluster.report" Full: journal::ReportOf => String
+        { effect: Read, audited, words: "cluster report {folder} --from {from:time} --to {to:time}" };
     CLUSTER_REPORT_PART "rhapsody.cluster.report_part" Full:
         journal::Period => journal::Files { effect: Read, audited, internal };
 

@@ -77,6 +77,7 @@ use audit::refusals;
 use rhapsody_api::task::{Command, TaskFinish, TaskResult, TaskState};
 use rhapsody_api::{Report, messages};
 use rhapsody_ops::Claim;
+use rhapsody_rest::words::of_name as words;
 use rhapsody_rest::{self as rest, Declaration, Effect};
 use serde_json::Value;
 use std::sync::Arc;
@@ -84,11 +85,6 @@ use std::sync::Arc;
 /// Returns a command's declaration, or `None` if pcsd has no such command.
 pub fn declaration(command: &str) -> Option<&'static Declaration> {
     rest::declaration(command).filter(|command| !command.file_only)
-}
-
-/// A command's name in the API, as words for a message.
-fn words(command: &str) -> String {
-    command.trim_start_matches("rhapsody.").replace(['.', '_'], " ")
 }
 
 /// Returns the access that a command requires, or `None` if there is no such command.

@@ -57,7 +57,16 @@ fn a_member_that_cannot_start_fails_the_wait(c: &Cluster) {
         &format!("echo '{create}' | rhapsody batch --wait=30"),
         &["'broken' is not running", "of 'broken' failed on n"],
     );
-    c.refused("n1", "rhapsody resource enable pair --wait=30", &["of 'broken' failed on n"]);
+    c.refused(
+        "n1",
+        "rhapsody resource enable pair --wait=30",
+        &["of 'broken' failed on n", "resource cleanup"],
+    );
+    c.refused(
+        "n1",
+        "rhapsody resource restart broken",
+        &["cannot be restarted", "'rhapsody resource cleanup pair'"],
+    );
     c.shows("n1", "rhapsody resource cleanup broken --dry-run", &["Transition Summary:"]);
     c.shows("n1", "rhapsody status", &["Failed Resource Actions"]);
     c.ok("n1", "printf 'resource delete broken\\nresource delete first\\n' | rhapsody batch --wait=30");

@@ -48,6 +48,8 @@ pub fn run(context: &mut Context, names: &[String]) -> Done {
         context.line(json::line(&document));
         return Ok(());
     }
+    let known = Vec::from_iter(parameters.iter().map(|parameter| parameter.name.as_str()));
+    names.iter().for_each(|name| crate::misspelt::among(name, &known));
     let mut selected = select(context, &parameters, names, "No description")?;
     selected.sort_by(|left, right| left.name.cmp(&right.name));
     selected.dedup_by(|left, right| left.name == right.name);

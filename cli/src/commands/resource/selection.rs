@@ -45,6 +45,10 @@ pub fn select(resources: &Resources, requested_ids: &[String], label: &str) -> R
         if configured::exists(resources, id) {
             add_with_members(resources, id, &mut ids);
         } else {
+            let primitives = resources.primitives.iter().map(|primitive| primitive.id.as_str());
+            let groups = resources.groups.iter().map(|group| group.id.as_str());
+            let clones = resources.clones.iter().map(|clone| clone.id.as_str());
+            crate::misspelt::among(id, &Vec::from_iter(primitives.chain(groups).chain(clones)));
             eprintln!("Warning: Unable to find {label} '{id}'");
         }
     }

@@ -10,7 +10,9 @@ pub fn lines(context: &mut Context, resource: Option<&str>) -> Vec<String> {
     if failures.is_empty() {
         return Vec::new();
     }
-    let mut lines = vec![String::new(), "Failed Units:".to_owned()];
+    let has_units = failures.iter().any(|failure| !failure.unit.is_empty());
+    let mut lines =
+        vec![String::new(), if has_units { "Failed Units:" } else { "Failed Agents:" }.to_owned()];
     for failure in &failures {
         lines.push(format!("  * {}", failure.summary));
         lines.extend(failure.log.iter().map(|line| format!("    log: {line}")));

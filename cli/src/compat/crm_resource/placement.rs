@@ -47,12 +47,13 @@ pub(super) fn move_resource(call: &mut Call) -> Outcome {
     if active == [destination.as_str()] && !call.args.has("force") {
         return Err(Problem::new(Exit::Exists, "Error performing operation: Requested item already exists"));
     }
-    let end = announce_expiry(call)?;
+    let end = expiry(call)?;
     call.store.change(|cib| {
         Placement { resource: &resource, role: role.name(), node: &destination, end: end.as_deref() }
             .prefer(cib);
         Ok(())
     })?;
+    announce_expiry(call, end.as_deref());
     // A preference may not be enough to move the resource, so `--force` also bans it from its current node.
     if call.args.has("force")
         && let [current] = active.as_slice()
@@ -145,26 +146,33 @@ fn check_node_exists(cib: &Cib, node: &str) -> Result<(), Problem> {
 fn add_ban(call: &mut Call, node: &str) -> Result<(), Problem> {
     let resource = call.resource()?.to_owned();
     let id = move_constraints::ban_id(&resource, node);
-    let end = announce_expiry(call)?;
+    let end = expiry(call)?;
+    let role = Role::selected_by(call).name();
+    call.store.change(|cib| {
+        Placement { resource: &resource, role, node, end: end.as_deref() }.ban(cib);
+        Ok(())
+    })?;
+    announce_expiry(call, end.as_deref());
     if !call.args.has("quiet") {
         call.inform(&format!(
             "WARNING: Constraint '{id}' (score -INFINITY) now keeps {resource} off {node}, even if no \
              other node is left.\n\tRemove it with: crm_resource --clear -r {resource} -N {node}"
         ));
     }
-    let role = Role::selected_by(call).name();
-    call.store.change(|cib| {
-        Placement { resource: &resource, role, node, end: end.as_deref() }.ban(cib);
-        Ok(())
-    })
+    Ok(())
 }
 
-/// Returns the end time of a constraint, from the ISO 8601 duration of `--lifetime`, and prints it in text mode.
-fn announce_expiry(call: &Call) -> Result<Option<String>, Problem> {
+/// Returns the end time of a constraint, from the ISO 8601 duration of `--lifetime`.
+fn expiry(call: &Call) -> Result<Option<String>, Problem> {
     let Some(text) = call.args.value("lifetime") else { return Ok(None) };
     let end = move_constraints::end_of(text, now()).ok_or_else(|| {
         Problem::usage(format!("Invalid duration specified: {text}; use one of ISO 8601, for example PT30M"))
     })?;
-    call.inform(&format!("Migration will take effect until: {end}"));
     Ok(Some(end))
+}
+
+fn announce_expiry(call: &Call, end: Option<&str>) {
+    if let Some(end) = end {
+        call.inform(&format!("Migration will take effect until: {end}"));
+    }
 }

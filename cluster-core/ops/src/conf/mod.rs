@@ -58,21 +58,29 @@ operations! {
     CLUSTER_GET_COROSYNC_CONF_STRUCT "cluster.get_corosync_conf_struct" Read
         cluster::config::run: cluster::config::Request => cluster::config::CorosyncConf { effect: Read };
     CLUSTER_GENERATE_CLUSTER_UUID "cluster.generate_cluster_uuid" Full
-        cluster::uuid::run: cluster::uuid::Request => () { effect: Conf };
+        cluster::uuid::run: cluster::uuid::Request => ()
+        { effect: Conf, words: "cluster config uuid generate" };
     CLUSTER_RENAME "cluster.rename" Full
         cluster::rename::cluster: cluster::rename::Cluster => () { effect: Conf };
     CLUSTER_RENAME_NODE_COROSYNC "cluster.rename_node_corosync" Full
-        cluster::rename::node: cluster::rename::Node => () { effect: Conf };
+        cluster::rename::node: cluster::rename::Node => ()
+        { effect: Conf, words: "cluster node rename-corosync {old_name} {new_name}" };
     CLUSTER_CONFIG_REPLACE "rhapsody.cluster.config_replace" Full
         cluster::config_replace::run: cluster::config_replace::Request => () { effect: Conf };
     CLUSTER_CONFIG_UPDATE "rhapsody.cluster.config_update" Full
-        cluster::config_update::run: cluster::config_update::Request => () { effect: Conf };
+        cluster::config_update::run: cluster::config_update::Request => ()
+        { effect: Conf,
+          words: "cluster config update [transport {transport_options}] [compression {compression_options}] \
+                  [crypto {crypto_options}] [totem {totem_options}]" };
     CLUSTER_LINK_ADD "rhapsody.cluster.link_add" Full
-        cluster::link::add: cluster::link::Add => () { effect: Conf };
+        cluster::link::add: cluster::link::Add => ()
+        { effect: Conf, words: "cluster link add {node_addr_map} [options {link_options}]" };
     CLUSTER_LINK_REMOVE "rhapsody.cluster.link_remove" Full
-        cluster::link::remove: cluster::link::Remove => () { effect: Conf };
+        cluster::link::remove: cluster::link::Remove => ()
+        { effect: Conf, words: "cluster link remove {linknumber_list}" };
     CLUSTER_LINK_UPDATE "rhapsody.cluster.link_update" Full
-        cluster::link::update: cluster::link::Update => () { effect: Conf };
+        cluster::link::update: cluster::link::Update => ()
+        { effect: Conf, words: "cluster link update {linknumber} {node_addr_map} [options {link_options}]" };
     CLUSTER_NODE_ADD "rhapsody.cluster.node_add" Full
         cluster::nodes::add: cluster::nodes::Add => () { effect: Conf };
     CLUSTER_NODE_REMOVE "rhapsody.cluster.node_remove" Full
@@ -82,13 +90,20 @@ operations! {
     QUORUM_CONFIG "rhapsody.quorum.config" Read
         quorum::config::run: quorum::config::Request => quorum::config::QuorumConfig { effect: Read };
     QUORUM_UPDATE "rhapsody.quorum.update" Full
-        quorum::update::run: quorum::update::Request => () { effect: Conf };
+        quorum::update::run: quorum::update::Request => ()
+        { effect: Conf, words: "quorum update {quorum_options}" };
     QUORUM_DEVICE_ADD "rhapsody.quorum.device_add" Full
-        quorum::device::add: quorum::device::Add => () { effect: Conf };
+        quorum::device::add: quorum::device::Add => ()
+        { effect: Conf,
+          words: "quorum device add {generic_options} model {model} {model_options} \
+                  [heuristics {heuristics_options}]" };
     QUORUM_DEVICE_REMOVE "rhapsody.quorum.device_remove" Full
         quorum::device::remove: quorum::device::Remove => () { effect: Conf };
     QUORUM_DEVICE_UPDATE "rhapsody.quorum.device_update" Full
-        quorum::device::update: quorum::device::Update => () { effect: Conf };
+        quorum::device::update: quorum::device::Update => ()
+        { effect: Conf,
+          words: "quorum device update {generic_options} [model {model_options}] \
+                  [heuristics {heuristics_options}]" };
     QUORUM_DEVICE_HEURISTICS_REMOVE "rhapsody.quorum.device_heuristics_remove" Full
         quorum::device::heuristics_remove: quorum::device::Remove => () { effect: Conf };
 }

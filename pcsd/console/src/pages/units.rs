@@ -17,7 +17,7 @@ pub fn failures(context: &Context, status: &Status, id: &str) -> Markup {
     html! {
         @if !failures.is_empty() {
             section.card id="units" {
-                h2 { "Failed units" }
+                h2 { @if failures.iter().all(|it| it.unit.is_empty()) { "Failed agents" } @else { "Failed units" } }
                 @for failure in &failures {
                     p.mark.bad { (failure.summary) }
                     @if !failure.log.is_empty() { pre { (failure.log.join("\n")) } }

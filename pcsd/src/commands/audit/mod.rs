@@ -4,17 +4,16 @@
 //! its journal and its stream of events.
 
 pub mod refusals;
-mod words;
 
 use super::Sink;
 use crate::app::App;
 use crate::auth::User;
 use rhapsody_engine::audit::Record;
+use rhapsody_rest::words::{self, Detail};
 use rhapsody_rest::{Declaration, Effect};
 use serde_json::Value;
 use std::sync::Arc;
 use std::time::Duration;
-use words::Detail;
 
 /// The longest time by which a slow disk may delay a command.
 const WRITE_TIMEOUT: Duration = Duration::from_millis(500);

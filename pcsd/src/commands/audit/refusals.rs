@@ -1,11 +1,11 @@
 //! Records the requests that are refused for lack of permission, at a limited rate for each user.
 
 use super::PendingRecord;
-use super::words::{self, Detail};
 use crate::app::App;
 use crate::auth::User;
 use rhapsody_api::{Class, Report};
 use rhapsody_rest::Declaration;
+use rhapsody_rest::words::{self, Detail};
 use rhapsody_text::printable;
 use serde_json::Value;
 use std::collections::HashMap;

@@ -204,6 +204,11 @@ impl Expectation {
     }
 }
 
+/// The failures that may keep a resource stopped, with the command that clears them.
+pub fn recorded_failures(cib: &Cib, id: &str) -> Option<String> {
+    explanation::recorded_failures(&Placement::new(cib), id)
+}
+
 /// The children of the `resources` section.
 fn top_level(cib: &Cib) -> impl Iterator<Item = Element> {
     cib.resources().into_iter().flat_map(move |section| cib.children(section))

@@ -1,9 +1,9 @@
 //! `resource.restart`: stops and starts a resource, everywhere or on one node, and leaves the configuration as it was.
 
-use super::awaited::Expectation;
+use super::awaited::{Expectation, recorded_failures};
 use super::stopping::StopLease;
 use super::undo_log::UndoEntry;
-use super::{Step, Trial, active_nodes, budget, retry};
+use super::{Step, Trial, active_nodes, budget, retry, simulate};
 use crate::commands::cib::{self, current};
 use crate::commands::preview::Scenario;
 use crate::commands::{Ctx, Done, wait};
@@ -68,7 +68,11 @@ fn concerns_any(params: &Restart, nodes: &BTreeSet<String>) -> bool {
 async fn check(ctx: &Ctx, cib: &Cib, params: &Restart) -> Done<String> {
     let id = restart_target(ctx, cib, params)?;
     if !concerns_any(params, &active_nodes(cib, &id)) {
-        return Err(ctx.stop(messages::resource_not_running(&id, params.node.as_deref())));
+        let (message, cib) = (messages::resource_not_running(&id, params.node.as_deref()), cib.clone());
+        return Err(ctx.stop(match simulate(ctx, move || Ok(recorded_failures(&cib, &id))).await? {
+            Some(failures) => messages::with_reason(message, &failures),
+            None => message,
+        }));
     }
     if params.node.is_none() && acl::concern(&cib::whole(ctx).await?, &ctx.user.name) {
         // The core sees no change to check against the ACLs, so the user needs the right to disable it.

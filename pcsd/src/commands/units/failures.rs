@@ -1,4 +1,5 @@
 //! Describes the failures of systemd units, with an excerpt from the journal of the node on which each failed.
+//! For one resource, it also gives the errors that an OCF agent has logged.
 
 use super::journal::{Excerpt, Request};
 use super::unit_of;
@@ -16,6 +17,9 @@ use std::time::Duration;
 /// The most failures that are described, because each costs a run of journalctl.
 const FAILURES_MAX: usize = 10;
 const NODE_TIMEOUT: Duration = Duration::from_secs(4);
+
+/// Stands for the unit of a resource that an OCF agent runs.
+const NO_UNIT: &str = "";
 
 /// A failed operation of a systemd resource, or of its health check.
 struct FailedUnit<'a> {
@@ -38,7 +42,8 @@ pub async fn list(ctx: &Ctx, request: UnitFailuresOf) -> Done<Vec<UnitFailure>> 
     let shows_log = acl_filter::knows_secrets(&ctx.app, &ctx.user) && !failed_units.is_empty();
     let known_secrets = if shows_log { Some(secrets::hide(&mut *cib::whole(ctx).await?)) } else { None };
     let pairs = failed_units.iter().zip(excerpts);
-    Ok(pairs.map(|(failed, excerpt)| describe(failed, excerpt, known_secrets.as_ref())).collect())
+    let described = pairs.map(|(failed, excerpt)| describe(failed, excerpt, known_secrets.as_ref()));
+    Ok(described.filter(|failure| failure.unit != NO_UNIT || !failure.log.is_empty()).collect())
 }
 
 /// The last [`FAILURES_MAX`] failures of units, oldest first. `scope` restricts them to those within one resource.
@@ -68,7 +73,7 @@ fn affected_unit<'a>(cib: &'a Cib, failure: &Failure, scope: Option<&str>) -> Op
             return None;
         }
     }
-    unit_of(cib, service)
+    unit_of(cib, service).or((scope.is_some() && cib.attr(failed, "class") == Some("ocf")).then_some(NO_UNIT))
 }
 
 /// Fetches the journal excerpt of a failure. It is empty if the node is offline or does not respond.
@@ -79,7 +84,8 @@ async fn fetch_excerpt(ctx: &Ctx, failed: &FailedUnit<'_>) -> Excerpt {
     };
     let duration_ms = failure.exec.parse::<i64>().unwrap_or(0);
     let ended_s = began_s.saturating_add(duration_ms / 1000);
-    let request = Request { unit: failed.unit.to_owned(), began_s, ended_s, is_tail: false };
+    let agent_of = (failed.unit == NO_UNIT).then(|| failure.resource().to_owned());
+    let request = Request { unit: failed.unit.to_owned(), began_s, ended_s, is_tail: false, agent_of };
     let nodes = std::slice::from_ref(&failure.node);
     let mut responses = on_nodes::run(ctx, nodes, UNIT_JOURNAL_PART, request, NODE_TIMEOUT).await;
     responses.pop().and_then(|(_, response)| response.ok()).unwrap_or_default()
@@ -106,6 +112,9 @@ fn describe(
     if let Some(known_secrets) = known_secrets {
         described.log =
             excerpt.lines.iter().map(|line| secrets::scrub(mask_line(line), known_secrets)).collect();
+    }
+    if unit == NO_UNIT {
+        return described;
     }
     described.next_commands = vec![
         format!("journalctl -e -u {unit}    # on {node}"),

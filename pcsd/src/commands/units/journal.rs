@@ -8,11 +8,11 @@ use serde_json::Value;
 /// The most entries that are searched for the unit's exit.
 const ENTRIES_MAX: usize = 40;
 /// The most lines in an excerpt.
-const LINES_MAX: usize = 8;
+pub(super) const LINES_MAX: usize = 8;
 const TAIL_LINES: usize = 15;
-const LINE_CHARS_MAX: usize = 300;
+pub(super) const LINE_CHARS_MAX: usize = 300;
 /// The journal is read this far beyond the operation's end, whose time is rounded down to seconds.
-const END_MARGIN_S: i64 = 2;
+pub(super) const END_MARGIN_S: i64 = 2;
 
 /// A request for the journal of a unit. The times are those of the failed operation, in seconds since 1970.
 #[derive(Serialize, Deserialize)]
@@ -23,6 +23,9 @@ pub struct Request {
     /// Asks for the last lines, of whichever run. A pcsd of 0.3.0 ignores it, and gives those of the last run.
     #[serde(default)]
     pub is_tail: bool,
+    /// Asks for the errors of this resource's OCF agent instead. A pcsd of 0.5.0 ignores it, and finds no such unit.
+    #[serde(default)]
+    pub agent_of: Option<String>,
 }
 
 /// How a unit's process ended, and the last lines of that run.
@@ -36,7 +39,12 @@ pub struct Excerpt {
 
 /// Handles a [`Request`] with this node's journal.
 pub async fn local_excerpt(ctx: &Ctx, request: Json<Request>) -> Done<Json<Excerpt>> {
-    on_nodes::serve(ctx, request, |request: Request| {
+    let agents_log = ctx.app.paths.log().join("agents.log");
+    on_nodes::serve(ctx, request, move |request: Request| {
+        if let Some(resource) = &request.agent_of {
+            let lines = super::agent_log::errors(&agents_log, resource, request.began_s, request.ended_s);
+            return Excerpt { exit: None, lines };
+        }
         let entries = read_entries(&request).unwrap_or_default();
         if request.is_tail { parse_tail(&entries) } else { parse_excerpt(&entries, request.began_s) }
     })

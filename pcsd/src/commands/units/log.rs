@@ -41,7 +41,8 @@ pub async fn list(ctx: &Ctx, request: UnitLogOf) -> Done<Vec<UnitLog>> {
     }
     let known_secrets = &secrets::hide(&mut *cib::whole(ctx).await?);
     let read = |mut log: UnitLog| async move {
-        let request = Request { unit: log.unit.clone(), began_s: 0, ended_s: now, is_tail: true };
+        let request =
+            Request { unit: log.unit.clone(), began_s: 0, ended_s: now, is_tail: true, agent_of: None };
         let nodes = [log.node.clone()];
         for (_, response) in on_nodes::run(ctx, &nodes, UNIT_JOURNAL_PART, request, NODE_TIMEOUT).await {
             match response {

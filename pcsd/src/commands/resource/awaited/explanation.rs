@@ -3,6 +3,7 @@
 use super::placement::Placement;
 use super::shortfall::Shortfall;
 use rhapsody_cib::Score;
+use rhapsody_ops::resource::tree;
 use rhapsody_scheduler::explain::explain;
 use rhapsody_status::{Failure, Status};
 
@@ -21,22 +22,41 @@ pub(super) fn reason(
     if let (Shortfall::Failing(_), Some(check)) = (shortfall, placement.failing_check(id)) {
         return check.text.clone();
     }
-    let mut failures = failed_operations(placement, id);
+    let (mut failures, mut failed) = (failed_operations(placement, id), id);
     if failures.is_empty() && matches!(shortfall, Shortfall::Active(_)) {
         // A group comes back from a move if any of its members fails at the destination.
         let members = placement.primitives(resource);
         failures = members.iter().flat_map(|member| failed_operations(placement, member)).collect();
+        failed = resource;
     }
     if !failures.is_empty() {
-        return failures.join("; ");
+        return with_remedy(&failures, failed);
     }
     let mut causes: Vec<String> = symptom(placement, shortfall, resource).into_iter().collect();
     if may_schedule {
         causes.extend(cluster_obstacles(&placement.status));
         causes.extend(scheduler_obstacles(placement, shortfall));
     }
+    if matches!(shortfall, Shortfall::Stopped(_)) {
+        causes.extend(recorded_failures(placement, id));
+    }
     causes.push(format!("see 'rhapsody resource why {id}'"));
     causes.join("; ")
+}
+
+/// The recorded failures of a resource and of the rest of its group, if there are any.
+pub(super) fn recorded_failures(placement: &Placement, resource: &str) -> Option<String> {
+    let cib = placement.cib;
+    let top = tree::id(cib, tree::top(cib, tree::find(cib, resource)?));
+    let members = placement.primitives(&top);
+    let failures: Vec<String> =
+        members.iter().flat_map(|member| failed_operations(placement, member)).collect();
+    (!failures.is_empty()).then(|| with_remedy(&failures, &top))
+}
+
+/// A failure stays on record after its cause is repaired, and would otherwise read as a new one.
+fn with_remedy(failures: &[String], id: &str) -> String {
+    format!("{}; once the cause is repaired, run 'rhapsody resource cleanup {id}'", failures.join("; "))
 }
 
 /// Describes the failures of a primitive and of its health checks.

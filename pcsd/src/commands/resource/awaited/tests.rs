@@ -100,7 +100,8 @@ fn a_group_runs_when_all_members_do() {
 #[test]
 fn a_failed_start_is_named_with_its_exit_reason() {
     let failed = why_not_running(&group(), &[started("a", "n1"), failed_to_start("b", "n1")]).unwrap();
-    assert!(failed.starts_with("start of 'b' failed on n1 (") && failed.ends_with(": no disk)"), "{failed}");
+    assert!(failed.starts_with("start of 'b' failed on n1 (") && failed.contains(": no disk)"), "{failed}");
+    assert!(failed.ends_with("run 'rhapsody resource cleanup b'"), "{failed}");
 }
 
 #[test]
