@@ -356,7 +356,9 @@ fn nodes_start_from_stored_addresses_and_spare_a_peer_that_does_not_resolve() {
     if !can_run_live() {
         return;
     }
-    let c = Cluster::start("conf-no-dns", 3, &[]);
+    let c = Cluster::boot("conf-no-dns", 3);
+    c.ok("n1", "rhapsody host auth n1 n2 n3 -u hacluster -p rhapsody");
+    c.ok("n1", "rhapsody cluster setup own n1 n2 n3 --start --wait=60");
     c.ok("n1", "rhapsody stonith create power fence_rhapsody_lab pcmk_host_list=n1,n2,n3");
     c.ok("n1", "rhapsody property set dc-deadtime=3s && rhapsody cluster stop --all");
     c.on_each(|node| {
