@@ -24,6 +24,7 @@ mod topology;
 mod words;
 
 pub use glob::matches_glob;
+pub(crate) use options::keep_implied_score;
 pub use render::{Shown, show};
 pub use words::{Syntax, Words};
 

@@ -23,6 +23,18 @@ pub fn read(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> {
     words.end()
 }
 
+/// The language has no syntax for the score of a set. That of the distribution's defaults is implied while `cib` has it,
+/// or every new cluster would show them as XML.
+pub fn keep_implied_score(cib: &Document, parsed: &mut Document) {
+    let (id, score, set) = ("build-resource-defaults", "-INFINITY", parsed.root());
+    if parsed.attr(set, "id") == Some(id)
+        && !parsed.has_attr(set, "score")
+        && cib.by_id(id).is_some_and(|stored| cib.attr(stored, "score") == Some(score))
+    {
+        parsed.set_attr(set, "score", score);
+    }
+}
+
 /// Renders the id of a set on the command's line, and each rule and option on a line of its own.
 pub fn write(context: &RenderContext, set: Element, lines: &mut Vec<Line>) {
     let doc = context.doc;

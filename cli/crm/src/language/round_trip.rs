@@ -18,7 +18,8 @@ pub fn is_lossless(
         return Ok(false);
     }
     let parse_context = ParseContext { nodes: context.nodes, agent: &parse_rendered_agent };
-    let reparsed = read(&unquoted_words(lines), &parse_context)?;
+    let mut reparsed = read(&unquoted_words(lines), &parse_context)?;
+    super::keep_implied_score(doc, &mut reparsed.doc);
     debug_assert_eq!(reparsed.kind, kind);
     // The members of a container, and pairs, take care of their own ids.
     let parts = doc

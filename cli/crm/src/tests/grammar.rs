@@ -149,3 +149,17 @@ fn any_configuration_survives_show_and_load() {
         }
     }
 }
+
+#[test]
+fn the_default_stickiness_is_shown_as_a_command_and_keeps_its_score() {
+    let mut cluster = super::mock::Cluster::new();
+    rhapsody_cib::default_stickiness::add(&mut cluster.cib);
+    let command = "rsc_defaults build-resource-defaults:";
+    assert!(render_configuration(cluster.cib.clone()).contains(command));
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, format!("{command} resource-stickiness=5\n")).unwrap();
+    assert!(cluster.crm_forced(&format!("configure load update {}", file.path().display())));
+    let set = cluster.cib.by_id("build-resource-defaults").unwrap();
+    assert_eq!(rhapsody_cib::nvpair::get(&cluster.cib, set, "resource-stickiness"), Some("5"));
+    assert_eq!(cluster.cib.attr(set, "score"), Some("-INFINITY"));
+}

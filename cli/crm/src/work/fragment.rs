@@ -3,7 +3,7 @@
 use super::object::TOPOLOGY_NAME;
 use super::{Object, find};
 use crate::language::line::OBSCURED;
-use crate::language::{Fragment, Kind};
+use crate::language::{Fragment, Kind, keep_implied_score};
 use rhapsody_cib::Cib;
 use rhapsody_xml::Element;
 
@@ -34,6 +34,7 @@ pub fn matching_node(cib: &Cib, fragment: &Fragment) -> Option<Object> {
 /// Adds what a definition may leave out: its default id, and the values of masked secrets.
 pub fn complete(cib: &Cib, fragment: &mut Fragment) -> Result<(), String> {
     set_default_id(fragment);
+    keep_implied_score(cib, &mut fragment.doc);
     restore_secrets(cib, fragment)
 }
 
