@@ -18,6 +18,7 @@ begin_patroni() {
   psql client 'CREATE TABLE orders (id int PRIMARY KEY)' >>"$work/log" || fail "the table"
   needs_password || fail "a client without a password is not refused"
   refused 'user name is empty' client etcdctl --endpoints 10.77.0.11:2379 get /service/shop/leader
+  refused 401 client curl -fsS http://10.77.0.11:2379/v2/keys/service/shop/leader
   refused 401 client curl -fsS -X POST http://10.77.0.11:8008/reload
   write 10.77.0.11,10.77.0.12,10.77.0.13 1000000 direct
 }
