@@ -369,7 +369,7 @@ fn nodes_start_from_stored_addresses_and_spare_a_peer_that_does_not_resolve() {
     c.write("n1", "/var/lib/rhapsody/addresses/n3", "[\"10.");
     c.write("n2", "/var/lib/rhapsody/addresses/n3", format!("[\"{}:0\"]", c.address("n1")));
     c.ok("n1", "rhapsody cluster start --all");
-    c.shows("n1", "rhapsody status", &["Online: [ n1 n2 ]", "cannot resolve the name n3"]);
+    c.shows("n1", "rhapsody status", &["cannot resolve the name n3", "Online: [ n1 n2 ]"]);
     c.ok("n1", "sleep 4");
     c.on_each(|node| _ = c.ok(node, "cat /run/hosts >/etc/hosts"));
     c.shows("n1", "rhapsody status", &["Online: [ n1 n2 n3 ]"]);
