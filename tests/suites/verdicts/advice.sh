@@ -4,8 +4,10 @@
 reads='^rhapsody (status|log|explain|resource (why|config|failcount)|property config|cluster check|stonith (history|test|config)|quorum status)'
 
 # The commands in a text, each once. One with a placeholder is an example, and cannot be run as it is.
+# A rehearsal is advice about the next failure.
 commands_in() {
-  grep -oP "(?<=['\`]|next: )(rhapsody|systemctl) [^'\`]+" "$1" | grep -vE ' [A-Z]{2,}( |$)|\.\.\.' | awk '!seen[$0]++'
+  grep -oP "(?<=['\`]|next: |fix: )(rhapsody|systemctl) [^'\`]+" "$1" | grep -vE ' [A-Z]{2,}( |$)|\.\.\.|cluster rehearse' |
+    awk '!seen[$0]++'
 }
 
 # Reads the status, and the first command that it points to, into $work/advice.

@@ -310,7 +310,8 @@ outage_address_twice() {
   # The status shows what the last probes have found.
   try n2 rhapsody cluster check
   also=(has_one_address)
-  named='ADDRESS_TWICE'
+  named='on n2 too'
+  repair() { ok n2 ip address del "$address/24" dev eth0; }
 }
 
 outage_redis_without_notify() {
