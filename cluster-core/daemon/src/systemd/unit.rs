@@ -156,7 +156,7 @@ impl Systemd {
             // The cluster would otherwise start it again and again.
             return Ok(format!("{unit} does its work and ends: as a resource it needs RemainAfterExit=yes"));
         }
-        Ok(format!("{unit} did not start: see 'journalctl -u {unit}', and its Condition...= settings"))
+        Ok(format!("{unit} did not start: see 'journalctl -u {unit}', and its Requires= and Condition...="))
     }
 }
 

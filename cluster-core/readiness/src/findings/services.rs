@@ -56,7 +56,8 @@ pub fn is_wanted(cluster: &Cluster, order: &StartOrder, primitive: ResourceIdx) 
         && resource.container.is_none()
         // At a site without the ticket, a service and its dependents are meant to be down.
         && !waits_for_ticket(cluster, primitive)
-        && (cluster.config.ticket_dependencies.is_empty() || !order.predecessors(primitive).into_iter().any(|earlier| waits_for_ticket(cluster, earlier)))
+        && (cluster.config.ticket_dependencies.is_empty()
+            || !order.predecessors(primitive).into_iter().any(|earlier| waits_for_ticket(cluster, earlier)))
 }
 
 fn waits_for_ticket(cluster: &Cluster, primitive: ResourceIdx) -> bool {

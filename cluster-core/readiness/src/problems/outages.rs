@@ -140,6 +140,9 @@ impl<'a> Outages<'a> {
         }
         let disabled = needed.iter().find_map(|&it| disabled_by(config, it));
         let root = disabled.or(also_down.into_iter().rfind(|it| self.lasting.contains(it))).unwrap_or(id);
+        let twin = if may_trace && !follows { self.first_with_same_causes(list, id) } else { None };
+        let circle = if may_trace { self.circle(root) } else { Vec::new() };
+        let root = circle.first().copied().or(twin).unwrap_or(root);
         let causes = self.causes(root);
         let of_node = |cause: &&'a LossCause| {
             let node = Cause::Node(cause.node.as_deref()?);
@@ -151,12 +154,45 @@ impl<'a> Outages<'a> {
             return nodes;
         }
         if !list.has(Cause::Placement(root)) {
-            list.add(
-                Cause::Placement(root),
-                if disabled.is_some() { needed_but_disabled(root) } else { unplaced(root, &causes) },
-            );
+            let problem = match disabled {
+                Some(_) => needed_but_disabled(root),
+                None if circle.len() > 1 => circular(&circle),
+                None => unplaced(root, &causes),
+            };
+            list.add(Cause::Placement(root), problem);
         }
         vec![Cause::Placement(root)]
+    }
+
+    /// The services that start before one that is down, and that stay down too. The nearest comes first.
+    fn lasting_before(&self, id: &str) -> Vec<&'a str> {
+        let Some(instances) = self.down.get(id) else { return Vec::new() };
+        let needed = self.order.predecessors(instances[0]);
+        let names = needed.into_iter().filter_map(|it| services::name(&self.facts.cluster.config, it));
+        names.filter_map(|name| self.lasting.get(name).copied()).collect()
+    }
+
+    /// The earliest service that `id` needs, and that is down for the same reasons, as in a group.
+    fn first_with_same_causes(&self, list: &List<'a>, id: &str) -> Option<&'a str> {
+        let reasons = |id: &str| -> Vec<(String, Option<String>)> {
+            self.causes(id).into_iter().map(|it| (text::cause(it), it.fix.clone())).collect()
+        };
+        let own = reasons(id);
+        let mut earlier = self.lasting_before(id).into_iter();
+        earlier.rfind(|&other| reasons(other) == own && self.direct_cause(list, other).is_none())
+    }
+
+    /// `id` and the services that start both before and after it, sorted, if nothing else explains their outage.
+    fn circle(&self, id: &'a str) -> Vec<&'a str> {
+        let is_unexplained =
+            |id: &str| matches!(self.causes(id)[..], [it] if it.code == "placement" && it.node.is_none());
+        if !is_unexplained(id) {
+            return Vec::new();
+        }
+        let mut circle = BTreeSet::from_iter(self.lasting_before(id));
+        circle.retain(|&other| is_unexplained(other) && self.lasting_before(other).contains(&id));
+        circle.insert(id);
+        Vec::from_iter(circle)
     }
 
     fn causes(&self, id: &str) -> Vec<&'a LossCause> {
@@ -181,6 +217,15 @@ fn unplaced(id: &str, causes: &[&LossCause]) -> Problem {
         let advice = fix.map(|fix| advice_from_fix(condition, fix)).filter(|it| !problem.advice.contains(it));
         problem.advice.extend(advice);
     }
+    problem
+}
+
+fn circular(ids: &[&str]) -> Problem {
+    let sentence = format!("Resources {} wait for each other", text::list(ids));
+    let mut problem = super::problem("RESOURCE_DOWN", sentence, "constraint config --full");
+    problem.resources.extend(ids.iter().map(|id| (*id).to_owned()));
+    problem.evidence.push("their constraints and groups form a cycle".to_owned());
+    problem.advice.push("Delete the constraint that points the wrong way".to_owned());
     problem
 }
 

@@ -96,6 +96,29 @@ fn a_start_that_fails_everywhere_is_one_problem() {
 }
 
 #[test]
+fn a_cycle_of_orders_is_one_problem() {
+    let text = shown(&Cluster::with(|c| {
+        c.resources += &dummy("web", "");
+        c.constraints = location("too", "web", "n1", "100")
+            + "<rsc_order id='o1' first='svc' then='web'/><rsc_order id='o2' first='web' then='svc'/>";
+        let results = ["web_stop_0@n1=0", "svc_stop_0@n1=0"];
+        c.injections.operations = results.map(|it| OpSpec::parse(it).unwrap()).into();
+    }));
+    assert!(text.contains("svc, web wait for each other") && text.contains("svc, web are down"), "{text}");
+    assert_eq!(text.matches("RESOURCE_DOWN").count(), 1, "{text}");
+}
+
+#[test]
+fn a_group_that_is_allowed_nowhere_is_one_problem() {
+    let text = shown(&Cluster::with(|c| {
+        c.properties = "symmetric-cluster=false";
+        c.resources = dummy("allowed", "") + &group("");
+    }));
+    assert!(text.contains("symmetric-cluster=false") && text.contains("svc, web are down"), "{text}");
+    assert_eq!(text.matches("RESOURCE_DOWN").count(), 1, "{text}");
+}
+
+#[test]
 fn each_setting_that_keeps_a_service_down_is_named_with_its_remedy() {
     let standby = "{instance_attributes standby=on}";
     for (cluster, remedy) in [
