@@ -19,7 +19,7 @@ async fn results(pcsd: &Pcsd, token: &str) -> Vec<(String, bool)> {
     metrics
         .lines()
         .filter_map(|line| line.strip_prefix("rhapsody_duty_last_success{duty=\"")?.split_once("\"} "))
-        .map(|(name, value)| (name.to_owned(), value == "1"))
+        .map(|(name, value)| (name.to_owned(), value.parse() == Ok(1.0_f64)))
         .collect()
 }
 
