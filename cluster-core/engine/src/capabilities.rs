@@ -116,7 +116,7 @@ mod tests {
         ("`status`, `config`, `log`, `resource why`, `simulate -L`", None),
         ("`resource`, `constraint`, `stonith`, `property`, `node`, `acl`, `alert`, `tag`", None),
         ("`plan`, `apply`, `batch`, `--dry-run`, `--wait`, checkpoints, backups", None),
-        ("`cluster setup`, `start`, `stop`, `enable`, `node add`, `node remove`", None),
+        ("`cluster setup`, `start`, `stop`, `enable`, `cluster node add`, `remove`", None),
         ("`crm`, `rhapsody tools`, the REST API", None),
         ("`quorum device`", Some(Feature::QuorumDevice)),
         ("`stonith sbd enable`", Some(Feature::WatchdogFencing)),
