@@ -79,10 +79,7 @@ def copy_files(site, n1, n2):
 
 
 def check_service(site, guest):
-    site.until(
-        f"the address on {guest.name}",
-        lambda: guest.shows("ip -o address; crm_mon -1", f" {ADDRESS}/|Failed Resource Actions"),
-    )
+    site.until(f"the address on {guest.name}", lambda: guest.shows("ip -o address", f" {ADDRESS}/"))
     pair.settle(guest)
     check(guest.shows("cat /proc/drbd", "ro:Primary/"), f"DRBD is not promoted on {guest.name}")
     check_type(guest, "ps -o label= -C nginx", "httpd_t")
