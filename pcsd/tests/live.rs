@@ -308,7 +308,10 @@ async fn fencing_history_is_read_and_forgotten_per_node() {
     assert_eq!(numbers().await, [4]);
     let mut asked = core.state.lock().unwrap().asked.clone();
     asked.retain(|request| {
-        !matches!(request, Request::Note { .. } | Request::Quorum | Request::GetAttribute { .. })
+        !matches!(
+            request,
+            Request::Note { .. } | Request::Quorum | Request::Members | Request::GetAttribute { .. }
+        )
     });
     assert_eq!(asked, [Request::CleanFenceHistory { node: Some("n3".into()) }], "n2 has a later entry");
 }
