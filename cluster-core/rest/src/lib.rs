@@ -11,8 +11,6 @@ pub mod capabilities;
 pub mod cluster;
 pub mod copy;
 pub mod daemons;
-#[cfg(test)]
-mod documentation;
 pub mod dr;
 pub mod fencing;
 pub mod files;
@@ -27,6 +25,8 @@ pub mod resource;
 pub mod rolling;
 pub mod secrets;
 pub mod services;
+#[cfg(test)]
+mod snapshot;
 pub mod state;
 mod table;
 mod time_fields;

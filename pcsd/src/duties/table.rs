@@ -54,7 +54,7 @@ duties! {
         cause: "A command has left a record of [planned work](../patching.md).",
         runs_on: "Any node with quorum, 10 s after the command could have. A node reboots only itself, and ends only \
             its own maintenance.",
-        off: "Give no `--until`, and cancel a rolling reboot with `--cancel`.",
+        off: "Give no `--until`, and end a rolling reboot with `cluster reboot cancel`.",
         without_pcsd: "The other nodes take over. A rolling reboot stops when it reaches this node, and this node's \
             maintenance becomes overdue.",
     }
@@ -83,7 +83,7 @@ duties! {
         without_pcsd: "The start state remains a transient attribute.",
     }
     TrackReplicas "track-replicas": replicas::history::TrackReplicas, wakes [Cib], limit SLOW, may ChangeCib {
-        does: "It records in node attributes which [replica](replicas.md) has missed a promotion. It queries a \
+        does: "It records in node attributes which [replica](../replicas.md) has missed a promotion. It queries a \
             replica that returns.",
         cause: "An instance of the agent `mysql` without GTIDs changes its role.",
         runs_on: "Each node.",
@@ -194,7 +194,7 @@ duties! {
         cause: "One of those files has changed.",
         runs_on: "Each host.",
         off: "It has no switch.",
-        without_pcsd: "The changes are copied when pcsd starts.",
+        without_pcsd: "The node catches up when pcsd starts.",
     }
     Observe "observe": observer::Observe, wakes [], limit QUICK, may Observe {
         does: "It follows the CIB for the other duties.",
@@ -208,7 +208,7 @@ duties! {
         cause: "The first of those needs them.",
         runs_on: "Each node.",
         off: "It has no switch.",
-        without_pcsd: "The events are read from the journal later.",
+        without_pcsd: "The node catches up when pcsd starts.",
     }
     WatchFencings "watch-fencings": fence_loops::WatchFencings, wakes [Cib], limit SLOW, may Observe {
         does: "It has the journal read, so that the status can name a node that is \

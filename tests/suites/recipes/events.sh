@@ -179,7 +179,7 @@ event_replica_error() {
 
 # copy_data NODE
 copy_data() {
-  local primary copy=("$docs/reference/replicas.md" 'A new copy for a MariaDB replica' '')
+  local primary copy=("$docs/replicas.md" 'A new copy for a MariaDB replica' '')
   primary=$(holder) || fail "there is no primary"
   repairs+=" copy:$1"
   case $recipe in

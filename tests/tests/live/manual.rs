@@ -33,7 +33,7 @@ fn first_cluster_and_operations_work_as_printed() {
             "mkdir -p /etc/rhapsody && printf '[setup]\\ntoken_ms = 3000\\n' > /etc/rhapsody/pcsd.toml",
         );
     });
-    for (page, blocks) in [("first-cluster.md", 7), ("constraints.md", 5), ("operations.md", 19)] {
+    for (page, blocks) in [("first-cluster.md", 7), ("constraints.md", 5), ("operations.md", 22)] {
         assert!(run_page(&c, &read(&tree().join("docs").join(page))) >= blocks, "{page} has lost blocks");
     }
 }

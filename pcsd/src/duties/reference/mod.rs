@@ -3,11 +3,12 @@
 mod core;
 
 use super::table::DUTIES;
+use std::collections::BTreeMap;
 
 const MARKER: &str = "<!-- Written by `make reference` from here on. -->\n";
 
 /// The most that a duty may do.
-#[derive(Clone, Copy, PartialEq)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum May {
     Reboot,
     MoveServices,
@@ -43,18 +44,39 @@ pub struct Entry {
     pub without_pcsd: &'static str,
 }
 
-fn section(name: &str, Entry { does, cause, runs_on, off, without_pcsd, .. }: &Entry) -> String {
-    format!(
-        "\n### {name}\n\n{does}\n\n- **Cause:** {cause}\n- **Which node acts:** {runs_on}\n\
-         - **To turn it off:** {off}\n- **While a node's pcsd is down:** {without_pcsd}\n"
-    )
+/// The page's introduction gives these answers once, so its sections leave them out.
+const USUAL: &[&str] = &[
+    "Each node.",
+    "Each host.",
+    "That node.",
+    "The node of the resource.",
+    "It has no switch.",
+    "It goes on.",
+    "The node catches up when pcsd starts.",
+    "Nothing else changes.",
+];
+
+fn section(name: &str, entry: &Entry) -> String {
+    let facts = [
+        ("Cause", entry.cause),
+        ("Which node acts", entry.runs_on),
+        ("To turn it off", entry.off),
+        ("While a node's pcsd is down", entry.without_pcsd),
+    ];
+    let item = |(label, text): (&str, &str)| format!("- **{label}:** {text}\n");
+    let items: String = facts.into_iter().filter(|(_, text)| !USUAL.contains(text)).map(item).collect();
+    format!("\n### {name}\n\n{}\n\n{items}", entry.does)
 }
 
 fn chapter<'a>(title: &str, entries: impl Iterator<Item = (&'a str, &'a Entry)> + Clone) -> String {
-    let row = |(name, entry): (&str, &Entry)| format!("| [{name}](#{name}) | {} |\n", entry.may.text());
-    let rows: String = entries.clone().map(row).collect();
+    let mut links: BTreeMap<May, Vec<String>> = BTreeMap::new();
+    for (name, entry) in entries.clone() {
+        links.entry(entry.may).or_default().push(format!("[{name}](#{name})"));
+    }
+    let row = |(may, links): (May, Vec<String>)| format!("| {} | {} |\n", may.text(), links.join(", "));
+    let rows: String = links.into_iter().map(row).collect();
     let sections: String = entries.map(|(name, entry)| section(name, entry)).collect();
-    format!("\n## {title}\n\n| name | it may |\n|---|---|\n{rows}{sections}")
+    format!("\n## {title}\n\n| it may | work |\n|---|---|\n{rows}{sections}")
 }
 
 /// With `UPDATE` in the environment, rewrites the page instead of checking it.

@@ -17,7 +17,7 @@ def blocks(database: str, heading: str) -> list[tuple[list[str], str]]:
 
 def mariadb_copy(directory: str) -> tuple[str, str]:
     """The scripts for the primary and for the replica, with the dump in a directory that both see."""
-    found = page.blocks("reference/replicas.md", "A new copy for a MariaDB replica")
+    found = page.blocks("replicas.md", "A new copy for a MariaDB replica")
     dump, load = (script.replace("/root", directory) for _, script in found[:2])
     return dump, load
 

@@ -1,10 +1,7 @@
-//! The tables of `docs/rest.md`, generated from the declarations.
+//! A snapshot of the declarations, so that a change of a command's permission, marks or fields shows in review.
 
 use crate::Declaration;
 use rhapsody_ops::conf;
-
-/// Separates the page's hand-written introduction from the generated tables.
-const GENERATED_MARKER: &str = "<!-- Written by `make rest` from here on. -->\n";
 
 fn tables() -> String {
     let cib_commands = rhapsody_ops::signatures().filter_map(|command| crate::declaration(command.name));
@@ -36,7 +33,7 @@ fn row(command: &Declaration) -> String {
     format!("| `{}` | {} | {} |\n", command.name(), permission_cell(command), fields.join(", "))
 }
 
-/// The command's permission, followed by the marks that the introduction explains.
+/// The command's permission, followed by its marks.
 fn permission_cell(command: &Declaration) -> String {
     let mut cell = format!("{:?}", command.signature.permission).to_lowercase();
     if command.runs_agents {
@@ -57,13 +54,10 @@ fn permission_cell(command: &Declaration) -> String {
 
 /// With `UPDATE` in the environment, rewrites the tables instead of checking them.
 #[test]
-fn the_documentation_is_current() {
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/rest.md");
-    let text = std::fs::read_to_string(path).unwrap();
-    let (introduction, written_tables) = text.split_once(GENERATED_MARKER).unwrap();
+fn the_snapshot_is_current() {
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/testdata/declarations.txt");
     if std::env::var_os("UPDATE").is_some() {
-        std::fs::write(path, [introduction, GENERATED_MARKER, &tables()].concat()).unwrap();
-    } else {
-        assert!(written_tables == tables(), "docs/rest.md is out of date; regenerate it with: make rest");
+        std::fs::write(path, tables()).unwrap();
     }
+    assert!(std::fs::read_to_string(path).unwrap() == tables(), "{path} is out of date; run: make reference");
 }
