@@ -15,10 +15,15 @@ synchronous_standby() {
 }
 
 begin_patroni() {
+  local url
   psql client 'CREATE TABLE orders (id int PRIMARY KEY)' >>"$work/log" || fail "the table"
   needs_password || fail "a client without a password is not refused"
-  refused 'user name is empty' client etcdctl --endpoints 10.77.0.11:2379 get /service/shop/leader
-  refused 401 client curl -fsS http://10.77.0.11:2379/v2/keys/service/shop/leader
+  for url in https://10.77.0.11:{2379/v2/members,2380/members}; do
+    expect peerURLs n2 curl -fsS --http1.1 --cacert /etc/etcd/shop.crt --cert /etc/etcd/shop.crt --key /etc/etcd/shop.key "$url"
+    # With TLS 1.3, curl may not get to read the reason.
+    refused 'bad certificate' n2 curl -fsS --tls-max 1.2 --cacert /etc/etcd/shop.crt "$url"
+  done
+  refused 'Permission denied' n2 runuser -u nobody cat /etc/etcd/shop.key
   refused 401 client curl -fsS -X POST http://10.77.0.11:8008/reload
   write 10.77.0.11,10.77.0.12,10.77.0.13 1000000 direct
 }
