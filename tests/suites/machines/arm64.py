@@ -18,7 +18,7 @@ def run(site):
         constraint colocation add address with service\nEND
         rhapsody status wait 5min""")
     check(n1.shows("ip -o address", " 10.77.0.100/"), "n1 lacks the address")
-    first, second = (guest.run("cibadmin --query --scope configuration") for guest in (n1, n2))
+    first, second = (guest.run("rhapsody cluster cib --config") for guest in (n1, n2))
     check(first == second, "the nodes have different configurations")
 
     site.allow_down(n1)

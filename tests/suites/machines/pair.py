@@ -37,5 +37,5 @@ def form(site):
 
 
 def settle(guest):
-    status = guest.run("rhapsody status wait 5min; crm_mon -1")
+    status = guest.run("rhapsody status wait 5min; rhapsody tools crm_mon -1")
     check("Failed Resource Actions" not in status, f"an action has failed:\n{status}")
