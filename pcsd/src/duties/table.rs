@@ -124,7 +124,8 @@ duties! {
         does: "It renews the result of [`cluster check`](../readiness.md). Its probes query the nodes, replicas \
             and fence devices. \
             They do not call the agents' validation.",
-        cause: "The CIB has been unchanged for 5 s. The probes run every 15 minutes, and every 2 while they find a \
+        cause: "The CIB has been unchanged for 5 s, or it has kept changing for 20 s and the cluster is idle. \
+            The probes run every 15 minutes, and every 2 while they find a \
             problem on a node. Each node queries its MySQL or MariaDB replica every 20 s, and probes when an error \
             comes or goes.",
         runs_on: "Each node predicts. The DC probes.",
