@@ -1,28 +1,67 @@
 //! Limits the work spent on predicting the failures of resources, each of which costs several runs of the scheduler.
+//!
+//! Where constraints chain the resources, the failure of each can move all others, so the answer itself grows with
+//! their square. The work of one prediction is estimated as its primitives times the nodes.
 
 use crate::baseline::Baseline;
 use crate::components::Components;
-use crate::fault::Fault;
+use crate::fault::{self, Fault};
 use crate::prediction::Predictor;
+use crate::text;
 use rhapsody_api::readiness::PredictedFailure;
+use std::collections::BTreeMap;
 use std::slice;
 
-/// The limit of the total work. The work of one prediction is estimated as its primitives times the nodes.
+/// The limit of the work of any check.
 const WORK_MAX: usize = 400_000;
+/// A background check may do this much work, or more for [`BACKGROUND_PREDICTIONS`] on the whole configuration.
+const BACKGROUND_WORK: usize = 40_000;
+const BACKGROUND_PREDICTIONS: usize = 32;
 
-/// The predictions that fit into the limit.
+/// How much work a check may do.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum Effort {
+    /// Nobody has asked for the check, so its work grows only in proportion to the configuration.
+    Background,
+    Full,
+}
+
+/// What one check of a cluster passes on to the next.
+#[derive(Clone, Default)]
+pub struct Progress {
+    /// The last prediction for each resource whose failure loses a service.
+    losses: BTreeMap<String, PredictedFailure>,
+    /// The first resource that was left out. The next check begins with it, so that each gets its turn.
+    resume_at: Option<String>,
+}
+
+impl Progress {
+    /// Whether the last check has left out a resource.
+    pub fn is_shortened(&self) -> bool {
+        self.resume_at.is_some()
+    }
+
+    fn has_open_loss(&self, id: &str) -> bool {
+        self.losses.get(id).is_some_and(|failure| !text::unacknowledged(failure).is_empty())
+    }
+}
+
+/// The predictions that fit into the limit, and the known losses of the other resources.
 #[derive(Default)]
-pub struct Affordable {
+pub(crate) struct Affordable {
     pub failures: Vec<PredictedFailure>,
     /// Whether any of them was made on only a part of the configuration.
     pub is_simplified: bool,
+    /// Says what was left out.
+    pub unchecked: Option<String>,
 }
 
 /// Predicts the faults of resources, each within its component if the configuration can be split.
 ///
-/// If that exceeds [`WORK_MAX`], none is predicted. A fault that reaches beyond its component is predicted again on
-/// the whole configuration, or left out if the remaining work does not allow that.
-pub fn predict_affordable(base: &Baseline, faults: &[Fault]) -> Affordable {
+/// If all of them would exceed [`WORK_MAX`], only known losses are predicted again. A fault that reaches beyond its
+/// component is predicted again on the whole configuration, or left out if the remaining work does not allow that.
+pub(crate) fn predict_affordable(base: &Baseline, effort: Effort, progress: &mut Progress) -> Affordable {
     let config = &base.state.cluster.config;
     let components = Components::new(base);
     let whole_work = config.units().count() * config.nodes.len();
@@ -30,23 +69,54 @@ pub fn predict_affordable(base: &Baseline, faults: &[Fault]) -> Affordable {
         Some(components) => components.primitive_count(&fault.name()) * config.nodes.len(),
         None => whole_work,
     };
-    let Some(mut work_left) = WORK_MAX.checked_sub(faults.iter().map(work).sum()) else {
-        return Affordable::default();
+    let faults = in_turn(fault::resource_faults(base), progress);
+    let spare_work = WORK_MAX.checked_sub(faults.iter().map(work).sum());
+    let mut work_left = match effort {
+        Effort::Background => (BACKGROUND_PREDICTIONS * whole_work).clamp(BACKGROUND_WORK, WORK_MAX),
+        Effort::Full => WORK_MAX,
     };
-    let mut predictor = Predictor::new(base);
-    let Some(components) = &components else {
-        let failures = faults.iter().map(|fault| predictor.predict(slice::from_ref(fault))).collect();
-        return Affordable { failures, is_simplified: false };
-    };
-    let (mut failures, mut is_simplified) = (Vec::new(), false);
-    for fault in faults {
-        if let Some(failure) = predictor.predict_in_component(components.cib(&fault.name()), fault) {
-            is_simplified |= work(fault) < whole_work;
-            failures.push(failure);
-        } else if let Some(remainder) = work_left.checked_sub(whole_work) {
-            work_left = remainder;
-            failures.push(predictor.predict(slice::from_ref(fault)));
+    let mut work_for_repeats = spare_work.unwrap_or(WORK_MAX).min(work_left);
+
+    let (mut predictor, mut result, mut left_out) = (Predictor::new(base), Affordable::default(), Vec::new());
+    for fault in &faults {
+        let is_wanted = spare_work.is_some() || progress.losses.contains_key(&fault.name());
+        let in_component = |all: &Components| predictor.predict_in_component(all.cib(&fault.name()), fault);
+        if !is_wanted || !spend(&mut work_left, work(fault)) {
+            left_out.push(fault);
+        } else if let Some(failure) = components.as_ref().and_then(in_component) {
+            result.is_simplified |= work(fault) < whole_work;
+            result.failures.push(failure);
+        } else if components.is_none() || spend(&mut work_for_repeats, whole_work) {
+            result.failures.push(predictor.predict(slice::from_ref(fault)));
+        } else {
+            left_out.push(fault);
         }
     }
-    Affordable { failures, is_simplified }
+
+    let known = |fault: &&Fault| Some(predictor.carry_over(progress.losses.remove(&fault.name())?, fault));
+    result.failures.extend(left_out.iter().filter_map(known));
+    result.failures.sort_by(|a, b| a.name.cmp(&b.name));
+    let losses = result.failures.iter().filter(|failure| !failure.lost.is_empty());
+    progress.losses = losses.map(|failure| (failure.name.clone(), failure.clone())).collect();
+    progress.resume_at = left_out.first().map(|fault| fault.name());
+    let advice = match (effort, spare_work) {
+        (Effort::Background, Some(_)) => "run 'rhapsody cluster check'",
+        _ => "ask about one with --fail",
+    };
+    result.unchecked = (!left_out.is_empty())
+        .then(|| format!("the failure of each of {} resources; {advice}", left_out.len()));
+    result
+}
+
+/// Known losses come first, so that a repair shows at once. `faults` are sorted by name.
+fn in_turn(mut faults: Vec<Fault>, progress: &Progress) -> Vec<Fault> {
+    faults.sort_by_cached_key(|fault| {
+        (!progress.has_open_loss(&fault.name()), Some(fault.name()) < progress.resume_at)
+    });
+    faults
+}
+
+/// Takes `work` from what is left, if that is enough.
+fn spend(left: &mut usize, work: usize) -> bool {
+    left.checked_sub(work).inspect(|rest| *left = *rest).is_some()
 }

@@ -12,7 +12,8 @@
 pub mod acknowledged;
 mod agents;
 mod baseline;
-mod budget;
+#[doc(hidden)]
+pub mod budget;
 mod candidates;
 mod causes;
 pub mod checks;
@@ -67,6 +68,7 @@ pub use validation::paths_in;
 pub use verdict::{Verdict, assumptions, unknowns};
 
 use baseline::Baseline;
+use budget::{Affordable, Effort, Progress};
 use prediction::Predictor;
 use rhapsody_cib::Cib;
 
@@ -87,8 +89,20 @@ pub fn check(cib: &Cib, site: &Site, scope: Scope) -> Readiness {
 /// Like [`check`], with the dated facts.
 #[doc(hidden)]
 pub fn check_with_facts(cib: &Cib, site: &Site, scope: Scope) -> tested::Checked {
+    check_again(cib, site, scope, Effort::Full, &mut Progress::default())
+}
+
+/// Like [`check_with_facts`], for a cluster that is checked repeatedly. A resource that is left out keeps its known loss.
+#[doc(hidden)]
+pub fn check_again(
+    cib: &Cib,
+    site: &Site,
+    scope: Scope,
+    effort: Effort,
+    progress: &mut Progress,
+) -> tested::Checked {
     let base = Baseline::new(cib, site);
-    let mut checked = check_baseline(&base, scope);
+    let mut checked = check_within(&base, scope, effort, progress);
     let down: Vec<String> =
         checked.findings.iter().filter_map(findings::stopped_service).map(str::to_owned).collect();
     if !down.is_empty() {
@@ -98,23 +112,21 @@ pub fn check_with_facts(cib: &Cib, site: &Site, scope: Scope) -> tested::Checked
 }
 
 fn check_baseline(base: &Baseline, scope: Scope) -> tested::Checked {
+    check_within(base, scope, Effort::Full, &mut Progress::default())
+}
+
+fn check_within(base: &Baseline, scope: Scope, effort: Effort, progress: &mut Progress) -> tested::Checked {
     let mut predictor = Predictor::new(base);
     let faults = fault::infrastructure_faults(base).into_iter();
     let mut failures: Vec<_> = faults.map(|fault| predictor.predict(&[fault])).collect();
-    let (mut skipped, mut is_simplified) = (0, false);
-    if scope == Scope::All {
-        let faults = fault::resource_faults(base);
-        let predicted = budget::predict_affordable(base, &faults);
-        skipped = faults.len() - predicted.failures.len();
-        is_simplified = predicted.is_simplified;
-        failures.extend(predicted.failures);
-    }
+    let of_resources = match scope {
+        Scope::All => budget::predict_affordable(base, effort, progress),
+        Scope::Infrastructure => Affordable::default(),
+    };
+    failures.extend(of_resources.failures);
     let mut checked = tested::Checked::from(report(base, failures));
-    checked.simplified = is_simplified;
-    if skipped > 0 {
-        let line = format!("the failure of each of {skipped} resources; ask about one with --fail");
-        checked.readiness.unchecked.push(line);
-    }
+    checked.simplified = of_resources.is_simplified;
+    checked.readiness.unchecked.extend(of_resources.unchecked);
     checked
 }
 

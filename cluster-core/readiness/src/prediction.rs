@@ -56,6 +56,13 @@ impl<'a> Predictor<'a> {
         if outcome.disables_node { None } else { Some(self.labelled(outcome.failure, faults, &broken)) }
     }
 
+    /// Repeats an earlier prediction of a resource's fault, with today's acknowledgements.
+    pub fn carry_over(&self, mut failure: PredictedFailure, fault: &Fault) -> PredictedFailure {
+        failure.acknowledged.clear();
+        failure.notes = vec!["this is the result of an earlier check".to_owned()];
+        self.labelled(failure, std::slice::from_ref(fault), &Broken::default())
+    }
+
     /// Fills in the kind, name and title of a prediction, and the acknowledgements of its losses.
     fn labelled(&self, mut failure: PredictedFailure, faults: &[Fault], broken: &Broken) -> PredictedFailure {
         failure.kind = if let [fault] = faults { fault.kind() } else { FailureKind::Combination };

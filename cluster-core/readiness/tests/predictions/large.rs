@@ -1,6 +1,7 @@
 //! Tests the predictions that are made on a part of a large configuration.
 
 use super::*;
+use rhapsody_readiness::budget::{Effort, Progress};
 
 fn optional_chain(count: usize) -> String {
     (1..count)
@@ -55,4 +56,52 @@ fn a_part_of_the_configuration_gives_the_same_losses_as_the_whole() {
         assert_eq!((&failure.lost, &failure.down), (&whole.lost, &whole.down), "{}", failure.name);
     }
     assert_eq!(failures.iter().find(|it| it.name == "fs").unwrap().lost, ["db", "fs", "r1"]);
+}
+
+/// A background check predicts a little over half of these resources. Those in `pinned` run only on n1.
+fn mandatory_chain(pinned: &[usize]) -> (Cib, Site) {
+    let cluster = Cluster::with(|c| {
+        c.nodes = vec![""; 16];
+        c.resources.extend((0..64).map(|n| dummy(&format!("r{n}"), "")));
+        c.constraints += &optional_chain(64).replace("Optional", "Mandatory");
+        for id in pinned.iter().map(|n| format!("r{n}")) {
+            let ban = |node| location(&format!("{id}-{node}"), &id, &format!("n{node}"), "-INFINITY");
+            c.constraints.extend((2..=16).map(ban));
+        }
+    });
+    (cluster.cib(), cluster.site())
+}
+
+/// The resources whose failure loses a service, and the line about those that were left out.
+fn losses(
+    (cib, site): &(Cib, Site),
+    effort: Effort,
+    progress: &mut Progress,
+) -> (Vec<String>, Option<String>) {
+    let checked = check_again(cib, site, Scope::All, effort, progress);
+    let is_loss =
+        |it: &&PredictedFailure| it.kind == FailureKind::Resource && !text::unacknowledged(it).is_empty();
+    let left_out = unknowns(&checked).into_iter().find(|line| line.starts_with("the failure of each"));
+    (checked.failures.iter().filter(is_loss).map(|it| it.name.clone()).collect(), left_out.cloned())
+}
+
+#[test]
+fn background_checks_take_turns_and_keep_a_loss_until_its_repair() {
+    let (pinned, mut progress) = (mandatory_chain(&[63]), Progress::default());
+    let (lost, left_out) = losses(&pinned, Effort::Background, &mut progress);
+    assert!(lost.is_empty());
+    assert_eq!(left_out.unwrap(), "the failure of each of 26 resources; run 'rhapsody cluster check'");
+    for _ in 0..2 {
+        assert_eq!(losses(&pinned, Effort::Background, &mut progress).0, ["r63"]);
+    }
+    assert!(losses(&mandatory_chain(&[]), Effort::Background, &mut progress).0.is_empty());
+}
+
+#[test]
+fn a_background_check_keeps_more_losses_than_it_can_predict() {
+    let (pinned, mut progress) = (mandatory_chain(&Vec::from_iter(20..64)), Progress::default());
+    let (lost, left_out) = losses(&pinned, Effort::Full, &mut progress);
+    assert_eq!((lost.len(), left_out), (44, None));
+    assert_eq!(losses(&pinned, Effort::Background, &mut progress).0, lost);
+    assert!(progress.is_shortened());
 }

@@ -7,8 +7,9 @@ use crate::app::App;
 use rhapsody_cib::Cib;
 use rhapsody_engine::{EngineError, VersionKey};
 use rhapsody_procedures::View;
+use rhapsody_readiness::budget::{Effort, Progress};
 use rhapsody_readiness::tested::{Checked, FencingRecord, LastRuns};
-use rhapsody_readiness::{Evidence, ResourceProblem, Scope, Site, Standings};
+use rhapsody_readiness::{Evidence, ResourceProblem, Scope, Site, Standings, check_again};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -23,7 +24,7 @@ const EVIDENCE_AGE_MAX_S: i64 = 3600;
 pub struct Cache {
     cached: Mutex<Cached>,
     /// Lets one request compute the prediction while the others wait for its result.
-    predicting: tokio::sync::Mutex<()>,
+    predicting: tokio::sync::Mutex<Progress>,
     /// Lets one round of probes run at a time.
     pub(super) probing: tokio::sync::Mutex<()>,
     pub runs: Store<spares::runs::Records>,
@@ -52,6 +53,8 @@ struct Prediction {
     version: Option<VersionKey>,
     generation: u64,
     scope: Scope,
+    /// The greatest effort that would have given the same result.
+    effort: Effort,
     computed_at: Instant,
     /// True if the CIB had at most [`SMALL_CIB_BYTES`].
     is_small: bool,
@@ -63,11 +66,13 @@ impl Cache {
         self.cached.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Returns the prediction if it is for this version of the CIB and the current evidence, and covers the scope.
+    /// Returns the prediction if it is for this version of the CIB and the current evidence, and covers the scope
+    /// and the effort.
     pub(super) fn find(
         &self,
         version: Option<VersionKey>,
         scope: Scope,
+        effort: Effort,
         age_max: Duration,
     ) -> Option<Arc<Checked>> {
         let cached = self.cached();
@@ -76,12 +81,13 @@ impl Cache {
             && prediction.version == version
             && prediction.generation == cached.generation
             && prediction.computed_at.elapsed() < age_max;
-        (is_current && prediction.scope >= scope).then(|| prediction.readiness.clone())
+        (is_current && prediction.scope >= scope && prediction.effort >= effort)
+            .then(|| prediction.readiness.clone())
     }
 
-    /// The whole prediction for this version, if it is cached.
+    /// The prediction of all kinds of failures for this version, if it is cached.
     pub fn at(&self, version: VersionKey) -> Option<Arc<Checked>> {
-        self.find(Some(version), Scope::All, PREDICTION_AGE_MAX)
+        self.find(Some(version), Scope::All, Effort::Background, PREDICTION_AGE_MAX)
     }
 
     pub fn clear_prediction(&self) {
@@ -180,32 +186,45 @@ pub(super) async fn site(app: &App) -> Site {
 pub(super) async fn predict(
     app: &App,
     scope: Scope,
+    effort: Effort,
     bytes_max: usize,
 ) -> Result<Option<Arc<Checked>>, EngineError> {
     let cache = &app.readiness;
-    if let Some(cached) = cache.find(app.engine().version().await?, scope, PREDICTION_AGE_MAX) {
+    if let Some(cached) = cache.find(app.engine().version().await?, scope, effort, PREDICTION_AGE_MAX) {
         return Ok(Some(cached));
     }
     let snapshot = app.engine().snapshot().await?;
     if snapshot.cib.len() > bytes_max {
         return Ok(None);
     }
-    let _predicting = cache.predicting.lock().await;
+    let mut last_progress = cache.predicting.lock().await;
     // Another request may have computed it while this one waited.
-    if let Some(cached) = cache.find(snapshot.key, scope, PREDICTION_AGE_MAX) {
+    if let Some(cached) = cache.find(snapshot.key, scope, effort, PREDICTION_AGE_MAX) {
         return Ok(Some(cached));
     }
 
     let (version, is_small) = (snapshot.key, snapshot.cib.len() <= SMALL_CIB_BYTES);
     let generation = cache.cached().generation;
     let site = site(app).await;
-    let check =
-        move || Cib::parse(&snapshot.cib).map(|cib| rhapsody_readiness::check_with_facts(&cib, &site, scope));
+    let mut progress = last_progress.clone();
+    let check = move || {
+        Cib::parse(&snapshot.cib)
+            .map(|cib| (check_again(&cib, &site, scope, effort, &mut progress), progress))
+    };
     let unreadable = |error| EngineError::Failed(format!("the live CIB cannot be read: {error}"));
-    let readiness = Arc::new(blocking(check).await?.map_err(unreadable)?);
-    let computed_at = Instant::now();
-    cache.cached().prediction =
-        Some(Prediction { version, generation, scope, computed_at, is_small, readiness: readiness.clone() });
+    let (readiness, progress) = blocking(check).await?.map_err(unreadable)?;
+    let effort = if progress.is_shortened() { effort } else { Effort::Full };
+    *last_progress = progress;
+    let (readiness, computed_at) = (Arc::new(readiness), Instant::now());
+    cache.cached().prediction = Some(Prediction {
+        version,
+        generation,
+        scope,
+        effort,
+        computed_at,
+        is_small,
+        readiness: readiness.clone(),
+    });
     Ok(Some(readiness))
 }
 
@@ -217,6 +236,6 @@ pub async fn latest(app: &App, scope: Scope) -> Option<Arc<Checked>> {
     let last = app.readiness.cached().prediction.clone().filter(|prediction| !prediction.is_small);
     match last {
         Some(prediction) => Some(prediction.readiness),
-        None => predict(app, scope, SMALL_CIB_BYTES).await.ok().flatten(),
+        None => predict(app, scope, Effort::Background, SMALL_CIB_BYTES).await.ok().flatten(),
     }
 }

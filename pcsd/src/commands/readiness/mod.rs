@@ -25,6 +25,7 @@ use cache::{predict, site};
 use rhapsody_api::messages;
 use rhapsody_cib::{Cib, acl};
 use rhapsody_engine::EngineError;
+use rhapsody_readiness::budget::Effort;
 use rhapsody_readiness::tested::Checked;
 use rhapsody_readiness::{Readiness, Scope, text};
 use rhapsody_rest::readiness::{Check, CheckChange};
@@ -108,7 +109,10 @@ async fn predict_request(ctx: &Ctx, request: Check) -> Done<Checked> {
     let latest = if request.cached { latest(&ctx.app, Scope::All).await } else { None };
     let readiness = match latest {
         Some(readiness) => readiness,
-        None => predict(&ctx.app, Scope::All, usize::MAX).await.map_err(refused)?.unwrap_or_default(),
+        None => predict(&ctx.app, Scope::All, Effort::Full, usize::MAX)
+            .await
+            .map_err(refused)?
+            .unwrap_or_default(),
     };
     Ok(Arc::unwrap_or_clone(readiness))
 }

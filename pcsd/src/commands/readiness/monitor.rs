@@ -1,5 +1,5 @@
-//! Keeps the result of `cluster check` current. It works only while the CIB is quiet, so that it never competes with a
-//! failover.
+//! Keeps the result of `cluster check` current. It works only while the cluster is quiet, so that it never competes with
+//! a failover.
 
 use super::replica_errors::ReplicaErrors;
 use super::resources::Depth;
@@ -8,12 +8,17 @@ use crate::app::App;
 use crate::duties::{Next, Work, observer};
 use rhapsody_cib::ClusterOptions;
 use rhapsody_engine::{EngineError, VersionKey, node_state};
+use rhapsody_readiness::budget::Effort;
 use rhapsody_readiness::{Evidence, ResourceProblem, Scope, Verdict, is_stopped_replica, text};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 /// The CIB must have been unchanged for this long.
 const QUIET_TIME: Duration = Duration::from_secs(5);
+/// After this many rounds with a change, an idle cluster counts as quiet too. Some agents change an attribute in each
+/// monitor, as `mysql` does with its score, so that the CIB may never rest.
+const BUSY_ROUNDS_MAX: u32 = 4;
+const IDLE_TIMEOUT: Duration = Duration::from_secs(1);
 /// After a prediction, the monitor pauses for this many times its duration.
 const REST_FACTOR: u32 = 50;
 /// The interval of the probes, and the longest time for which a prediction is reused.
@@ -24,6 +29,7 @@ const PROBE_INTERVAL_WITH_PROBLEMS: Duration = Duration::from_secs(2 * 60);
 pub struct CheckReadiness {
     /// The version of the CIB in the last round.
     version: Option<VersionKey>,
+    busy_rounds: u32,
     /// The generation of the evidence in the last round.
     generation: u64,
     last_probe: Instant,
@@ -35,6 +41,7 @@ impl Default for CheckReadiness {
     fn default() -> Self {
         CheckReadiness {
             version: None,
+            busy_rounds: 0,
             generation: 0,
             last_probe: Instant::now(),
             replica_errors: ReplicaErrors::default(),
@@ -49,7 +56,8 @@ impl Work for CheckReadiness {
             app.readiness.clear_prediction();
             return Next::after(QUIET_TIME);
         };
-        if self.version.replace(version) != Some(version) {
+        let is_idle = async { app.engine().wait_idle(IDLE_TIMEOUT).await.is_ok() };
+        if !self.is_quiet(version, is_idle).await {
             return Next::after(QUIET_TIME);
         }
         let probed = self.probe_if_due(app, version).await;
@@ -60,6 +68,12 @@ impl Work for CheckReadiness {
 }
 
 impl CheckReadiness {
+    async fn is_quiet(&mut self, version: VersionKey, is_idle: impl Future<Output = bool>) -> bool {
+        let is_unchanged = self.version.replace(version) == Some(version);
+        self.busy_rounds = if is_unchanged { 0 } else { (self.busy_rounds + 1) % BUSY_ROUNDS_MAX };
+        is_unchanged || (self.busy_rounds == 0 && is_idle.await)
+    }
+
     async fn probe_if_due(&mut self, app: &Arc<App>, version: VersionKey) -> Result<(), EngineError> {
         if self.replica_errors.have_changed(app, version).await {
             return probes::renew(app, Depth::Read).await;
@@ -83,9 +97,10 @@ impl CheckReadiness {
 
     /// Renews the prediction if it is out of date, and logs and publishes a changed verdict.
     async fn predict_and_announce(&mut self, app: &Arc<App>) -> Result<(), EngineError> {
-        let readiness = match app.readiness.find(self.version, Scope::All, PROBE_INTERVAL) {
+        let readiness = match app.readiness.find(self.version, Scope::All, Effort::Background, PROBE_INTERVAL)
+        {
             Some(readiness) => Some(readiness),
-            None => predict(app, Scope::All, usize::MAX).await?,
+            None => predict(app, Scope::All, Effort::Background, usize::MAX).await?,
         };
         let Some(readiness) = readiness else { return Ok(()) };
         let verdict = Verdict::of(&readiness);
@@ -119,4 +134,26 @@ async fn may_probe(app: &App, version: VersionKey) -> bool {
         node_state::dc(&view.cib) == Some(here.as_str())
             && !ClusterOptions::at(&view.cib, now).maintenance_mode()
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_cib_that_keeps_changing_stops_the_check_only_while_the_cluster_acts() {
+        for (updates, is_idle, expected) in [
+            ([1, 2, 3, 4, 5, 6, 7, 8], true, "...x...x"),
+            ([1, 2, 3, 4, 5, 6, 7, 8], false, "........"),
+            ([1, 1, 1, 2, 3, 4, 5, 5], true, ".xx...xx"),
+            ([1, 1, 1, 2, 3, 4, 5, 5], false, ".xx....x"),
+        ] {
+            let (mut duty, mut rounds) = (CheckReadiness::default(), String::new());
+            for update in updates {
+                let works = duty.is_quiet((0, 1, update, 0), async { is_idle }).await;
+                rounds.push(if works { 'x' } else { '.' });
+            }
+            assert_eq!(rounds, expected, "{updates:?}, idle: {is_idle}");
+        }
+    }
 }

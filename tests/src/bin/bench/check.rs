@@ -5,6 +5,9 @@ use crate::options::wants_peer;
 use crate::process::{PCS, processor_ms, wall_ms};
 use crate::table::Table;
 use crate::{FILE_RUNS_FACTOR, temp};
+use rhapsody_cib::Cib;
+use rhapsody_readiness::budget::{Effort, Progress};
+use rhapsody_readiness::{Scope, Site, check_again};
 use rhapsody_tests::{Cluster, bin_dir};
 use std::path::Path;
 use std::process::Command;
@@ -22,6 +25,7 @@ pub fn measure(table: &mut Table, runs: usize) {
     compare_with_crm_simulate(table, runs, &file);
     compare_with_pcs_status(table, runs, &file);
     measure_growth(table, runs, &file);
+    measure_mandatory_chains(table, runs);
     let _ = std::fs::remove_file(&file);
 }
 
@@ -75,6 +79,33 @@ fn measure_growth(table: &mut Table, runs: usize, file: &Path) {
     );
 }
 
+/// Calls the library, because only pcsd checks with a background's effort, and it has other work beside that.
+fn measure_mandatory_chains(table: &mut Table, runs: usize) {
+    for (name, element, earlier, later) in [
+        ("orders", "rsc_order", "first", "then"),
+        ("colocations", "rsc_colocation score='INFINITY'", "with-rsc", "rsc"),
+    ] {
+        let link = |n| format!("<{element} id='c{n}' {earlier}='r{}' {later}='r{n}'/>", n - 1);
+        for (effort, kind, target) in
+            [(Effort::Full, "typed", ""), (Effort::Background, "background", "ratio 20")]
+        {
+            let [few, many] = [30, 300].map(|count| {
+                let text = with_constraints(&cib_of_unrelated_resources(count), (1..count).map(link));
+                let cib = Cib::parse(&text).expect("a CIB");
+                (0..runs).map(|_| library_check_ms(&cib, effort)).collect()
+            });
+            let label = format!("{kind} check, 300 resources that mandatory {name} chain; 30 of them");
+            table.add(&label, "ms", target, many, few);
+        }
+    }
+}
+
+fn library_check_ms(cib: &Cib, effort: Effort) -> f64 {
+    let began = Instant::now();
+    check_again(cib, &Site::new(0, None), Scope::All, effort, &mut Progress::default());
+    began.elapsed().as_secs_f64() * 1000.0
+}
+
 /// Returns the processor time of each successful run of `cluster check` on `file`.
 fn check_processor_ms(file: &Path, runs: usize) -> Vec<f64> {
     let program = bin_dir().join("rhapsody");
@@ -108,9 +139,12 @@ fn cib_of_unrelated_resources(count: usize) -> String {
 fn cib_of_chained_groups(count: usize) -> String {
     let group = |n| format!("<group id='g{n}'>{}</group>", (4 * n..4 * n + 4).map(dummy).collect::<String>());
     let order = |n| format!("<rsc_order id='o{n}' first='g{}' then='g{n}' kind='Optional'/>", n - 1);
-    let cib = three_nodes_with(&(0..count).map(group).collect::<String>());
+    with_constraints(&three_nodes_with(&(0..count).map(group).collect::<String>()), (1..count).map(order))
+}
+
+fn with_constraints(cib: &str, constraints: impl Iterator<Item = String>) -> String {
     let (head, tail) = cib.split_once("</constraints>").expect("the CIB has a section for constraints");
-    format!("{head}{}</constraints>{tail}", (1..count).map(order).collect::<String>())
+    format!("{head}{}</constraints>{tail}", constraints.collect::<String>())
 }
 
 /// Measures the first round of pcsd's background check: its probes, comparisons and predictions. Each node contributes
