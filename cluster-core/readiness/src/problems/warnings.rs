@@ -32,7 +32,7 @@ pub(super) fn convert(warning: &Warning) -> Problem {
     let (words, advice) = match warning.code {
         "LINK_DOWN" | "LINK_LOSSY" | "CANNOT_JOIN" => ("status links", None),
         "NAME_UNRESOLVED" => {
-            ("status links", Some("Repair the name server, or add the name to /etc/hosts on all nodes"))
+            ("status links", Some("Repair the name server, or list all nodes in /etc/hosts on each node"))
         }
         "FILE_DAMAGED" | "CHANGE_NOT_STORED" | "CHECK_FAILS" | "NOT_READY" => ("cluster check", None),
         "QDEVICE_NO_VOTE" | "QDEVICE_DISK_FAILING" => ("quorum device status", None),
