@@ -60,7 +60,6 @@ event_leader_in_standby() {
 # The node that would have been next is drained when the leader fails.
 event_drained() {
   step 'Patch a node' "$(as '' "$ahead")"
-  await answers "$behind" sync
   crash "$old"
   await has_address "$behind"
   boot "$old"
