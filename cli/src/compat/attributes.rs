@@ -67,13 +67,24 @@ impl Location {
         Ok(match self {
             Location::Options("crm_config") => "cib-bootstrap-options".to_owned(),
             Location::Options(section) => format!("{section}-options"),
-            Location::Node { node, utilization: false } => format!("nodes-{}", node_id(cib, node)?),
-            Location::Node { node, utilization: true } => {
-                format!("nodes-{}-utilization", node_id(cib, node)?)
+            Location::Node { node, utilization } => {
+                let suffix = if *utilization { "-utilization" } else { "" };
+                let mut id = format!("nodes-{}{suffix}", node_id(cib, node)?);
+                // A node that gets another id keeps the ids of its sets.
+                while is_set_of_another_node(cib, node, &id) {
+                    id.push_str("-1");
+                }
+                id
             }
             Location::Transient { node } => format!("status-{}", node_id(cib, node)?),
         })
     }
+}
+
+fn is_set_of_another_node(cib: &Cib, name: &str, id: &str) -> bool {
+    let nodes = cib.nodes().into_iter().flat_map(|nodes| cib.children_named(nodes, "node"));
+    let others = nodes.filter(|node| cib.attr(*node, "uname") != Some(name));
+    others.flat_map(|node| cib.descendants(node)).any(|element| cib.attr(element, "id") == Some(id))
 }
 
 /// Finds a `<node>` by its name.
@@ -187,4 +198,24 @@ fn ensure_set(cib: &mut Cib, location: &Location, set_id: Option<&str>) -> Resul
     let element_name = location.set_element_name();
     let existing = cib.children_named(parent, element_name).find(|set| cib.attr(*set, "id") == Some(id));
     Ok(existing.unwrap_or_else(|| add(cib, parent, element_name, &[("id", id)])))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_renumbered_node_gets_one_set_with_a_free_id() {
+        let mut cib = Cib::empty();
+        let nodes = cib.nodes_mut();
+        let other = add(&mut cib, nodes, "node", &[("id", "2"), ("uname", "a")]);
+        add(&mut cib, other, "instance_attributes", &[("id", "nodes-1")]);
+        let node = add(&mut cib, nodes, "node", &[("id", "1"), ("uname", "b")]);
+        let location = Location::Node { node: "b".into(), utilization: false };
+        for name in ["rack", "room"] {
+            assert!(set(&mut cib, &location, None, name, "7").is_ok());
+        }
+        let sets = cib.children_named(node, "instance_attributes");
+        assert_eq!(sets.filter_map(|set| cib.attr(set, "id")).collect::<Vec<_>>(), ["nodes-1-1"]);
+    }
 }

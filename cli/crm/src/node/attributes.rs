@@ -6,7 +6,7 @@ use crate::shell::{CommandResult, Failure, Shell, code};
 use crate::suggest::hint;
 use crate::work::{fill_ids, name_of, objects};
 use crate::{nvpairs, say};
-use rhapsody_cib::Cib;
+use rhapsody_cib::{Cib, nvpair};
 use rhapsody_xml::Element;
 
 /// How long a node attribute lasts.
@@ -164,11 +164,9 @@ fn set_in_configuration(cib: &mut Cib, node: Element, name: &str, value: &str) {
         return;
     }
     let list_id = format!("nodes-{}", cib.attr(node, "id").unwrap_or_default());
-    let list = cib.child(node, "instance_attributes").unwrap_or_else(|| {
-        let list = cib.append(node, "instance_attributes");
-        cib.set_attr(list, "id", &list_id);
-        list
-    });
+    let list = cib
+        .child(node, "instance_attributes")
+        .unwrap_or_else(|| nvpair::new_block(cib, node, "instance_attributes", &list_id));
     nvpairs::append(cib, list, name, value);
     fill_ids(cib, list, &list_id);
 }

@@ -233,7 +233,7 @@ impl Reads<'_> {
     /// The CIB with the adjustments that only the scheduler sees.
     pub fn scheduler_input(&self, controller: Option<&Controller>) -> CibSnapshot {
         let mut snapshot = self.snapshot_for(Reader::Scheduler);
-        self.list_members_without_quorum(&mut snapshot.configuration);
+        self.list_nodes_for_scheduler(&mut snapshot.configuration);
         if let Some(controller) = controller {
             controller.apply_stop_leases(&mut snapshot.configuration);
         }
