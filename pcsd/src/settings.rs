@@ -103,7 +103,7 @@ impl Settings {
         let mut settings =
             Self::parse(&text).with_context(|| format!("bad settings in {}", path.display()))?;
         let (given, defaults) = (toml::from_str::<toml::Table>(&text)?, PcsDefaults::load(paths)?);
-        let context = "bad settings in /etc/default/pcsd or /etc/sysconfig/pcsd";
+        let context = "bad settings in /etc/default/pcsd, /etc/sysconfig/pcsd or a drop-in for pcsd.service";
         if !given.contains_key("port") {
             settings.port = defaults.port().context(context)?.unwrap_or(settings.port);
         }

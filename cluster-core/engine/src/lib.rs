@@ -31,6 +31,8 @@ pub mod systemd;
 mod timeout;
 pub mod tool;
 mod types;
+#[doc(hidden)]
+pub mod unit_files;
 
 pub use capabilities::{Capabilities, Feature};
 pub use coalesce::Coalesced;

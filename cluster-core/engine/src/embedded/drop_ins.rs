@@ -1,7 +1,7 @@
 //! Warns about settings in a site's drop-ins for corosync.service and pacemaker.service that do not affect the core.
 
-use crate::files::names_in;
-use rhapsody_host::{Paths, system, text_file};
+use crate::unit_files::{self, Setting};
+use rhapsody_host::{Paths, text_file};
 use rhapsody_status::Warning;
 
 /// The keys of `[Service]` that take effect in a [placeholder](UnitKind::Placeholder).
@@ -41,18 +41,11 @@ impl UnitKind {
     }
 }
 
-/// A `Key=value` line of a unit file.
-struct Setting<'a> {
-    /// The heading, with its brackets.
-    section: &'a str,
-    key: &'a str,
-}
-
 /// One warning for each drop-in that has settings without effect.
 pub fn warnings(paths: &Paths) -> Vec<Warning> {
     let mut warnings = Vec::new();
     for daemon in ["corosync", "pacemaker"] {
-        for file in drop_ins_of(paths, daemon) {
+        for file in unit_files::drop_ins(paths, daemon) {
             let text = text_file::read_settings(paths.at(&file)).unwrap_or_default();
             let keys = ignored_keys(&text, UnitKind::detect(paths, daemon)).join(", ");
             if !keys.is_empty() {
@@ -67,46 +60,15 @@ pub fn warnings(paths: &Paths) -> Vec<Warning> {
     warnings
 }
 
-/// The paths of the drop-ins for a daemon's unit, as the administrator sees them.
-fn drop_ins_of(paths: &Paths, daemon: &str) -> Vec<String> {
-    let mut files = Vec::new();
-    for unit_directory in [system::ADMIN_UNITS, system::RUNTIME_UNITS] {
-        let directory = format!("{unit_directory}/{daemon}.service.d");
-        let names = names_in(&paths.at(&directory)).into_iter().filter(|name| name.ends_with(".conf"));
-        files.extend(names.map(|name| format!("{directory}/{name}")));
-    }
-    files
-}
-
 /// The keys of a drop-in that have no effect, each once.
 fn ignored_keys(text: &str, unit: UnitKind) -> Vec<&str> {
     let mut keys = Vec::new();
-    for setting in parse_settings(text) {
+    for setting in unit_files::parse(text) {
         if !unit.honours(&setting) && !keys.contains(&setting.key) {
             keys.push(setting.key);
         }
     }
     keys
-}
-
-fn parse_settings(text: &str) -> Vec<Setting<'_>> {
-    let mut settings = Vec::new();
-    let mut section = "";
-    let mut next_is_continuation = false;
-    for line in text.lines().map(str::trim).filter(|line| !line.starts_with(['#', ';'])) {
-        let is_continuation = std::mem::replace(&mut next_is_continuation, line.ends_with('\\'));
-        if is_continuation {
-            continue;
-        }
-        if line.starts_with('[') {
-            section = line;
-        } else if let Some(key) = line.split_once('=').map(|(key, _)| key.trim())
-            && key.chars().all(|c| c.is_ascii_alphanumeric())
-        {
-            settings.push(Setting { section, key });
-        }
-    }
-    settings
 }
 
 #[cfg(test)]
