@@ -3,7 +3,7 @@
 if posix.access("/bin/sh", "x") then
   local shell = io.popen([==[
 ]==])
-  local running = shell:read("*l")
+  local running = shell:read("*a"):match("[^\n]+")
   shell:close()
   if running then
     rhapsody_is_refused = true

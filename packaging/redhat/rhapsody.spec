@@ -83,6 +83,8 @@ touch /run/rhapsody-rpm/new
 cp /usr/lib/firewalld/services/high-availability.xml /run/rhapsody-rpm 2> /dev/null || :
 # pcs takes this for an upgrade, and would leave its daemons running without their files.
 if [ -f /usr/sbin/pcsd ] && [ ! -L /usr/sbin/pcsd ] || [ -e /usr/lib64/pcsd/pcsd.rb ]; then
+  systemctl --quiet is-enabled pcsd.service rhapsody-pcsd.service 2> /dev/null \
+    || echo "pcsd is enabled from now on, because Rhapsody's commands need it. See /usr/share/doc/rhapsody/docs/install.md."
   systemctl stop pcsd.service 2> /dev/null || :
   systemctl --quiet disable --now pcsd-ruby.service 2> /dev/null || :
 fi
