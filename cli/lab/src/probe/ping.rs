@@ -55,7 +55,7 @@ pub fn run(args: &[String]) -> Result<()> {
         sent: 0,
         replies: 0,
     };
-    let tracker = (mode == Mode::PrintOutages.as_str()).then(|| Tracker::new(GAP));
+    let tracker = (mode == Mode::PrintOutages.as_str()).then(|| Tracker::new(GAP).with_interval(interval_us));
     send_pings(pinger.as_mut(), schedule, tracker, &mut log)?;
     writeln!(log, "# end {}", monotonic_us())?;
     log.flush()?;

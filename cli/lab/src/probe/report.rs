@@ -64,6 +64,11 @@ impl Tracker {
         Tracker { gap_us: gap.as_micros() as u64, last_reply_us: None }
     }
 
+    /// Raises the threshold for rare pings, so that only a missing reply is an outage.
+    pub(crate) fn with_interval(self, interval_us: u64) -> Self {
+        Tracker { gap_us: self.gap_us.max(interval_us.saturating_add(interval_us / 2)), ..self }
+    }
+
     /// Returns the outage that this reply ends, if any.
     pub fn record_reply(&mut self, received_us: u64) -> Option<Outage> {
         let from_us = self.last_reply_us.replace(received_us)?;
@@ -111,6 +116,9 @@ impl Report {
         for line in text[..text.rfind('\n').unwrap_or(0)].lines() {
             let words: Vec<&str> = line.split(' ').collect();
             match words[..] {
+                ["#", "probe", _, "every", interval_us, "us"] => {
+                    tracker = tracker.with_interval(interval_us.parse().unwrap_or(0));
+                }
                 ["#", "begin", at_us] => report.began_us = at_us.parse().unwrap_or(0),
                 ["#", "end", at_us] => report.ended_us = at_us.parse().unwrap_or(0),
                 ["#", "late", at_us, by_us] => {
@@ -230,6 +238,13 @@ mod tests {
         assert!(report.to_string().ends_with("longest outage 500 ms"), "{report}");
         assert_eq!(report.after(20_000), report.outages.first());
         assert_eq!(report.after(516_000), None);
+    }
+
+    #[test]
+    fn the_pause_between_rare_pings_is_no_outage() {
+        let text = raw_log(&[2_000, 52_000, 152_000], "# end 200000\n").replace("every 5000", "every 50000");
+        let outages = Report::parse(&text, GAP, None).outages;
+        assert_eq!(outages, [Outage { from_us: 52_000, to_us: Some(152_000), late_us: 0 }]);
     }
 
     #[test]
