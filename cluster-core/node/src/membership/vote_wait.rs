@@ -22,6 +22,13 @@ const DEFAULT_HEARTBEAT_MS: u64 = 1000;
 const QDEVICE_SILENT_HEARTBEATS: u64 = 2;
 
 impl Membership {
+    /// A silent witness gives quorum no longer than a silent peer does, even where its shortest lease is longer. An
+    /// administrator who has raised the device's `timeout` has asked for more.
+    pub(super) fn witness_silence_max_ms(&self, cx: &Reads) -> Option<u64> {
+        let device = cx.config.corosync.quorum.device.as_ref()?;
+        (device.heartbeat_ms == DEFAULT_HEARTBEAT_MS).then(|| self.lost_after_ms(cx))
+    }
+
     /// Begins to hold the resources if the witness's vote would give these nodes their quorum back, and otherwise
     /// ends any hold. Returns whether the resources are held.
     pub(super) fn hold_for_vote(&mut self, cx: &mut Context, nodes: &BTreeSet<NodeId>) -> bool {

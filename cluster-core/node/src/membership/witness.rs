@@ -90,6 +90,7 @@ impl Membership {
             // others.
             self.witness.client.configure(None, Identity::default());
         }
+        self.witness.client.suspend_after(self.witness_silence_max_ms(cx));
         self.report_to_witness(cx);
         self.witness.client.tick(cx.now.mono_ms);
         self.send_to_witness(cx);

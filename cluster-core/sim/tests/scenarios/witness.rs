@@ -298,6 +298,37 @@ fn the_last_node_outlasts_a_silent_witness_only_with_fencing() {
 }
 
 #[test]
+fn a_silence_within_the_lease_stops_nothing_even_without_fencing() {
+    check_briefly(Cover::ResourcesHeldForVote, |seed| {
+        let mut plan = Plan { fencing: false, token_ms: 300, consensus_ms: 0, ..witnessed(seed, 2) };
+        plan.inject(6000, "n2 stops", |world| _ = world.request(1, Request::Stop));
+        plan.inject(10_000, "the witness is silent", |world| {
+            world.witness.cut.extend([0]);
+            world.later(750, |world| world.witness.cut.clear());
+        });
+        expect(&mut plan, 10_400, "n1 does not act on the vote", |world| !is_quorate(world, 0));
+        expect(&mut plan, 11_200, "n1 has quorum again", |world| is_quorate(world, 0));
+        plan.inject(14_000, "the witness is slow", |world| world.witness.delay_ms = 400);
+        keeps_running(&mut plan);
+        no_violation(&run(seed, plan, true))
+    });
+}
+
+#[test]
+fn a_frozen_holder_gives_up_an_expired_vote_within_the_token() {
+    check_briefly(Cover::ResourcesHeldForVote, |seed| {
+        let mut plan = Plan { fencing: true, token_ms: 300, consensus_ms: 0, ..witnessed(seed, 2) };
+        plan.inject(6000, "n2 stops", |world| _ = world.request(1, Request::Stop));
+        plan.inject(10_000, "n1 is frozen and cut off", |world| {
+            world.witness.cut.extend([0]);
+            world.freeze(0, 2500);
+        });
+        expect(&mut plan, 12_820, "n1 claims no quorum", |world| !is_quorate(world, 0));
+        no_violation(&run(seed, plan, true))
+    });
+}
+
+#[test]
 fn the_survivor_outlasts_a_silent_witness() {
     check_briefly(Cover::SilentWitnessAwaited, |seed| {
         let mut plan = Plan { fencing: true, ..witnessed(seed, 2) };

@@ -34,6 +34,8 @@ pub(super) struct Connection {
     pub expires: u64,
     /// The witness has replied to an echo. No vote counts before that.
     pub has_lease: bool,
+    /// When the last reply to an echo arrived.
+    replied_at: u64,
     /// The state of the witness's disk in the last reply to an echo.
     pub disk_is_failing: bool,
     /// A vote on this connection counts only from this time on; see [`super`].
@@ -118,10 +120,24 @@ impl Client {
         self.outputs.push(Output::Send(Message { sequence: Some(connection.sequence), ..message }.encode()));
     }
 
+    pub(super) fn echo_interval_ms(&self) -> u64 {
+        let heartbeat_ms = self.settings.as_ref().map_or(0, |settings| settings.heartbeat_ms);
+        (heartbeat_ms.min(self.silence_limit_ms().unwrap_or(u64::MAX)) / ECHOES_PER_HEARTBEAT).max(1)
+    }
+
+    /// When the vote is suspended unless a reply arrives. A witness that is slow but steady is not silent, and neither
+    /// is one that a stalled process has not asked.
+    pub(super) fn suspended_from(&self) -> Option<u64> {
+        let connection = self.connection.as_ref()?;
+        let awaited_since = connection.echoes.front()?.sent_at.max(connection.replied_at);
+        Some(awaited_since + self.silence_limit_ms()?.saturating_sub(self.echo_interval_ms()))
+    }
+
     /// Sends an echo and schedules the next. Also repeats the request for the vote, if the witness needs that.
     pub(super) fn send_echo(&mut self) {
+        let interval_ms = self.echo_interval_ms();
         let (Some(connection), Some(settings)) = (&mut self.connection, &self.settings) else { return };
-        connection.next_echo = self.now + settings.heartbeat_ms / ECHOES_PER_HEARTBEAT;
+        connection.next_echo = self.now + interval_ms;
         connection.unsolicited = 0;
         // With this algorithm, corosync-qnetd reconsiders its vote only on request.
         let must_request_vote = settings.algorithm == Algorithm::LastManStanding
@@ -244,6 +260,7 @@ impl Client {
         let echo = echo.ok_or("it answers an echo that was not sent")?;
         connection.expires = echo.sent_at + settings.lease_ms;
         connection.has_lease = true;
+        connection.replied_at = self.now;
         connection.disk_is_failing = connection.extended && reply.health == Some(Health::Fail);
         self.contact_until = self.contact_until.max(connection.expires);
         self.retry_ms = 0;

@@ -8,13 +8,16 @@
 //! - On a new connection, a vote counts only after one lease period. The witness may have restarted, and forgotten a
 //!   vote that another partition counts until its own lease ends.
 //!
+//! A machine that is paused with its clock outlives its lease unknowingly, and only the witness's silence afterwards
+//! shows that. So the caller can have a vote suspended after a silence that is shorter than the lease.
+//!
 //! All times are milliseconds on the caller's monotonic clock.
 
 mod connection;
 mod heuristics;
 
 use crate::message::{Health, Kind, List, Message};
-use crate::{Grant, NodeId, Partition, Position, Revision, Settings};
+use crate::{Grant, Need, NodeId, Partition, Position, Revision, Settings};
 use connection::{Connection, SentRecord};
 use heuristics::HeuristicsRuns;
 use serde::Serialize;
@@ -120,6 +123,8 @@ pub struct Client {
     failure: Option<String>,
     /// The witness counts as unreachable from this time on. 0 until a partition is reported with these settings.
     contact_until: u64,
+    /// See [`Client::suspend_after`].
+    silence_max_ms: Option<u64>,
     heuristics: HeuristicsRuns,
     /// The time of the last [`Client::tick`].
     now: u64,
@@ -156,10 +161,22 @@ impl Client {
         if self.contact_until == 0 {
             self.contact_until = now + self.lease_ms();
         }
+        // The interval depends on the partition.
+        let echo_by = now + self.echo_interval_ms();
+        if let Some(connection) = &mut self.connection {
+            connection.next_echo = connection.next_echo.min(echo_by);
+        }
         self.reset_answer();
         if self.is_connected() {
             self.begin_report();
         }
+    }
+
+    /// Lets a decisive vote count as undecided from at most this long after the last reply to an echo, until the next.
+    /// The connection and its lease go on.
+    #[doc(hidden)]
+    pub fn suspend_after(&mut self, silence_ms: Option<u64>) {
+        self.silence_max_ms = silence_ms;
     }
 
     /// The partition of the last [`report`](Self::report).
@@ -178,6 +195,7 @@ impl Client {
             Answer::Granted(_) if !connection.has_lease || self.now < connection.trusted_from => {
                 Answer::Undecided
             }
+            Answer::Granted(_) if self.suspended_from().is_some_and(|at| self.now >= at) => Answer::Undecided,
             // A vote without view numbers is from a witness that persists nothing, and so cannot refuse an outdated
             // partition. A node without any configuration, as after the replacement of its disk, rejects that vote
             // itself. With quorum, its empty configuration would replace the cluster's.
@@ -274,8 +292,14 @@ impl Client {
             Some(connection) => Some(connection.expires),
         };
         let trusted_from = self.connection.as_ref().and_then(|connection| if_future(connection.trusted_from));
-        let deadlines =
-            [connection_deadline, trusted_from, if_future(self.contact_until), self.heuristics.due];
+        let suspended_from = self.suspended_from().and_then(if_future);
+        let deadlines = [
+            connection_deadline,
+            trusted_from,
+            suspended_from,
+            if_future(self.contact_until),
+            self.heuristics.due,
+        ];
         deadlines.into_iter().flatten().min()
     }
 
@@ -311,6 +335,12 @@ impl Client {
 
     fn lease_ms(&self) -> u64 {
         self.settings.as_ref().map_or(0, |settings| settings.lease_ms)
+    }
+
+    /// The limit of [`Client::suspend_after`], where it has an effect.
+    fn silence_limit_ms(&self) -> Option<u64> {
+        let is_decisive = self.partition.as_ref().is_some_and(|partition| partition.need == Need::Decisive);
+        self.silence_max_ms.filter(|limit_ms| is_decisive && *limit_ms < self.lease_ms())
     }
 
     fn is_connected(&self) -> bool {
