@@ -165,10 +165,12 @@ pub fn written_ms(reader: &Reader, path: &str) -> Option<i64> {
 }
 
 /// The directory that may hold further code or configuration beside this path, such as the modules of a script.
-fn tree_of(used: &PathUse, usage: &Usage) -> Option<String> {
+pub(super) fn tree_of(used: &PathUse, usage: &Usage) -> Option<String> {
     let directory = match used.kind {
         // A directory that belongs to the service holds its state.
         Kind::Directory if usage.users.iter().all(|user| user.name != used.owner) => &used.path,
+        // The lab's web server needs nothing beside it, and may lie in a large build directory.
+        Kind::Program if used.path.ends_with("/rhapsody-agent") => return None,
         Kind::File | Kind::Program if !is_configuration(&used.path) => parent(&used.path),
         _ => return None,
     };

@@ -278,3 +278,15 @@ fn a_certificate_that_a_file_names_gets_a_warning_30_days_ahead() {
     });
     assert_eq!(states, [None, Some(false), Some(true)]);
 }
+
+#[test]
+fn the_files_beside_our_own_agent_are_no_inputs() {
+    let usage = Node::new().usage(0);
+    let tree_of = |path: &str| {
+        let mut used = usage.paths[0].clone();
+        (used.path, used.kind) = (path.to_owned(), super::super::usage::Kind::Program);
+        super::inputs::tree_of(&used, &usage)
+    };
+    assert_eq!(tree_of("/srv/build/debug/shop").as_deref(), Some("/srv/build/debug"));
+    assert_eq!(tree_of("/srv/build/debug/rhapsody-agent"), None);
+}
