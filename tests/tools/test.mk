@@ -3,7 +3,7 @@
 CARGO ?= cargo
 TESTS := tests/cargo test -q --no-fail-fast
 SIMULATED := random:: scenarios::
-PARTS := build format lint-scripts scripts python libraries programs simulation namespaces
+PARTS := build format lint-scripts scripts python libraries programs pcsd simulation namespaces
 
 .PHONY: all $(PARTS)
 all: $(PARTS)
@@ -31,7 +31,11 @@ libraries: build
 	$(TESTS) -- .rs
 
 programs: build
-	$(TESTS) --test '*' -- $(SIMULATED:%=--skip %)
+	$(TESTS) --test '[!p]*' -- $(SIMULATED:%=--skip %)
+
+# The tests of pcsd take as long as those of all other programs.
+pcsd: libraries
+	$(TESTS) --test 'p*' -- $(SIMULATED:%=--skip %)
 
 # The simulation has its own clock, so it can take the processor time that the other tests leave.
 simulation: build
