@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 /// A `Key=value` line of a unit file.
 #[derive(Debug, PartialEq)]
+#[non_exhaustive]
 pub struct Setting<'a> {
     /// The heading, with its brackets.
     pub section: &'a str,
