@@ -66,7 +66,7 @@ function finish(dialog, message, name, id) {
   const isPageGone =
     ["delete", "ungroup", "unclone"].includes(name) && new URLSearchParams(location.search).get("id") === id;
   if (isPageGone) location.assign("/ui/resources");
-  if (name === "move") document.querySelector(`[data-move="${CSS.escape(id)}"] a`)?.focus();
+  if (name === "move") document.querySelector(`.tiles > [data-key="${CSS.escape(id)}"] a`)?.focus();
 }
 
 function showError(dialog, text) {

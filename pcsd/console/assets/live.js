@@ -116,11 +116,19 @@ const refreshIncludes = coalesce(
   (ms) => Math.min(500 + 5 * ms, 5000),
 );
 
+// A resource that moves gets a new tile, which takes over the focus.
+function followTile(tile) {
+  if (!tile || tile.isConnected) return;
+  main.querySelector(`.tiles > [data-key="${CSS.escape(tile.dataset.key)}"] a`)?.focus({ preventScroll: true });
+}
+
 function show(page) {
   const known = new Set(main.querySelectorAll(".tiles > li"));
+  const focused = document.activeElement?.closest(".tiles > li");
   patchChildren(main, page.querySelector("main"));
   document.title = page.title;
   applyFilter();
+  followTile(focused);
   for (const tile of main.querySelectorAll(".tiles > li")) {
     if (!known.has(tile)) tile.animate({ boxShadow: ["0 0 0 3px var(--accent)", "0 0 0 3px transparent"] }, 2500);
   }

@@ -90,6 +90,12 @@ def move_by_keyboard(page: Page, _: Lab) -> None:
     expect(tile(page, "vip", "n3").get_by_role("link")).to_be_focused()
 
 
+def focus_follows_a_resource(page: Page, lab: Lab) -> None:
+    for node in ("n1", "n3"):
+        lab.ok("n1", f"rhapsody resource move vip {node}")
+        expect(tile(page, "vip", node).get_by_role("link")).to_be_focused()
+
+
 def outdated_preview(page: Page, lab: Lab) -> None:
     press(page.locator("#node-n2"), "Standby")
     expect(page.get_by_role("dialog")).to_contain_text("What the cluster would do")
@@ -296,6 +302,7 @@ STEPS = [
     create_a_vip,
     move_by_drag,
     move_by_keyboard,
+    focus_follows_a_resource,
     outdated_preview,
     readiness,
     other_actions,
