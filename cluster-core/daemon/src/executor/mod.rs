@@ -26,7 +26,7 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::process::{Signal, WaitStatus};
 use std::collections::{BTreeMap, HashMap};
 use std::fs;
-use std::os::fd::{BorrowedFd, OwnedFd};
+use std::os::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd, RawFd};
 use std::os::unix::net::{UnixListener, UnixStream};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -188,24 +188,28 @@ impl Executor {
     }
 
     fn serve(&mut self) -> anyhow::Result<i32> {
+        let mut ready = Vec::new();
         loop {
             self.reap();
-            if let Some(code) = self.step()? {
+            if let Some(code) = self.step(&ready)? {
                 return Ok(code);
             }
-            self.wait()?;
+            ready = self.wait()?;
         }
     }
 
-    /// Does all work that is due. Returns the exit code if the executor is to end.
-    fn step(&mut self) -> anyhow::Result<Option<i32>> {
+    /// Does all work that is due. `ready` is the result of the last wait. Returns the exit code if the executor is to end.
+    fn step(&mut self, ready: &[RawFd]) -> anyhow::Result<Option<i32>> {
         let now = Instant::now();
         self.handle_signals();
-        while let Ok((stream, _)) = self.listener.accept() {
+        // Even an `accept` that finds nothing allocates a socket in the kernel.
+        while is_readable(self.listener.as_fd())
+            && let Ok((stream, _)) = self.listener.accept()
+        {
             self.accept(stream);
         }
         self.receive_messages();
-        for id in self.ended_operations() {
+        for id in self.ended_operations(ready) {
             self.report_result(id);
         }
         self.idle_supervisors.end_idle(now);
@@ -350,8 +354,10 @@ impl Executor {
         }
     }
 
-    fn ended_operations(&self) -> Vec<u64> {
-        let has_ended = |operation: &&Supervised| operation.has_ended();
+    fn ended_operations(&self, ready: &[RawFd]) -> Vec<u64> {
+        let has_ended = |operation: &&Supervised| {
+            operation.watch().is_some_and(|watch| ready.contains(&watch.as_raw_fd())) && operation.has_ended()
+        };
         self.operations.values().filter(has_ended).map(|operation| operation.description.id).collect()
     }
 
@@ -375,8 +381,9 @@ impl Executor {
         self.remembered.retain_files(rhapsody_node::KEPT);
     }
 
-    /// Sleeps until there is a signal, a connection, a message, an exit or a deadline to handle.
-    fn wait(&mut self) -> anyhow::Result<()> {
+    /// Sleeps until there is a signal, a connection, a message, an exit or a deadline to handle. Returns the
+    /// descriptors that are ready.
+    fn wait(&mut self) -> anyhow::Result<Vec<RawFd>> {
         let mut poll_fds =
             vec![PollFd::new(&self.signals, PollFlags::IN), PollFd::new(&self.listener, PollFlags::IN)];
         if let Some(link) = &self.link {
@@ -388,9 +395,10 @@ impl Executor {
         poll_fds.extend(supervisors.map(|watch| PollFd::from_borrowed_fd(watch, PollFlags::IN)));
         let timeout = self.deadline().map(|at| timespec(at.saturating_duration_since(Instant::now())));
         match poll(&mut poll_fds, timeout.as_ref()) {
-            Ok(_) | Err(rustix::io::Errno::INTR) => Ok(()),
-            Err(error) => Err(error).context("poll"),
+            Ok(_) | Err(rustix::io::Errno::INTR) => {}
+            Err(error) => return Err(error).context("poll"),
         }
+        Ok(poll_fds.iter().filter(|fd| !fd.revents().is_empty()).map(|fd| fd.as_fd().as_raw_fd()).collect())
     }
 
     fn deadline(&self) -> Option<Instant> {
