@@ -33,6 +33,8 @@ struct Links {
 struct Peer {
     /// Whether each link is up, by link number.
     up: Vec<bool>,
+    /// False for a number that no link has, as after a removal.
+    configured: Vec<bool>,
     loss_percent: Vec<Option<u8>>,
     avoided: Vec<bool>,
     older_cipher: bool,
@@ -68,10 +70,11 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
 }
 
 fn link_states(peer: &Peer) -> String {
-    if peer.up.is_empty() {
+    let numbers = (0..peer.up.len()).filter(|number| peer.configured.get(*number) != Some(&false));
+    let states: Vec<_> = numbers.map(|number| link_state(peer, number)).collect();
+    if states.is_empty() {
         return "no link".to_owned();
     }
-    let states: Vec<_> = (0..peer.up.len()).map(|number| link_state(peer, number)).collect();
     states.join(", ") + if peer.older_cipher { "; older cipher until that node is upgraded" } else { "" }
 }
 
@@ -88,6 +91,12 @@ fn link_state(peer: &Peer, number: usize) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_removed_link_is_not_down() {
+        let peer = r#"{"up": [false, true, false], "configured": [false, true, true]}"#;
+        assert_eq!(link_states(&serde_json::from_str(peer).unwrap()), "link 1 up, link 2 down");
+    }
 
     #[test]
     fn loss_is_shown_only_where_there_is_some() {

@@ -212,7 +212,7 @@ impl Shell {
     }
 
     /// Restricts `up` to the configured peers, and to the links that have an address at both ends.
-    fn configured_link_states(&self, up: BTreeMap<NodeId, Vec<bool>>) -> PeerLinkStates {
+    pub(super) fn configured_link_states(&self, up: BTreeMap<NodeId, Vec<bool>>) -> PeerLinkStates {
         let local_addresses = self.setup.written.get(&self.setup.id);
         let has_address =
             |addresses: &[Option<String>], link: usize| matches!(addresses.get(link), Some(Some(_)));

@@ -222,7 +222,12 @@ impl Shell {
             node.map_or_else(|| id.to_string(), |node| node.name.clone())
         };
         if let Some(values) = values.as_object_mut() {
-            values.insert("links".to_owned(), self.links.state().to_json(name_of));
+            let state = self.links.state();
+            let mut links = state.to_json(name_of);
+            for (peer, states) in self.configured_link_states(state.up) {
+                links["peers"][name_of(peer)]["configured"] = states.iter().map(Option::is_some).collect();
+            }
+            values.insert("links".to_owned(), links);
             values.insert("events".to_owned(), self.recent_events.last_number().into());
             values.insert("mono_ms".to_owned(), now().mono_ms.into());
         }
