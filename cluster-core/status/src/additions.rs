@@ -5,11 +5,12 @@
 
 use crate::build::NO_STONITH;
 use crate::types::{Entry, Status, Warning};
+use crate::unsupported::ignored_option_without_nodes;
 
 /// The codes of the warnings that pcs prints too.
 const ORIGINAL_CODES: &[&str] = &[NO_STONITH, "VERIFY"];
 
-/// The sentences for the commonest warnings that have names. Any other warning with a name is left out.
+/// The sentences for the commonest warnings that have names. A warning that has no form without names is left out.
 const WITHOUT_NAMES: [(&str, &str); 3] = [
     ("NOT_READY", "The cluster is not ready for a failover"),
     ("WAITING_FOR_FENCING", "Recovery waits until a lost node is fenced"),
@@ -25,7 +26,8 @@ impl Status {
         let before = std::mem::take(&mut self.warnings);
         for Warning { code, text } in &before {
             let other = WITHOUT_NAMES.iter().filter(|(known, _)| known == code).map(|(_, text)| *text);
-            let mut texts = [text.as_str()].into_iter().chain(other);
+            let shortened = ignored_option_without_nodes(text);
+            let mut texts = [text.as_str()].into_iter().chain(other).chain(shortened.as_deref());
             let text = texts.find(|text| ORIGINAL_CODES.contains(code) || !has_name(text, &names));
             self.warnings.extend(text.map(|text| Warning::new(code, text)));
         }

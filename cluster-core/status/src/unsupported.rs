@@ -40,6 +40,12 @@ fn misread_settings(cib: &Cib) -> Vec<Warning> {
     texts.into_iter().map(|text| Warning::new("SETTING_MISREAD", text)).collect()
 }
 
+/// A warning of [`ignored_corosync_options`] without its list of nodes. `None` for any other text.
+pub(crate) fn ignored_option_without_nodes(text: &str) -> Option<String> {
+    let (option, rest) = text.split_once(" in corosync.conf is ignored on ")?;
+    Some(format!("{option} in corosync.conf is ignored. {}", rest.split_once(". ")?.1))
+}
+
 /// One warning for each option in corosync.conf that a node ignores.
 fn ignored_corosync_options(nodes: &[OnlineNode]) -> Vec<Warning> {
     let mut nodes_by_option: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
@@ -117,19 +123,23 @@ mod tests {
     /// The attribute that marks a node as running the embedded core.
     const EMBEDDED: (&str, &str) = (VERSION_ATTRIBUTE, "1");
 
-    /// The warnings for a CIB with this configuration, whose only node n1 has these attributes.
-    fn texts(configuration: &str, attributes: &[(&str, &str)]) -> Vec<String> {
+    /// A CIB with this configuration, whose only node n1 has these attributes.
+    fn cib(configuration: &str, attributes: &[(&str, &str)]) -> Cib {
         let pairs: String = attributes
             .iter()
             .map(|(name, value)| format!("<nvpair name='{name}' value='{value}'/>"))
             .collect();
-        let cib = Cib::parse(&format!(
+        Cib::parse(&format!(
             "<cib><configuration>{configuration}</configuration>\
              <status><node_state id='1' uname='n1' crmd='online'>\
              <transient_attributes><instance_attributes>{pairs}</instance_attributes></transient_attributes>\
              </node_state></status></cib>"
         ))
-        .unwrap();
+        .unwrap()
+    }
+
+    fn texts(configuration: &str, attributes: &[(&str, &str)]) -> Vec<String> {
+        let cib = cib(configuration, attributes);
         let in_status = crate::Status::new(&cib, 0).warnings;
         assert!(warnings(&cib).iter().all(|warning| in_status.contains(warning)), "{in_status:?}");
         warnings(&cib).into_iter().map(|warning| warning.text).collect()
@@ -146,6 +156,15 @@ mod tests {
         );
         assert_eq!(shown[1], "nozzle in corosync.conf is ignored on n1. The network device is not created");
         assert!(shown[2].starts_with("totem.tocken in corosync.conf is ignored on n1. No option"));
+    }
+
+    #[test]
+    fn an_ignored_option_is_also_reported_where_names_are_hidden() {
+        let cib = cib("<nodes><node id='1' uname='n1'/></nodes>", &[(IGNORED_OPTIONS_ATTRIBUTE, "nozzle.*")]);
+        let mut status = crate::Status::new(&cib, 0);
+        status.hide_names_in_warnings();
+        let expected = "nozzle in corosync.conf is ignored. The network device is not created";
+        assert!(status.warnings.iter().any(|warning| warning.text == expected), "{:?}", status.warnings);
     }
 
     #[test]
