@@ -18,13 +18,13 @@ const COUNTER: &str = "nft 'add table inet bench; add counter inet bench sent; \
     add chain inet bench out { type filter hook output priority 0; }; \
     add rule inet bench out tcp dport 2224 counter name sent; add rule inet bench out tcp sport 2224 counter name sent'";
 const SENT_BYTES: &str = "nft list counter inet bench sent | awk '/bytes/ { print $4 }'";
-const ROWS: [(&str, &str, &str); 6] = [
-    ("core", "processor time", "ms"),
-    ("pcsd", "processor time", "ms"),
-    ("pcsd", "bytes sent", "B"),
-    ("pcsd", "requests to the core", "requests"),
-    ("pcsd", "files opened", "files"),
-    ("pcsd", "bytes sent with 2,000 tokens", "B"),
+const ROWS: [(&str, &str, &str, &str); 6] = [
+    ("core", "processor time", "ms", "ratio 1.1"),
+    ("pcsd", "processor time", "ms", "ratio 1.2"),
+    ("pcsd", "bytes sent", "B", "ratio 1.2"),
+    ("pcsd", "requests to the core", "requests", "ratio 1.2"),
+    ("pcsd", "files opened", "files", "ratio 1.2"),
+    ("pcsd", "bytes sent with 2,000 tokens", "B", "ratio 1.2"),
 ];
 /// The processor time of the core's processes, without their agents.
 const CORE_CPU_MS: &str = "for pid in $(pidof rhapsody-core); do cat /proc/$pid/stat; done | \
@@ -40,15 +40,9 @@ pub fn measure(table: &mut Table, minutes: usize, older: Option<&Path>) {
         let ours = figures(&bin_dir().join("rhapsody"), "idle", minutes);
         (ours, theirs.map(|thread| thread.join().expect("the older build is measured")))
     });
-    for (row, (daemon, name, unit)) in ROWS.into_iter().enumerate() {
+    for (row, (daemon, name, unit, target)) in ROWS.into_iter().enumerate() {
         let label = format!("an idle {daemon}, each minute: {name}");
-        table.add(
-            &label,
-            unit,
-            "ratio 1.2",
-            vec![ours[row]],
-            Vec::from_iter(theirs.map(|theirs| theirs[row])),
-        );
+        table.add(&label, unit, target, vec![ours[row]], Vec::from_iter(theirs.map(|theirs| theirs[row])));
     }
 }
 
