@@ -10,6 +10,7 @@ use rhapsody_procedures::View;
 use rhapsody_readiness::budget::{Effort, Progress};
 use rhapsody_readiness::tested::{Checked, FencingRecord, LastRuns};
 use rhapsody_readiness::{Evidence, ResourceProblem, Scope, Site, Standings, check_again};
+use rustix::time::{ClockId, clock_gettime};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -45,6 +46,8 @@ pub(super) struct Cached {
     pub validations: Validations,
     /// Counts the changes of `evidence`.
     pub generation: u64,
+    /// The processor time of the last background prediction, until the monitor has paused for it.
+    pub background_cost: Duration,
 }
 
 /// A cached result, with the CIB version and the generation of evidence that it was computed from.
@@ -212,7 +215,11 @@ pub(super) async fn predict(
             .map(|cib| (check_again(&cib, &site, scope, effort, &mut progress), progress))
     };
     let unreadable = |error| EngineError::Failed(format!("the live CIB cannot be read: {error}"));
-    let (readiness, progress) = blocking(check).await?.map_err(unreadable)?;
+    let (checked, cost) = blocking(|| with_processor_time(check)).await?;
+    if effort == Effort::Background {
+        cache.cached().background_cost = cost;
+    }
+    let (readiness, progress) = checked.map_err(unreadable)?;
     let effort = if progress.is_shortened() { effort } else { Effort::Full };
     *last_progress = progress;
     let (readiness, computed_at) = (Arc::new(readiness), Instant::now());
@@ -228,6 +235,13 @@ pub(super) async fn predict(
     Ok(Some(readiness))
 }
 
+/// Runs `work`, and also returns the processor time that this thread has used for it.
+fn with_processor_time<T>(work: impl FnOnce() -> T) -> (T, Duration) {
+    let used = || Duration::try_from(clock_gettime(ClockId::ThreadCPUTime)).unwrap_or_default();
+    let before = used();
+    (work(), used().saturating_sub(before))
+}
+
 /// Returns the readiness without a long wait, or `None` if it is not available.
 ///
 /// For a small CIB it is computed on demand. For a large one this returns the last prediction, whatever its age and
@@ -237,5 +251,17 @@ pub async fn latest(app: &App, scope: Scope) -> Option<Arc<Checked>> {
     match last {
         Some(prediction) => Some(prediction.readiness),
         None => predict(app, scope, Effort::Background, SMALL_CIB_BYTES).await.ok().flatten(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn waiting_does_not_add_to_the_cost_of_a_prediction() {
+        let wait = Duration::from_millis(400);
+        let ((), cost) = with_processor_time(|| std::thread::sleep(wait));
+        assert!(Duration::ZERO < cost && cost < wait, "{cost:?}");
     }
 }

@@ -19,7 +19,8 @@ const QUIET_TIME: Duration = Duration::from_secs(5);
 /// monitor, as `mysql` does with its score, so that the CIB may never rest.
 const BUSY_ROUNDS_MAX: u32 = 4;
 const IDLE_TIMEOUT: Duration = Duration::from_secs(1);
-/// After a prediction, the monitor pauses for this many times its duration.
+/// After a prediction, the monitor pauses for this many times its processor time. The elapsed time would include waiting
+/// for a busy processor or for a typed check, and so leave the verdict stale for many minutes.
 const REST_FACTOR: u32 = 50;
 /// The interval of the probes, and the longest time for which a prediction is reused.
 const PROBE_INTERVAL: Duration = Duration::from_secs(15 * 60);
@@ -61,9 +62,9 @@ impl Work for CheckReadiness {
             return Next::after(QUIET_TIME);
         }
         let probed = self.probe_if_due(app, version).await;
-        let began = Instant::now();
         let error = self.predict_and_announce(app).await.and(probed).err().map(|error| error.to_string());
-        Next::after(QUIET_TIME + (began.elapsed() * REST_FACTOR).min(PROBE_INTERVAL)).with_error(error)
+        let cost = std::mem::take(&mut app.readiness.cached().background_cost);
+        Next::after(QUIET_TIME + (cost * REST_FACTOR).min(PROBE_INTERVAL)).with_error(error)
     }
 }
 
