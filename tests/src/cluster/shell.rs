@@ -56,6 +56,19 @@ impl Cluster {
         assert!(child.wait().expect("lab exec ends").success(), "write {path} on {node}");
     }
 
+    /// Installs the OCF agent `PROVIDER/NAME` until the node boots again. A node without systemd shares `/usr` with the
+    /// machine, so it first gets its own copy of the agents.
+    #[doc(hidden)]
+    pub fn install_agent(&self, node: &str, name: &str, script: &str) {
+        let agents = "/usr/lib/ocf/resource.d";
+        self.write(node, "/run/agent", script);
+        self.ok(
+            node,
+            &format!("test -d /run/ocf || {{ cp -a {agents} /run/ocf && mount --bind /run/ocf {agents}; }}"),
+        );
+        self.ok(node, &format!("install -D /run/agent /run/ocf/{name}"));
+    }
+
     /// Starts a shell command line on a node, with its stdout piped.
     pub fn spawn(&self, node: &str, command: &str) -> Child {
         self.shell(node, command)

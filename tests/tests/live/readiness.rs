@@ -79,8 +79,8 @@ esac
 "#;
     let server = "import http.server as h, pricing\nh.HTTPServer(('', 8080), h.SimpleHTTPRequestHandler).serve_forever()\n";
     c.on_each(|node| {
-        c.write(node, "/run/agent", agent);
-        c.ok(node, "install -D /run/agent /usr/lib/ocf/resource.d/site/app; mkdir -p /etc/app; touch /etc/app/pricing.py");
+        c.install_agent(node, "site/app", agent);
+        c.ok(node, "mkdir -p /etc/app; touch /etc/app/pricing.py");
         c.write(node, "/etc/app/serve.py", server);
     });
     c.ok("n1", "rhapsody stonith create power fence_rhapsody_lab pcmk_host_list='n1 n2'");
@@ -181,8 +181,7 @@ mod long {
         let c = Cluster::start("reason", 1, &[]);
         let agent = "#!/bin/sh\n[ $1 = monitor -a -e /run/lags ] && echo ocf-exit-reason:it lags by $$ >&2\n\
                      exec /usr/lib/ocf/resource.d/heartbeat/Dummy $1\n";
-        c.write("n1", "/run/agent", agent);
-        c.ok("n1", "install -D /run/agent /usr/lib/ocf/resource.d/site/Dummy");
+        c.install_agent("n1", "site/Dummy", agent);
         c.ok("n1", "rhapsody property set stonith-enabled=false");
         c.ok("n1", "rhapsody resource create svc ocf:site:Dummy op monitor interval=1s --wait=60");
         c.ok("n1", "touch /run/lags");

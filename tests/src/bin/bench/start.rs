@@ -163,8 +163,8 @@ fn numbers_on_all_nodes(lab: &Cluster, script: &str) -> Vec<f64> {
 fn set_up(program: &Path, nodes: usize) -> Cluster {
     let lab = Cluster::boot_from(program, "bench-start", nodes, &[]);
     for node in lab.nodes() {
-        lab.write(node, "/tmp/agent", AGENT);
-        lab.ok(node, "mkdir /run/touched && install -D /tmp/agent /usr/lib/ocf/resource.d/bench/Touch");
+        lab.install_agent(node, "bench/Touch", AGENT);
+        lab.ok(node, "mkdir /run/touched");
     }
     let names = lab.nodes().join(" ");
     for command in [
