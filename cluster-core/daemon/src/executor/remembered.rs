@@ -5,17 +5,14 @@ use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine as _};
 use rhapsody_host::files;
 use sha2::{Digest, Sha256};
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::{self, OpenOptions};
-use std::io::{self, Write};
-use std::os::unix::fs::OpenOptionsExt;
+use std::fs;
 use std::path::{Path, PathBuf};
 
-/// File names are limited. Keys can be longer, because they contain the names of resources.
+/// A file name is limited to 255 bytes, and the temporary name during a write is longer. Keys can exceed this,
+/// because they contain the names of resources.
 const NAME_MAX: usize = 220;
 /// The suffix of a file whose key is too long for its name, and is in its first line instead.
 const LONG_KEY_SUFFIX: &str = ".long";
-/// One name is enough, because only the executor writes here. It is no valid Base64, so it is never taken for a key.
-const TEMPORARY_NAME: &str = ".new";
 
 /// A key-value store with one file for each key.
 pub struct Remembered {
@@ -51,26 +48,15 @@ impl Remembered {
             self.values.remove(&key);
             return;
         };
-        let text = key_line + &value;
-        let written = self.replace_file(&path, &text).or_else(|_| {
-            // An administrator or a cleanup job may have removed the directory.
-            files::private_folder(&self.directory)?;
-            self.replace_file(&path, &text)
-        });
+        // Each operation sets several values, so the usual case makes no needless system calls.
+        let created = if self.directory.is_dir() { Ok(()) } else { files::private_folder(&self.directory) };
+        let written =
+            created.and_then(|()| files::write_volatile(&path, (key_line + &value).as_bytes(), 0o600));
         if let Err(error) = written {
             log::warning(format!("cannot write {}: {error}", path.display()));
             self.unwritten.insert(key.clone());
         }
         self.values.insert(key, value);
-    }
-
-    /// Each operation sets several values, so this makes half the system calls of [`files::write_volatile`].
-    fn replace_file(&self, path: &Path, text: &str) -> io::Result<()> {
-        let temporary = self.directory.join(TEMPORARY_NAME);
-        let mut options = OpenOptions::new();
-        options.write(true).create(true).truncate(true).mode(0o600);
-        options.open(&temporary)?.write_all(text.as_bytes())?;
-        fs::rename(temporary, path)
     }
 
     /// Retries the writes that have failed.
@@ -125,16 +111,6 @@ mod tests {
         assert_eq!(Remembered::load(directory.clone()).values, first.values);
         first.retain_files("kk");
         assert_eq!(Remembered::load(directory.clone()).values.len(), 2);
-    }
-
-    #[test]
-    fn an_interrupted_write_is_ignored_and_overwritten() {
-        let temp = tempfile::tempdir().unwrap();
-        fs::write(temp.path().join(TEMPORARY_NAME), "half of a longer value").unwrap();
-        let mut first = Remembered::load(temp.path().to_owned());
-        assert!(first.values.is_empty());
-        first.set("key".to_owned(), Some("value".to_owned()));
-        assert_eq!(Remembered::load(temp.path().to_owned()).values, first.values);
     }
 
     #[test]
