@@ -3,12 +3,18 @@
 
 #[path = "predictions/facts.rs"]
 mod facts;
+#[path = "predictions/fencing.rs"]
+mod fencing;
+#[path = "predictions/health_checks.rs"]
+mod health_checks;
 #[path = "predictions/large.rs"]
 mod large;
 #[path = "predictions/leaders.rs"]
 mod leaders;
 #[path = "predictions/present.rs"]
 mod present;
+#[path = "predictions/spares.rs"]
+mod spares;
 
 use rhapsody_cib::Cib;
 use rhapsody_conf::Conf;
@@ -314,59 +320,6 @@ fn settings_that_prevent_recovery_are_reported() {
 }
 
 #[test]
-fn the_node_cannot_be_fenced() {
-    Cluster::with(|c| c.fence = FENCE.replace("n1,", ""))
-        .loses("n1", &["n1 cannot be fenced", "pcmk_host_list='n2,n3 n1'"]);
-    Cluster::with(|c| c.fence = FENCE.replace("</prim", "{meta_attributes target-role=Stopped}</prim"))
-        .loses("n1", &["stonith enable fence"]);
-    Cluster::with(|c| {
-        c.constraints = location("a", "fence", "n2", "-INFINITY") + &location("b", "fence", "n3", "-INFINITY")
-    })
-    .loses("n1", &["banned from all remaining nodes"]);
-    Cluster::with(|c| c.topology = "<fencing-level id='l' target='n1' index='1' devices='fence,gone'/>")
-        .loses("n1", &["gone, which does not exist"]);
-    Cluster::with(|c| c.fence = FENCE.replace("pcmk_", "delay=90 pcmk_")).loses("n1", &["needs 90 s"]);
-    Cluster::new().loses("n1,fence", &["fence has failed"]);
-    let answers = |problems: [Option<&str>; 2]| {
-        Cluster::with(|c| {
-            c.probed(&[]);
-            let answer = |(from, problem): (&str, Option<&str>)| DeviceEvidence {
-                device: "fence".to_owned(),
-                target: "n1".to_owned(),
-                from: from.to_owned(),
-                problem: problem.map(str::to_owned),
-                fencing_ms: 4000,
-            };
-            c.evidence.as_mut().unwrap().devices =
-                ["n2", "n3"].into_iter().zip(problems).map(answer).collect();
-        })
-    };
-    answers([Some("no route"); 2]).loses("n1", &["no route"]);
-    assert_eq!(answers([Some("no route"), None]).fail("n1").recoveries[0].after_ms, 6300);
-    let mut no_need = Cluster::with(|c| c.fence = FENCE.replace("n1,", ""));
-    no_need.resources = dummy("svc", "{meta_attributes requires=quorum}");
-    assert!(no_need.fail("n1").lost.is_empty());
-}
-
-#[test]
-fn a_fixed_plug_for_several_nodes_is_an_error() {
-    let readiness = Cluster::with(|c| c.fence = FENCE.replace("pcmk_", "plug=1 pcmk_")).check();
-    assert!(!readiness.ready && readiness.findings[0].id == "same-plug@fence", "{:?}", readiness.findings);
-}
-
-#[test]
-fn fencing_that_is_harmless_or_not_awaited_is_reported() {
-    for (action, is_ready, findings) in [("status", false, 1), ("cycle", true, 1), ("off", true, 0)] {
-        let fence = FENCE.replace("pcmk_", &format!("pcmk_reboot_action={action} pcmk_"));
-        let readiness = Cluster::with(|c| c.fence = fence).check();
-        let found = readiness.findings.iter().filter(|finding| finding.id == "fence-action@fence");
-        assert_eq!((readiness.ready, found.count()), (is_ready, findings), "{action}");
-    }
-    let early = Cluster::with(|c| c.resources = dummy("svc", "{meta_attributes requires=quorum}")).check();
-    assert!(early.findings.iter().any(|finding| finding.id == "no-fencing-wait@svc"), "{:?}", early.findings);
-}
-
-#[test]
 fn a_node_that_has_just_stopped_has_no_vote() {
     let cluster = Cluster::new();
     let mut cib = cluster.cib();
@@ -417,22 +370,6 @@ fn two_nodes_depend_on_their_witness_and_watchdogs() {
 }
 
 #[test]
-fn a_lost_sbd_disk_stops_nothing_until_a_node_fails() {
-    let cluster = Cluster::two_node(|c| {
-        (c.quorum, c.properties) = ("two_node: 1", "have-watchdog=true");
-        c.fence = "<primitive id='pill' class='stonith' type='fence_sbd'>{instance_attributes devices=/dev/a}</primitive>".to_owned();
-        c.attributes = vec![
-            ("n1", "#watchdog", "timeout=5 disks=1 slot=n1"),
-            ("n2", "#watchdog", "timeout=5 disks=1 slot=n2"),
-        ];
-        c.attributes.extend(["n1", "n2"].map(|node| (node, "#sbd-disks", "/dev/a;/dev/link-to-a")));
-    });
-    cluster.is_ready();
-    assert_eq!(cluster.fail("/dev/a").notes, ["n1, n2 cannot be fenced until it is repaired"]);
-    cluster.loses("/dev/a,n2", &["without its sbd disks"]);
-}
-
-#[test]
 fn a_clone_is_lost_with_its_last_instance_or_its_promotion() {
     let clone = |meta: &str, attributes| {
         let resources = format!("<clone id='all'>{{meta_attributes {meta}}}{}</clone>", dummy("svc", ""));
@@ -450,36 +387,6 @@ fn a_clone_is_lost_with_its_last_instance_or_its_promotion() {
     // The agent sets the score of an instance when it starts.
     let single = clone("promotable=true clone-max=1", vec![("n1", "master-svc", "10")]).fail("n1");
     assert!(single.lost.is_empty() && single.unknown.len() == 1, "{single:?}");
-}
-
-#[test]
-fn a_failed_validation_counts_unless_something_else_explains_it() {
-    Cluster::with(|c| c.probed(&[("n2", "svc")]))
-        .loses("n1", &["n2: its agent's validation fails: /srv/app"]);
-    let after = |agent: &str| {
-        Cluster::with(|c| {
-            c.resources =
-                format!("<group id='g'>{}{}</group>", primitive("first", agent, ""), dummy("svc", ""));
-            c.probed(&[("n2", "svc")]);
-        })
-    };
-    after("IPaddr2").loses("n1", &["/srv/app"]);
-    let mut silent = Cluster::with(|c| c.probed(&[]));
-    silent.evidence.as_mut().unwrap().nodes.remove("n2");
-    for (cluster, word) in [
-        (Cluster::with(|c| c.probed(&[("n1", "svc"), ("n2", "svc")])), "as it does on n1"),
-        (silent, "did not answer"),
-    ] {
-        cluster.is_ready();
-        assert!(cluster.fail("n1").unknown.concat().contains(word), "{word}");
-    }
-    let cluster = Cluster::with(|c| c.probed(&[("n2", "svc")]));
-    let mut moved = cluster.cib();
-    let home = moved.by_id("home").unwrap();
-    moved.set_attr(home, "node", "n2");
-    assert!(regressions(&cluster.cib(), &moved, &cluster.site())[0].starts_with("svc fails to start on n2"));
-    let changed = Cluster::with(|c| c.resources = dummy("svc", "{instance_attributes state=/run/x}"));
-    assert!(check(&changed.cib(), &cluster.site(), Scope::All).ready, "the probe was of other parameters");
 }
 
 #[test]
@@ -528,19 +435,6 @@ fn ids(readiness: &Readiness) -> Vec<&str> {
 }
 
 #[test]
-fn an_unknown_is_listed_once_and_makes_the_verdict_not_proven() {
-    let mut readiness = Cluster::with(|c| c.probed(&[("n1", "svc"), ("n2", "svc")])).check();
-    assert_eq!((readiness.ready, Verdict::of(&readiness)), (true, Verdict::NotProven));
-    assert_eq!(text::full_report(&readiness).concat().matches("whether svc can start").count(), 1);
-    readiness.failures.clear();
-    readiness.unchecked = vec!["the power of n1: no device is queried".to_owned()];
-    assert_eq!(Verdict::of(&readiness), Verdict::Ready);
-    let changed = Cluster::with(|c| c.resources = dummy("svc", "{instance_attributes state=/run/x}"));
-    let stale = check(&changed.cib(), &Cluster::with(|c| c.probed(&[])).site(), Scope::All);
-    assert!(unknowns(&stale)[0].contains("has changed since the probes"));
-}
-
-#[test]
 fn a_service_that_is_down_makes_the_cluster_not_ready() {
     let bans = location("a", "svc", "n1", "-INFINITY") + &location("b", "svc", "n2", "-INFINITY");
     let down = Cluster::with(|c| c.constraints = bans).check();
@@ -552,36 +446,6 @@ fn a_service_that_is_down_makes_the_cluster_not_ready() {
             "<rsc_ticket id='t' rsc='fs' ticket='site'/><rsc_order id='o' first='fs' then='svc'/>".to_owned();
     });
     other_site.is_ready();
-}
-
-#[test]
-fn a_complaint_that_differs_from_the_active_nodes_counts() {
-    let mut cluster = Cluster::with(|c| c.probed(&[("n1", "svc"), ("n2", "svc")]));
-    let other = ResourceProblem::Invalid { rc: 5, text: "no such program".to_owned() };
-    cluster.evidence.as_mut().unwrap().nodes.get_mut("n2").unwrap().resources.insert("svc".to_owned(), other);
-    cluster.loses("n1", &["no such program"]);
-}
-
-#[test]
-fn a_missing_agent_gets_the_spare_fenced() {
-    let mut cluster = Cluster::with(|c| {
-        c.resources += &dummy("other", "");
-        c.constraints = location("there", "other", "n2", "100");
-        c.probed(&[]);
-    });
-    let text = "the agent ocf:heartbeat:Dummy is not installed".to_owned();
-    let missing = ResourceProblem::Missing { text, fix: String::new() };
-    cluster
-        .evidence
-        .as_mut()
-        .unwrap()
-        .nodes
-        .get_mut("n2")
-        .unwrap()
-        .resources
-        .insert("svc".to_owned(), missing);
-    cluster.loses("n1", &["the stop of svc fails, so the node is fenced"]);
-    assert_eq!(cluster.fail("n1").lost, ["other", "svc"]);
 }
 
 #[test]
@@ -624,84 +488,6 @@ fn risks_of_primaries_boards_and_the_configuration_file_are_found() {
     assert!(!refused.ready && ids(&refused).contains(&"corosync-conf-refused"));
 }
 
-#[test]
-fn a_spare_that_is_alike_needs_no_validation_but_a_failed_one_counts() {
-    for (problems, verdict) in
-        [(&[("n1", "svc"), ("n2", "svc")][..], Verdict::Ready), (&[("n2", "svc")], Verdict::NotReady)]
-    {
-        let cluster = Cluster::with(|c| c.probed(problems));
-        let mut site = cluster.site();
-        site.alike.insert(("svc".to_owned(), "n2".to_owned()));
-        assert_eq!(Verdict::of(&check(&cluster.cib(), &site, Scope::All)), verdict);
-    }
-}
-
-#[test]
-fn a_complaint_is_discounted_only_if_it_concerns_a_resource_that_moves_too() {
-    let verdict = |agent: &str, parameter: &str, complaint: &str| {
-        let mut cluster = Cluster::with(|c| {
-            let first = primitive("first", agent, &format!("{{instance_attributes {parameter}}}"));
-            c.resources = format!("<group id='g'>{first}{}</group>", dummy("svc", ""));
-            c.probed(&[]);
-        });
-        let problem = ResourceProblem::Invalid { rc: 2, text: complaint.to_owned() };
-        cluster
-            .evidence
-            .as_mut()
-            .unwrap()
-            .nodes
-            .get_mut("n2")
-            .unwrap()
-            .resources
-            .insert("svc".into(), problem);
-        let mut site = cluster.site();
-        site.alike.insert(("svc".to_owned(), "n2".to_owned()));
-        site.standings.insert("n2".to_owned(), [("first".to_owned(), Ok(NOW))].into());
-        Verdict::of(&check(&cluster.cib(), &site, Scope::All))
-    };
-    for (agent, parameter, complaint, expected) in [
-        ("Filesystem", "directory=/srv/app/", "cannot open '/srv/app/db'.", Verdict::Ready),
-        ("Filesystem", "directory=/srv/app", "/srv/application is missing", Verdict::NotReady),
-        ("Filesystem", "directory=/srv/app", "/etc/app.conf has an error", Verdict::NotReady),
-        ("Filesystem", "directory=/srv/app", "no such instance", Verdict::NotProven),
-        ("LVM-activate", "vgname=data", "no device [/dev/data/one]", Verdict::Ready),
-        ("symlink", "link=/etc/app.conf", "/etc/app.conf is missing", Verdict::Ready),
-        ("symlink", "link=/etc/app.conf", "no such user", Verdict::NotReady),
-        ("IPaddr2", "ip=192.0.2.1", "Cannot assign requested address", Verdict::Ready),
-        ("own-storage", "place=/vol", "/vol/db is missing", Verdict::Ready),
-        ("anything", "user=root", "no such program", Verdict::NotReady),
-    ] {
-        assert_eq!(verdict(agent, parameter, complaint), expected, "{agent}: {complaint}");
-    }
-}
-
-#[test]
-fn on_pacemaker_the_monitor_of_a_device_replaces_a_query() {
-    let verdict = |version: &str, operations: &str| {
-        let mut cluster = Cluster::with(|c| {
-            c.fence =
-                FENCE.replace("</primitive>", &format!("<operations>{operations}</operations></primitive>"));
-            c.probed(&[]);
-        });
-        let unknown = ResourceProblem::Unknown { text: "it is not asked".to_owned() };
-        cluster
-            .evidence
-            .as_mut()
-            .unwrap()
-            .nodes
-            .get_mut("n1")
-            .unwrap()
-            .resources
-            .insert("fence".into(), unknown);
-        let cib = Cib::parse(&cluster.cib().to_xml().replace("1-rhapsody", version)).unwrap();
-        Verdict::of(&check(&cib, &cluster.site(), Scope::All))
-    };
-    let monitor = "<op id='f-m' name='monitor' interval='60s'/>";
-    assert_eq!(verdict("2.1.5", monitor), Verdict::Ready);
-    assert_eq!(verdict("2.1.5", ""), Verdict::NotProven);
-    assert_eq!(verdict("1-rhapsody", monitor), Verdict::NotProven);
-}
-
 fn with_process() -> Cluster {
     Cluster::with(|c| {
         c.resources = primitive("svc", "nginx", "");
@@ -713,42 +499,6 @@ fn with_standing(cluster: &Cluster, standing: Standing) -> Site {
     let mut site = cluster.site();
     site.standings.entry("n2".to_owned()).or_default().insert("svc".to_owned(), standing);
     site
-}
-
-#[test]
-fn a_service_with_a_process_is_ready_only_where_it_has_run() {
-    let cluster = with_process();
-    let mut alike = cluster.site();
-    alike.alike.insert(("svc".to_owned(), "n2".to_owned()));
-    let new = check(&cluster.cib(), &alike, Scope::All);
-    assert_eq!((new.ready, Verdict::of(&new)), (true, Verdict::NotProven));
-    let report = text::report(&new);
-    assert!(!report.concat().contains("Unknown"), "{report:#?}");
-    assert_eq!(
-        report.last().unwrap(),
-        "Not proven. No loss is predicted, but svc has not run on n2 yet; \
-         run 'rhapsody cluster rehearse' at a quiet time."
-    );
-    assert_eq!(
-        Verdict::of(&check(&cluster.cib(), &with_standing(&cluster, Ok(NOW)), Scope::All)),
-        Verdict::Ready
-    );
-}
-
-#[test]
-fn a_node_that_was_not_probed_is_not_ready_whatever_its_proof() {
-    let cluster = with_process();
-    let mut site = with_standing(&cluster, Ok(NOW));
-    site.evidence.as_mut().unwrap().nodes.remove("n2");
-    assert!(unknowns(&check(&cluster.cib(), &site, Scope::All))[0].contains("did not answer"));
-}
-
-#[test]
-fn a_failed_start_leaves_even_a_resource_without_a_process_not_proven() {
-    let cluster = Cluster::with(|c| c.probed(&[]));
-    let readiness =
-        check(&cluster.cib(), &with_standing(&cluster, Err("it has failed".to_owned())), Scope::All);
-    assert_eq!(unknowns(&readiness), ["whether svc can start on n2: it has failed"]);
 }
 
 #[test]
@@ -775,88 +525,7 @@ fn a_promotable_redis_needs_notifications() {
     assert_eq!([findings(""), findings("notify=true")], ["no-replication@svc", ""]);
 }
 
-#[test]
-fn a_clone_is_not_proven_if_its_only_other_instance_is_doubted() {
-    let cluster = Cluster::with(|c| {
-        c.resources = format!("<clone id='c'>{}</clone>", primitive("svc", "nginx", ""));
-        c.probed(&[]);
-    });
-    let verdict =
-        |standing| Verdict::of(&check(&cluster.cib(), &with_standing(&cluster, standing), Scope::All));
-    assert_eq!(
-        [verdict(Ok(NOW)), verdict(Err("it does not listen".to_owned()))],
-        [Verdict::Ready, Verdict::NotProven]
-    );
-}
-
-#[test]
-fn a_clone_that_runs_everywhere_need_not_wait_for_fencing() {
-    for (meta, is_reported) in [("", false), ("clone-max=1", true), ("promotable=true", true)] {
-        let hook = dummy("hook", "{meta_attributes requires=nothing}");
-        let cluster = Cluster::with(|c| {
-            c.resources += &format!("<clone id='hooks'>{{meta_attributes {meta}}}{hook}</clone>")
-        });
-        assert_eq!(
-            cluster.check().findings.iter().any(|finding| finding.id == "no-fencing-wait@hook"),
-            is_reported,
-            "{meta}"
-        );
-    }
-}
-
 fn health_check(agent: &str, fails_open: bool, inside: &str) -> String {
     primitive("c", agent, &format!("{{instance_attributes fail_open={fails_open}}}{inside}"))
         .replace("heartbeat", "rhapsody")
-}
-
-#[test]
-fn a_check_that_fails_open_loses_no_service() {
-    let checked = |fails_open| {
-        Cluster::with(|c| {
-            c.resources += &health_check("ServiceCheck", fails_open, "{meta_attributes container=svc}");
-            c.attributes = vec![("n2", "fail-count-c#start_0", "INFINITY")];
-        })
-    };
-    checked(false).loses("c", &[]);
-    let failure = checked(true).fail("c");
-    assert!(failure.lost.is_empty() && failure.notes[0].contains("runs on n1 although"), "{failure:?}");
-
-    checked(false).loses("n1", &[]);
-    checked(true).loses("stop:n1", &[]);
-    let failure = checked(true).fail("n1");
-    assert!(failure.lost.is_empty() && failure.recoveries[0].after_ms > 10_000, "{failure:?}");
-    assert!(failure.unknown[0].ends_with("on n2: the check c has failed there"), "{failure:?}");
-}
-
-#[test]
-fn the_time_that_a_check_has_waited_is_not_that_of_a_start() {
-    let cluster = Cluster::with(|c| {
-        c.resources += &health_check("ServiceCheck", true, "{meta_attributes container=svc}")
-    });
-    let mut cib = cluster.cib();
-    let before = check(&cib, &cluster.site(), Scope::Infrastructure);
-    let start =
-        cib.descendants(cib.root()).find(|e| cib.attr(*e, "operation_key") == Some("c_start_0")).unwrap();
-    cib.set_attr(start, "exec-time", "19000");
-    let after = check(&cib, &cluster.site(), Scope::Infrastructure);
-    assert_eq!(
-        format!("{:?}", (after.findings, after.failures)),
-        format!("{:?}", (before.findings, before.failures))
-    );
-}
-
-#[test]
-fn steering_that_fails_open_loses_no_service() {
-    let steered = |fails_open| {
-        Cluster::with(|c| {
-            c.resources +=
-                &format!("<clone id='checks'>{}</clone>", health_check("NodeCheck", fails_open, ""));
-            c.constraints = "<rsc_location id='ban' rsc='svc'><rule id='r' score='-INFINITY'>\
-                             <expression id='e' attribute='passes-c' operation='eq' value='0'/></rule></rsc_location>"
-                .to_owned();
-            c.attributes = vec![("n2", "passes-c", "0")];
-        })
-    };
-    steered(false).loses("n1", &[]);
-    assert!(steered(true).fail("n1").lost.is_empty());
 }
