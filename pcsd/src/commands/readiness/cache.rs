@@ -20,6 +20,8 @@ pub(super) const SMALL_CIB_BYTES: usize = 256 << 10;
 const PREDICTION_AGE_MAX: Duration = Duration::from_secs(60);
 /// Older results of probes are dropped. They are renewed much sooner while the cluster runs.
 const EVIDENCE_AGE_MAX_S: i64 = 3600;
+/// The `unchecked` line of a prediction that is older than the configuration.
+const LATEST_CHANGES: &str = "the latest changes of the configuration; run 'rhapsody cluster check'";
 
 #[derive(Default)]
 pub struct Cache {
@@ -54,6 +56,8 @@ pub(super) struct Cached {
 #[derive(Clone)]
 struct Prediction {
     version: Option<VersionKey>,
+    /// The `(admin_epoch, epoch)` of `version`, which remain when that is cleared.
+    epochs: Option<(u64, u64)>,
     generation: u64,
     scope: Scope,
     /// The greatest effort that would have given the same result.
@@ -62,6 +66,23 @@ struct Prediction {
     /// True if the CIB had at most [`SMALL_CIB_BYTES`].
     is_small: bool,
     readiness: Arc<Checked>,
+}
+
+impl Prediction {
+    /// The result for a CIB that now has this version. After a change of the configuration, it is no longer "Ready".
+    ///
+    /// A change of the status does not count, because some agents change an attribute in each monitor.
+    fn result_at(self, version: Option<VersionKey>) -> Arc<Checked> {
+        let mut result = self.readiness;
+        if version.is_some_and(|version| self.epochs != Some(epochs(version))) {
+            Arc::make_mut(&mut result).readiness.unchecked.push(LATEST_CHANGES.to_owned());
+        }
+        result
+    }
+}
+
+fn epochs((admin_epoch, epoch, ..): VersionKey) -> (u64, u64) {
+    (admin_epoch, epoch)
 }
 
 impl Cache {
@@ -225,6 +246,7 @@ pub(super) async fn predict(
     let (readiness, computed_at) = (Arc::new(readiness), Instant::now());
     cache.cached().prediction = Some(Prediction {
         version,
+        epochs: version.map(epochs),
         generation,
         scope,
         effort,
@@ -249,7 +271,7 @@ fn with_processor_time<T>(work: impl FnOnce() -> T) -> (T, Duration) {
 pub async fn latest(app: &App, scope: Scope) -> Option<Arc<Checked>> {
     let last = app.readiness.cached().prediction.clone().filter(|prediction| !prediction.is_small);
     match last {
-        Some(prediction) => Some(prediction.readiness),
+        Some(prediction) => Some(prediction.result_at(app.engine().version().await.ok().flatten())),
         None => predict(app, scope, Effort::Background, SMALL_CIB_BYTES).await.ok().flatten(),
     }
 }
@@ -257,6 +279,32 @@ pub async fn latest(app: &App, scope: Scope) -> Option<Arc<Checked>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use rhapsody_readiness::Verdict;
+
+    #[test]
+    fn a_prediction_of_an_older_configuration_is_never_ready() {
+        for (is_ready, version, expected) in [
+            (true, (0, 7, 2, 0), Verdict::Ready),
+            (true, (0, 7, 9, 1), Verdict::Ready),
+            (true, (0, 8, 0, 0), Verdict::NotProven),
+            (true, (1, 7, 2, 0), Verdict::NotProven),
+            (false, (0, 8, 0, 0), Verdict::NotReady),
+        ] {
+            let mut checked = Checked::default();
+            checked.readiness.ready = is_ready;
+            let cached = Prediction {
+                version: Some((0, 7, 2, 0)),
+                epochs: Some((0, 7)),
+                generation: 0,
+                scope: Scope::All,
+                effort: Effort::Full,
+                computed_at: Instant::now(),
+                is_small: false,
+                readiness: Arc::new(checked),
+            };
+            assert_eq!(Verdict::of(&cached.result_at(Some(version))), expected, "{version:?}");
+        }
+    }
 
     #[test]
     fn waiting_does_not_add_to_the_cost_of_a_prediction() {
