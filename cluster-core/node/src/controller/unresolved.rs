@@ -2,6 +2,7 @@
 //!
 //! The scheduler has ordered the starts after that fencing. It expects the fencing to end soon, so two things are
 //! corrected here: other nodes are fenced and shut down without waiting, and no service is stopped for a start that waits.
+//! Where the peer could act alone, the starts wait also without such a fencing.
 
 use super::{Controller, Reads};
 use crate::coverage::cover;
@@ -22,8 +23,10 @@ impl Controller {
             cover!(UnresolvedPeerAwaited);
             runner
                 .release_followers(action.id, |next| matches!(Task::of(next), Task::Fence | Task::Shutdown));
+        } else if activates_service(action) && cx.fencer.holds_starts(cx) {
+            cover!(StartAwaitsUnresolvedPeer);
         } else if is_only_for_activation(runner, action)
-            && runner.waiting().any(|other| is_awaiting_fence(cx, other))
+            && (cx.fencer.holds_starts(cx) || runner.waiting().any(|other| is_awaiting_fence(cx, other)))
         {
             cover!(MoveAwaitsUnresolvedPeer);
         } else {
@@ -39,6 +42,11 @@ fn is_awaiting_fence(cx: &Reads, action: &Action) -> bool {
         && action.node.as_ref().is_some_and(|node| cx.fencer.awaits_name_of(cx, node))
 }
 
+fn activates_service(action: &Action) -> bool {
+    matches!(Task::of(action), Task::Start | Task::Promote)
+        && action.resource.as_ref().is_some_and(|resource| resource.class != "stonith")
+}
+
 /// Whether this is the stop or demotion of a move or a restart. It is needed for its own sake if a node shuts down, or
 /// if the resource runs twice.
 fn is_only_for_activation(runner: &Runner, action: &Action) -> bool {
@@ -46,7 +54,7 @@ fn is_only_for_activation(runner: &Runner, action: &Action) -> bool {
         return false;
     };
     let activates = |other: &Action| {
-        matches!(Task::of(other), Task::Start | Task::Promote)
+        activates_service(other)
             && other.resource.as_ref().is_some_and(|activated| activated.id == resource.id)
     };
     let needs_it = |other: &Action| {

@@ -24,7 +24,7 @@ mod two_node;
 mod unfencing;
 mod unresolved;
 
-pub(crate) use unresolved::UNRESOLVED_ATTRIBUTE;
+pub(crate) use unresolved::{STARTS_AWAIT_ATTRIBUTE, UNRESOLVED_ATTRIBUTE};
 
 use crate::context::{ComponentContext, extends};
 use crate::coverage::cover;

@@ -2,7 +2,8 @@
 //! boot before their name server, and the peer is then healthy but out of reach.
 //!
 //! Each member publishes such peers in an attribute, because one member that cannot reach a peer keeps it out of the
-//! view. The peer stays unclean meanwhile, so nothing starts that it might run.
+//! view. The peer stays unclean meanwhile, so nothing starts that it might run. Without fencing it is not unclean, so
+//! the starts themselves wait if the peer could act alone.
 
 use super::{Fencer, Reads};
 use crate::NodeId;
@@ -10,6 +11,8 @@ use std::collections::BTreeMap;
 
 /// The node attribute with `ID=NAME` for each unseen peer that the node cannot look up, separated by spaces.
 pub(crate) const UNRESOLVED_ATTRIBUTE: &str = "#unresolved";
+/// The attribute of the DC with the ids of the peers for which all starts wait, separated by spaces.
+pub(crate) const STARTS_AWAIT_ATTRIBUTE: &str = "#starts-await";
 
 #[derive(Default)]
 pub(super) struct Unresolved {
@@ -58,6 +61,28 @@ impl Fencer {
 
     /// Whether [`awaits_name_of`](Self::awaits_name_of) holds for any node.
     pub fn awaits_names(&self, cx: &Reads) -> bool {
-        self.unresolved.resolved_at.keys().any(|id| self.awaits_name_of(cx, &cx.name(*id)))
+        !self.awaited_peers(cx).is_empty()
+    }
+
+    /// Whether no service may start, because an awaited peer has the same right to start it as this partition.
+    pub fn holds_starts(&self, cx: &Reads) -> bool {
+        let options = &cx.config.corosync.quorum;
+        self.awaits_names(cx)
+            && if cx.quorate() {
+                options.is_two_node() && !options.waits_for_all()
+            } else {
+                cx.ignores_quorum()
+            }
+    }
+
+    /// The value that [`STARTS_AWAIT_ATTRIBUTE`] should have on this node.
+    pub fn starts_await_attribute(&self, cx: &Reads) -> Option<String> {
+        let ids = || self.awaited_peers(cx).iter().map(NodeId::to_string).collect::<Vec<_>>().join(" ");
+        (self.holds_starts(cx) && cx.may_act()).then(ids)
+    }
+
+    fn awaited_peers(&self, cx: &Reads) -> Vec<NodeId> {
+        let peers = self.unresolved.resolved_at.keys().copied();
+        peers.filter(|id| self.awaits_name_of(cx, &cx.name(*id))).collect()
     }
 }

@@ -7,7 +7,8 @@ use rhapsody_protocol::{CoreError, Request, Response};
 
 impl Node {
     /// Responds from the local state where possible, and forwards all other requests to the DC.
-    pub(super) fn route_request(&mut self, id: u64, request: Request) {
+    pub(super) fn route_request(&mut self, id: u64, mut request: Request) {
+        self.respell_node(&mut request);
         let response = match request {
             Request::Snapshot => Response::Snapshot { cib: self.cib().to_xml() },
             Request::Version => {
@@ -40,6 +41,26 @@ impl Node {
             other => return self.clients(|c, cx| c.forward(cx, id, other)),
         };
         self.output(Output::Reply { id, response });
+    }
+
+    /// Gives the node of a request its configured name. As in Pacemaker, a client may write it in another case.
+    fn respell_node(&self, request: &mut Request) {
+        let (Request::Fence { node, .. }
+        | Request::ConfirmFenced { node }
+        | Request::CleanFenceHistory { node: Some(node) }
+        | Request::Cleanup { node: Some(node), .. }
+        | Request::Refresh { node: Some(node), .. }
+        | Request::GetAttribute { node: Some(node), .. }
+        | Request::SetAttribute { node: Some(node), .. }) = request
+        else {
+            return;
+        };
+        let cluster = self.cluster();
+        if cluster.id_of(node).is_none()
+            && let Some(name) = cluster.names.values().find(|name| name.eq_ignore_ascii_case(node))
+        {
+            node.clone_from(name);
+        }
     }
 
     fn begin_shutdown(&mut self) {

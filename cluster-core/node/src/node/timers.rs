@@ -3,7 +3,7 @@
 use super::{Lifecycle, Node};
 use crate::clients::Clients;
 use crate::controller::Controller;
-use crate::fencer::{Fencer, UNRESOLVED_ATTRIBUTE};
+use crate::fencer::{Fencer, STARTS_AWAIT_ATTRIBUTE, UNRESOLVED_ATTRIBUTE};
 use crate::heartbeat::Beacon;
 use crate::local::LocalOperations;
 use crate::membership::Membership;
@@ -87,10 +87,16 @@ impl Node {
 
     fn tick_unresolved_peers(&mut self) {
         let value = self.fencer.unresolved_attribute(&self.fencer_reads());
-        if self.own_attribute(UNRESOLVED_ATTRIBUTE) != value.as_deref() {
-            self.local(|l, cx| l.publish_attribute(cx, UNRESOLVED_ATTRIBUTE, value.as_deref()));
-        }
+        self.publish_if_changed(UNRESOLVED_ATTRIBUTE, value.as_deref());
         self.fencer(|f, cx| f.track_unresolved_peers(cx));
+        let value = self.fencer.starts_await_attribute(&self.fencer_reads());
+        self.publish_if_changed(STARTS_AWAIT_ATTRIBUTE, value.as_deref());
+    }
+
+    fn publish_if_changed(&mut self, name: &'static str, value: Option<&str>) {
+        if self.own_attribute(name) != value {
+            self.local(|l, cx| l.publish_attribute(cx, name, value));
+        }
     }
 
     pub(super) fn tick_fencer(&mut self) {

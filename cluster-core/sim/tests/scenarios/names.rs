@@ -107,3 +107,57 @@ fn a_running_service_is_not_stopped_for_a_start_that_waits() {
     }
     check(scenario, "MoveAwaitsUnresolvedPeer");
 }
+
+const START_AWAITS: &str = "StartAwaitsUnresolvedPeer";
+
+/// As [`without_names`], with the two properties of many tutorials.
+fn unguarded(seed: u64, nodes: usize) -> Plan {
+    Plan { fencing: false, policy: "ignore", ..without_names(seed, nodes) }
+}
+
+#[test]
+fn a_pair_whose_nodes_could_act_alone_starts_nothing_before_they_meet() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = unguarded(seed, 2);
+        if seed % 2 == 1 {
+            (plan.policy, plan.quorum.wait_for_all) = ("stop", Some(false));
+        }
+        plan.inject(15_000, "name server", World::restore_name_server);
+        let report = run(seed, plan, true);
+        must(&report, services_start_in(&report, 15.0..22.0), "both wait")
+    }
+    check(scenario, START_AWAITS);
+}
+
+#[test]
+fn a_majority_starts_the_services_while_the_minority_waits() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = unguarded(seed, 3);
+        plan.inject(15_000, "look", |world| {
+            assert_eq!([0, 2].map(|m| world.machines[m].active.contains("mine")), [true, false]);
+            world.restore_name_server();
+        });
+        let report = run(seed, plan, true);
+        must(&report, services_start_in(&report, 0.0..10.0), "the majority goes on")
+    }
+    check(scenario, START_AWAITS);
+}
+
+#[test]
+fn a_confirmation_in_any_case_releases_the_starts_and_nothing_stops_before_it() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = unguarded(seed, 4);
+        plan.power_on[2..].fill(29_000);
+        plan.inject(2, "stored addresses", |world| world.fail_name_server(0..4, None));
+        plan.inject(100, "started at boot", |world| _ = world.machines[1].active.insert("mine".to_owned()));
+        for (at, node) in [(7000, "n3"), (10_000, "N4")] {
+            plan.inject(at, "administrator", move |world| {
+                world.request(0, Request::ConfirmFenced { node: node.to_owned() });
+            });
+        }
+        let report = run(seed, plan, true);
+        must(&report, first_s(&report, "mine_stop_0") >= 10.0, "it moves only after the wait")?;
+        must(&report, services_start_in(&report, 10.0..15.0), "the services start")
+    }
+    check(scenario, START_AWAITS);
+}
