@@ -76,10 +76,31 @@ pub async fn check_host(app: &App, addresses: &str) -> Value {
     json!({
         "services": services,
         "cluster_configuration_exists": configuration_exists(app),
-        "engines": engines(app),
+        "cluster_files": cluster_files(app),
+    "engines": engines(app),
         "names_on_loopback": on_loopback.await.unwrap_or_default().into_iter().collect::<BTreeMap<_, _>>(),
         "addresses_elsewhere": addresses_elsewhere(addresses),
     })
+}
+
+/// The configurations, keys and secrets of this host that a setup would remove.
+fn cluster_files(app: &App) -> Vec<String> {
+    let paths = &app.paths;
+    let all = [
+        paths.corosync_conf(),
+        paths.corosync_authkey(),
+        paths.pacemaker_authkey(),
+        paths.cib(),
+        paths.pacemaker_cib().join("cib.xml"),
+        paths.secrets_index(),
+        paths.api_tokens(),
+        paths.qdevice_identity(),
+        paths.qdevice_nssdb(),
+    ];
+    let present = all.iter().filter(|path| {
+        path.read_dir().map_or_else(|_| path.exists(), |mut entries| entries.next().is_some())
+    });
+    present.map(|path| path.display().to_string()).collect()
 }
 
 /// The state of each service that pcs knows.

@@ -15,6 +15,9 @@ const KEYS: [&str; 2] = ["etc/corosync/authkey", "etc/pacemaker/authkey"];
 async fn three_hosts_become_a_cluster_once() {
     let (hosts, token) = three().await;
     std::fs::write(hosts[1].root.join("etc/os-release"), "ID=rhel\nVERSION_ID=9.6\n").unwrap();
+    let old_key = hosts[2].root.join(KEYS[0]);
+    std::fs::create_dir_all(old_key.parent().unwrap()).unwrap();
+    std::fs::write(&old_key, "old").unwrap();
     let answer = hosts[0].run_command(&token, "cluster.setup", three_nodes(json!({"enable": true}))).await;
     assert_eq!(answer["task_finish_type"], "SUCCESS", "{answer:#}");
     let reported = codes(&answer);
@@ -27,6 +30,8 @@ async fn three_hosts_become_a_cluster_once() {
     ];
     let places: Vec<_> = order.iter().map(|code| reported.iter().position(|have| have == code)).collect();
     assert!(places.iter().all(Option::is_some) && places.is_sorted(), "{reported:?}");
+    let old_files = answer["reports"][places[0].unwrap()]["message"]["payload"]["files"].as_object().unwrap();
+    assert_eq!(json!(Vec::from_iter(old_files.values())), json!([[], [], [old_key]]));
 
     let asks_for_stickiness = |host| read(host, "var/lib/rhapsody/default-stickiness").is_some();
     assert!(asks_for_stickiness(&hosts[1]) && !asks_for_stickiness(&hosts[0]));

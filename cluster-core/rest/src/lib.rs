@@ -17,6 +17,8 @@ pub mod files;
 pub mod hosts;
 pub mod join;
 pub mod journal;
+#[doc(hidden)]
+pub mod names;
 pub mod permissions;
 pub mod preview;
 pub mod readiness;

@@ -1,5 +1,6 @@
 //! The dry run of a command.
 
+use rhapsody_api::Report;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
@@ -23,3 +24,20 @@ pub struct Preview {
     /// The actions that the cluster would take, such as `Move vip ( n1 -> n2 )`.
     pub actions: Vec<String>,
 }
+
+#[doc(hidden)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
+// Each route describes its own outcome, with the type of its result.
+#[schemars(rename = "TaskOutcome")]
+pub struct Outcome {
+    /// Something was changed, or in a dry run would be.
+    pub changed: bool,
+    /// The version of the configuration afterwards, if the command works on it.
+    pub version: Option<String>,
+    /// Set in a dry run.
+    pub preview: Option<Preview>,
+    /// As in the response of the route that started the task.
+    pub result: Value,
+    pub reports: Vec<Report>,
+}
+

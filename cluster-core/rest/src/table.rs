@@ -302,6 +302,9 @@ commands! {
     CLUSTER_CHECK_SHARE "rhapsody.cluster.check_share" Superuser: readiness::Share => () { effect: Internal };
 
     CLUSTER_CIB "rhapsody.cluster.cib" Read: state::CibOf => String { effect: Read };
+    #[doc(hidden)]
+    CLUSTER_NAMES "rhapsody.cluster.names" Read:
+        crate::names::NamesOf => crate::names::Names { effect: Read, internal };
 
     // Resources.
     RESOURCE_CLEANUP "rhapsody.resource.cleanup" Write:

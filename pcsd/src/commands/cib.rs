@@ -6,6 +6,7 @@ use rhapsody_api::{Report, messages};
 use rhapsody_cib::{Cib, secrets};
 use rhapsody_engine::Snapshot;
 use rhapsody_ops::cluster::cib_push::SCOPES;
+use rhapsody_rest::names::{KINDS_MAX, Names, NamesOf};
 use rhapsody_rest::state::CibOf;
 use rhapsody_xml::{Document, Element};
 
@@ -69,6 +70,14 @@ pub async fn get(ctx: &Ctx, params: CibOf) -> Done<String> {
         Some(element) => Ok(cib.write(element)),
         None => Err(ctx.stop(messages::cib_cannot_find_mandatory_section(&scope))),
     }
+}
+
+/// The names for completion.
+pub async fn names(ctx: &Ctx, params: NamesOf) -> Done<Names> {
+    if params.kinds.len() > KINDS_MAX {
+        return Err(ctx.stop(messages::request_refused(format!("ask for at most {KINDS_MAX} kinds"))));
+    }
+    Ok(Names::of(&filter_for_user(ctx, whole(ctx).await?)?, &params))
 }
 
 /// `configuration`, or a section of it.

@@ -262,6 +262,7 @@ handlers! {
     CLUSTER_CHECK_SHARE => readiness::probes::receive_from_older;
 
     CLUSTER_CIB => cib::get;
+    CLUSTER_NAMES => cib::names;
     RESOURCE_CLEANUP => resource::cleanup::cleanup, preview resource::cleanup::preview;
     RESOURCE_REFRESH => resource::cleanup::refresh;
     RESOURCE_DISABLE_SAFE => resource::safely::disable;

@@ -78,7 +78,11 @@ impl FileRoute {
     fn report(&self, label: &str, result: &Value) -> Report {
         let code = result["code"].as_str();
         if code.is_some_and(|code| self.success_codes.contains(&code)) {
-            return Report::info((self.success_message)(label));
+            let mut message = (self.success_message)(label);
+            if code == Some("not_found") {
+                message.payload.insert("existed".to_owned(), false.into());
+            }
+            return Report::info(message);
         }
         let message = result["message"].as_str().filter(|text| !text.is_empty());
         Report::error(messages::file_distribution_error(

@@ -7,6 +7,7 @@ use rhapsody_api::{Message, Report, messages};
 use rhapsody_conf::{Conf, Settings};
 use rhapsody_engine::EngineKind;
 use serde_json::Value;
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 const CHECK_TIMEOUT: Duration = Duration::from_secs(30);
@@ -15,7 +16,14 @@ const REQUIRED_SERVICES: [&str; 2] = ["corosync", "pacemaker"];
 const CLUSTER_SERVICES: [&str; 3] = ["corosync", "pacemaker", "pacemaker_remote"];
 
 /// Checks that all hosts respond, have the required software and their addresses in `conf`, and are in no cluster.
-pub async fn check_hosts(ctx: &Ctx, nodes: &[String], conf: &Conf, engine: EngineKind, forced: bool) -> Done {
+/// Returns the list of each host's files of an earlier cluster, which is `null` for a host that does not tell.
+pub async fn check_hosts(
+    ctx: &Ctx,
+    nodes: &[String],
+    conf: &Conf,
+    engine: EngineKind,
+    forced: bool,
+) -> Done<BTreeMap<String, Value>> {
     let settings = conf.settings();
     let addresses: Vec<&str> =
         settings.nodes.iter().flat_map(|node| addresses_of(&settings, &node.name)).collect();
@@ -24,11 +32,13 @@ pub async fn check_hosts(ctx: &Ctx, nodes: &[String], conf: &Conf, engine: Engin
 
     let mut all_ok = true;
     let mut any_in_cluster = false;
+    let mut cluster_files = BTreeMap::new();
     for (node, response) in peers::send_all(&ctx.app, nodes, &request).await {
         let Some(host) = json_or_report(ctx, &node, &request.path, response) else {
             all_ok = false;
             continue;
         };
+        cluster_files.insert(node.clone(), host["cluster_files"].clone());
         let mut report = |report: Report| {
             all_ok &= !report.is_error();
             ctx.report(report.on_node(&node));
@@ -51,7 +61,7 @@ pub async fn check_hosts(ctx: &Ctx, nodes: &[String], conf: &Conf, engine: Engin
     if any_in_cluster && !forced {
         ctx.report(Report::error(messages::cluster_will_be_destroyed()).forceable("FORCE"));
     }
-    stop_unless(all_ok)
+    stop_unless(all_ok).map(|()| cluster_files)
 }
 
 fn addresses_of<'a>(settings: &'a Settings, name: &str) -> Vec<&'a str> {

@@ -37,9 +37,9 @@ pub async fn run(ctx: &Ctx, params: Setup) -> Done {
 
     let mut conf = plan.build();
     conf.set("logging", "logfile", &ctx.app.paths.corosync_logfile());
-    check_hosts(ctx, &nodes, &conf, engine, params.force_flags.force()).await?;
+    let old_files = check_hosts(ctx, &nodes, &conf, engine, params.force_flags.force()).await?;
     debug_assert!(!params.no_keys_sync, "refused when the plan was made");
-    if change_hosts(ctx, &nodes, &known_hosts, engine, &conf.to_text()).await.is_err() {
+    if change_hosts(ctx, &nodes, &known_hosts, engine, &conf.to_text(), &old_files).await.is_err() {
         roll_back(ctx, &nodes).await;
         return Err(Stop);
     }
@@ -115,8 +115,9 @@ async fn change_hosts(
     known_hosts: &BTreeMap<String, Host>,
     engine: EngineKind,
     conf: &str,
+    old_files: &BTreeMap<String, Value>,
 ) -> Done {
-    destroy_old_cluster(ctx, nodes, engine).await?;
+    destroy_old_cluster(ctx, nodes, engine, old_files).await?;
     send_known_hosts(ctx, nodes, known_hosts).await?;
 
     ctx.info(messages::files_remove_from_nodes_started(&["pcsd settings"], nodes));
@@ -132,8 +133,15 @@ async fn change_hosts(
 }
 
 /// Removes any cluster from the hosts, and selects their engine.
-async fn destroy_old_cluster(ctx: &Ctx, nodes: &[String], engine: EngineKind) -> Done {
-    ctx.info(messages::cluster_destroy_started(nodes));
+async fn destroy_old_cluster(
+    ctx: &Ctx,
+    nodes: &[String],
+    engine: EngineKind,
+    old_files: &BTreeMap<String, Value>,
+) -> Done {
+    let mut started = messages::cluster_destroy_started(nodes);
+    started.payload.insert("files".to_owned(), json!(old_files));
+    ctx.info(started);
     let engine = engine.to_string();
     let request =
         PeerRequest::post("remote/cluster_destroy", &ctx.user, &[("engine", &engine), ("new", "1")])

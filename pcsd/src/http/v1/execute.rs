@@ -14,9 +14,8 @@ use rhapsody_api::task::{Command, TaskFinish};
 use rhapsody_api::{Report, messages};
 use rhapsody_ops::Declaration;
 use rhapsody_rest::Effect;
+pub use rhapsody_rest::preview::Outcome;
 use rhapsody_rest::wait::Wait;
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::sync::Arc;
 
@@ -27,21 +26,6 @@ pub struct Options {
     pub if_match: Option<Vec<String>>,
     /// Seconds to wait until the cluster has acted on the change.
     pub wait_s: Option<u64>,
-}
-
-#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
-// Each route describes its own outcome, with the type of its result.
-#[schemars(rename = "TaskOutcome")]
-pub struct Outcome {
-    /// Something was changed, or in a dry run would be.
-    pub changed: bool,
-    /// The version of the configuration afterwards, if the command works on it.
-    pub version: Option<String>,
-    /// Set in a dry run.
-    pub preview: Option<Preview>,
-    /// As in the response of the route that started the task.
-    pub result: Value,
-    pub reports: Vec<Report>,
 }
 
 /// Runs a command that takes no parameters, and returns its result.

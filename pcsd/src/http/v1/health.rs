@@ -1,11 +1,11 @@
 //! Health checks. Load balancers send no token, so these reveal nothing but the verdict.
 
 use super::dispatch::{Call, HandlerResult};
-use super::placement::Instances;
 use super::query::ROLE;
 use super::view::{self, View};
 use crate::auth::User;
 use rhapsody_ops::resource::tree;
+use rhapsody_status::placement::Instances;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -27,7 +27,7 @@ pub async fn node(call: Call) -> HandlerResult {
 pub async fn resource(call: Call) -> HandlerResult {
     respond(&call, |view| {
         let Some(resource) = tree::find(&view.cib, &call.id) else { return false };
-        let placement = Instances::new(view).placement(resource);
+        let placement = Instances::new(&view.cib, &view.status).placement(resource);
         let local = view.members.local.as_str();
         let is_running = placement.running_on.contains(local);
         let is_promoted = placement.promoted_on.contains(local);

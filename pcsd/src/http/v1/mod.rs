@@ -20,7 +20,6 @@ mod log;
 mod login;
 mod metrics;
 mod openapi;
-mod placement;
 pub mod problem;
 mod query;
 pub mod readiness;

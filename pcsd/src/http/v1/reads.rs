@@ -1,6 +1,5 @@
 //! The representations that GET returns, as functions of a [`View`].
 
-use super::placement::{Instances, Placement};
 use super::problem::Problem;
 use super::view::View;
 use rhapsody_agents_catalog::NoAgents;
@@ -9,6 +8,7 @@ use rhapsody_api::messages;
 use rhapsody_ops::objects::Kind;
 use rhapsody_ops::objects::items::ItemKind;
 use rhapsody_ops::{Env, configuration};
+use rhapsody_status::placement::{Instances, Placement};
 use rhapsody_status::{Node, Status};
 use rhapsody_xml::Element;
 use schemars::{JsonSchema, SchemaGenerator};
@@ -68,7 +68,7 @@ fn represent(view: &View, instances: &Instances<'_>, kind: Kind, id: &str, eleme
 }
 
 pub fn list(view: &View, kind: Kind) -> Value {
-    let instances = Instances::new(view);
+    let instances = Instances::new(&view.cib, &view.status);
     let elements = kind.elements(&view.cib);
     elements.into_iter().map(|(id, element)| represent(view, &instances, kind, id, element)).collect()
 }
@@ -93,7 +93,7 @@ pub fn not_found(view: &View, kind: Kind, id: &str) -> Problem {
 
 pub fn object(view: &View, kind: Kind, id: &str) -> Result<Value, Problem> {
     let element = kind.find(&view.cib, id).ok_or_else(|| not_found(view, kind, id))?;
-    Ok(represent(view, &Instances::new(view), kind, id, element))
+    Ok(represent(view, &Instances::new(&view.cib, &view.status), kind, id, element))
 }
 
 /// Lists the alerts or the fencing levels, which have no status.

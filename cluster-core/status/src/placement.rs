@@ -1,9 +1,7 @@
 //! Where a resource, group or clone runs, according to the status of its primitives.
 
-use super::view::View;
-use rhapsody_ops::resource::tree;
-use rhapsody_status::{Entry, Failure, Resource};
-use rhapsody_xml::Element;
+use crate::{Entry, Failure, Resource, Status};
+use rhapsody_cib::{Cib, Element};
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::{BTreeSet, HashMap};
@@ -23,40 +21,38 @@ pub struct Placement<'a> {
 
 /// The instances and failures of each primitive.
 pub struct Instances<'a> {
-    view: &'a View,
+    cib: &'a Cib,
     by_id: HashMap<&'a str, Vec<&'a Resource>>,
     failures: HashMap<&'a str, Vec<&'a Failure>>,
 }
 
 impl<'a> Instances<'a> {
-    pub fn new(view: &'a View) -> Self {
+    pub fn new(cib: &'a Cib, status: &'a Status) -> Self {
         let mut by_id: HashMap<_, Vec<_>> = HashMap::new();
-        for instance in view.status.resources.iter().flat_map(Entry::primitives) {
+        for instance in status.resources.iter().flat_map(Entry::primitives) {
             // An instance of a clone may be called `ID:NUMBER`.
             let primitive_id = instance.id.split(':').next().unwrap_or_default();
             by_id.entry(primitive_id).or_default().push(instance);
         }
         let mut failures: HashMap<_, Vec<_>> = HashMap::new();
-        for failure in &view.status.failures {
+        for failure in &status.failures {
             failures.entry(failure.resource()).or_default().push(failure);
         }
-        Instances { view, by_id, failures }
+        Instances { cib, by_id, failures }
     }
 
     pub fn placement(&self, resource: Element) -> Placement<'a> {
-        let cib = &self.view.cib;
-        let ids: Vec<String> = tree::primitives_in(cib, resource)
-            .into_iter()
-            .map(|primitive| tree::id(cib, primitive))
-            .collect();
+        let cib = self.cib;
+        let primitives = cib.descendants(resource).filter(|element| cib.name(*element) == "primitive");
+        let ids: Vec<&str> = primitives.filter_map(|primitive| cib.attr(primitive, "id")).collect();
         let by_primitive: Vec<Vec<&'a Resource>> =
-            ids.iter().map(|id| self.by_id.get(id.as_str()).cloned().unwrap_or_default()).collect();
+            ids.iter().map(|id| self.by_id.get(*id).cloned().unwrap_or_default()).collect();
         Placement {
             running_on: nodes_serving_all(&by_primitive, None),
             promoted_on: nodes_serving_all(&by_primitive, Some("Promoted")),
-            parent: tree::parent(cib, resource).map(|parent| tree::id(cib, parent)),
+            parent: cib.parent(resource).and_then(|parent| cib.attr(parent, "id")).map(str::to_owned),
             instances: by_primitive.concat(),
-            failures: ids.iter().filter_map(|id| self.failures.get(id.as_str())).flatten().copied().collect(),
+            failures: ids.iter().filter_map(|id| self.failures.get(*id)).flatten().copied().collect(),
         }
     }
 }
