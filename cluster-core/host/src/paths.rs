@@ -167,6 +167,8 @@ table! {
     state = "/var/lib/rhapsody";
     /// The last good addresses of each host name. It may be deleted.
     last_addresses = "/var/lib/rhapsody/addresses", hidden;
+    /// The address at which each name in corosync.conf has last had a working link. It may be deleted.
+    link_addresses = "/var/lib/rhapsody/addresses.json", hidden;
     /// The core's cache of resource agents' metadata. It may be deleted.
     descriptions = "/var/lib/rhapsody/agents.json";
     /// The nodes that have not confirmed the revocation of an API token.

@@ -13,7 +13,7 @@ use rustix::event::{EventfdFlags, eventfd};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::io;
-use std::net::{SocketAddr, UdpSocket};
+use std::net::{IpAddr, SocketAddr, UdpSocket};
 use std::os::fd::OwnedFd;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::JoinHandle;
@@ -22,6 +22,10 @@ const STACK_BYTES: usize = 256 << 10;
 
 /// Addresses of the nodes, by nodeid and link.
 pub type Addresses = BTreeMap<NodeId, Vec<Option<SocketAddr>>>;
+
+pub fn address_of(addresses: &Addresses, (node, link): Link) -> Option<SocketAddr> {
+    *addresses.get(&node)?.get(link)?
+}
 
 /// The initial state of the links' thread.
 pub struct Setup {
@@ -58,6 +62,7 @@ pub enum LinkEvent {
 pub(super) enum LinkCommand {
     Advertise(Beacon),
     Addresses(Addresses),
+    Fallbacks(Addresses),
     CorosyncConf { corosync: Box<CorosyncConf>, consensus_ms: u64, addresses: Addresses, routing: Routing },
     SetSecret(Secret),
     OfferSecret(Secret),
@@ -91,6 +96,8 @@ pub struct Links {
 pub struct State {
     /// For each peer, whether each of its links is up.
     pub up: BTreeMap<NodeId, Vec<bool>>,
+    /// Where the last authentic heartbeat came from, by peer and link.
+    pub sources: BTreeMap<Link, IpAddr>,
     /// The latency by peer and link.
     pub latency: BTreeMap<Link, Latency>,
     /// The longest silence by peer and link.
@@ -122,6 +129,10 @@ pub struct State {
 }
 
 impl State {
+    pub fn is_up(&self, (peer, link): Link) -> bool {
+        self.up.get(&peer).and_then(|links| links.get(link)) == Some(&true)
+    }
+
     /// The statistics of the links, with the peers under their names.
     pub fn to_json(&self, name_of: impl Fn(NodeId) -> String) -> Value {
         let peers: BTreeMap<String, Value> =
@@ -188,6 +199,12 @@ impl Links {
 
     pub fn set_addresses(&self, addresses: Addresses) {
         self.send_command(LinkCommand::Addresses(addresses));
+    }
+
+    /// Sets the addresses that are tried too while a link is down, and used while the peer's heartbeats come from them.
+    /// A new corosync.conf removes them.
+    pub fn set_fallbacks(&self, addresses: Addresses) {
+        self.send_command(LinkCommand::Fallbacks(addresses));
     }
 
     /// Applies a new corosync.conf, which may change the nodes, their addresses and the token.

@@ -19,7 +19,7 @@ mod sockets;
 mod thread;
 
 pub use crypto::Secret;
-pub use handle::{Addresses, LinkEvent, Links, Setup};
+pub use handle::{Addresses, LinkEvent, Links, Setup, State, address_of};
 pub use session::Sessions;
 pub use sockets::check_free;
 

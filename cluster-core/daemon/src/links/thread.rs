@@ -4,7 +4,7 @@
 //! the event loop, and is dropped like a lost datagram if that queue is full. Peers send data only as fast as the
 //! loop acknowledges it, and the loop [sends](super::outlet) its own data.
 
-use super::handle::{Addresses, LinkCommand, LinkEvent, Setup, Shared, State};
+use super::handle::{Addresses, LinkCommand, LinkEvent, Setup, Shared, State, address_of};
 use super::outlet::{Route, RouteLink};
 use super::packet::{Dropped, Header, Kind};
 use super::session::Opened;
@@ -18,7 +18,7 @@ use rhapsody_node::{Connectivity, NodeId};
 use rustix::event::{PollFd, PollFlags, poll};
 use std::collections::BTreeMap;
 use std::io;
-use std::net::UdpSocket;
+use std::net::{IpAddr, SocketAddr, UdpSocket};
 use std::os::fd::AsFd;
 use std::sync::Arc;
 use std::time::Duration;
@@ -56,6 +56,8 @@ pub(super) struct LinksThread {
     setup: Setup,
     /// The socket of each link, while its local address is bound.
     sockets: Vec<Option<Arc<UdpSocket>>>,
+    /// See [`Links::set_fallbacks`](super::Links::set_fallbacks).
+    fallbacks: Addresses,
     backoff: BTreeMap<Link, Backoff>,
     /// When the missing sockets are bound next.
     bind_at: u64,
@@ -90,6 +92,7 @@ impl LinksThread {
         open_missing(setup.local_addresses(), &mut sockets, &mut state)?;
         Ok(LinksThread {
             sockets,
+            fallbacks: Addresses::new(),
             backoff: BTreeMap::new(),
             bind_at: 0,
             publish_at: 0,
@@ -146,9 +149,9 @@ impl LinksThread {
             for _ in 0..ROUND_MAX {
                 let Some(socket) = &self.sockets[link] else { break };
                 match socket.recv_from(&mut buffer) {
-                    Ok((length, _)) => {
+                    Ok((length, source)) => {
                         self.state.received += 1;
-                        self.handle_packet(now, link, &buffer[..length]);
+                        self.handle_packet(now, link, source.ip(), &buffer[..length]);
                     }
                     Err(error) if error.kind() == io::ErrorKind::WouldBlock => break,
                     // The kernel reports a closed port at the peer here. No received packet is lost.
@@ -158,9 +161,9 @@ impl LinksThread {
         }
     }
 
-    fn handle_packet(&mut self, now: u64, link: usize, packet: &[u8]) {
+    fn handle_packet(&mut self, now: u64, link: usize, source: IpAddr, packet: &[u8]) {
         match self.setup.sessions.open(now, packet) {
-            Ok(opened) => self.handle_opened(now, link, opened),
+            Ok(opened) => self.handle_opened(now, link, source, opened),
             Err(Dropped::WrongKey | Dropped::NewerKey) if now >= self.key_lookup_at => {
                 self.key_lookup_at = now + KEY_LOOKUP_MS;
                 let _ = (self.to_node)(LinkEvent::UnknownKey);
@@ -177,7 +180,7 @@ impl LinksThread {
     }
 
     /// Handles an authentic packet. A heartbeat or data also ends the pause of the link on which it has arrived.
-    fn handle_opened(&mut self, now: u64, link: usize, opened: Opened) {
+    fn handle_opened(&mut self, now: u64, link: usize, source: IpAddr, opened: Opened) {
         let from = opened.from;
         if let Some(reply) = opened.reply {
             self.send_over(from, link, &reply);
@@ -202,6 +205,10 @@ impl LinksThread {
             }
             Kind::Heartbeat => {
                 let Some((heard_on, heartbeat)) = opened.body.split_first() else { return };
+                // Unlike a hello, a heartbeat cannot be replayed from another address.
+                if self.state.sources.insert((from, link), source) != Some(source) {
+                    self.publish_at = 0;
+                }
                 if peers.on_heartbeat(now, (from, link), *heard_on, Beat::read(heartbeat).as_ref()) {
                     // The routes may have changed. They are published at once, because this heartbeat can make the
                     // peer a member, and the status must not show a member whose links are all down.
@@ -245,6 +252,7 @@ impl LinksThread {
             match command {
                 LinkCommand::Advertise(beacon) => self.setup.peers.advertise(beacon),
                 LinkCommand::Addresses(addresses) => self.set_addresses(addresses),
+                LinkCommand::Fallbacks(addresses) => self.fallbacks = addresses,
                 LinkCommand::SetSecret(secret) => self.setup.sessions.set_secret(secret),
                 LinkCommand::OfferSecret(secret) => self.setup.sessions.offer_secret(secret),
                 LinkCommand::CorosyncConf { corosync, consensus_ms, addresses, routing } => {
@@ -255,6 +263,7 @@ impl LinksThread {
                     self.setup.sessions.set_peers(corosync.nodes.iter().map(|peer| peer.id));
                     let listed = |id: &NodeId| corosync.nodes.iter().any(|peer| peer.id == *id);
                     self.state.incarnations.retain(|id, _| listed(id));
+                    self.fallbacks.clear();
                     self.set_addresses(addresses);
                 }
                 LinkCommand::Stop => {
@@ -276,9 +285,11 @@ impl LinksThread {
             }
         }
         // What is known about a link to a peer is dropped if the peer's address on it has changed.
+        let on_fallback: Vec<Link> =
+            self.state.sources.keys().copied().filter(|link| self.fallback_in_use(*link).is_some()).collect();
         self.setup.peers.retain(|(id, link)| {
             let address = |addresses: &Addresses| addresses.get(&id)?.get(link).copied();
-            address(&addresses) == address(&self.setup.addresses)
+            address(&addresses) == address(&self.setup.addresses) || on_fallback.contains(&(id, link))
         });
         self.backoff.clear();
         self.setup.addresses = addresses;
@@ -330,7 +341,8 @@ impl LinksThread {
         let ends = self.sockets.iter().zip(self.setup.addresses.get(&to)?).take(LINKS_MAX).enumerate();
         let links: Vec<RouteLink> = ends
             .filter_map(|(number, (socket, address))| {
-                Some(RouteLink { number, socket: socket.clone()?, peer_address: (*address)? })
+                let peer_address = self.fallback_in_use((to, number)).or(*address)?;
+                Some(RouteLink { number, socket: socket.clone()?, peer_address })
             })
             .collect();
         let usable = links.iter().fold(0_u8, |mask, link| mask | (1 << link.number));
@@ -338,11 +350,24 @@ impl LinksThread {
         Some(Route { key: self.setup.sessions.data_key(to)?, routing: self.setup.routing, working, links })
     }
 
+    /// The link's fallback address, if the peer was last heard from it.
+    fn fallback_in_use(&self, link: Link) -> Option<SocketAddr> {
+        address_of(&self.fallbacks, link)
+            .filter(|address| self.state.sources.get(&link) == Some(&address.ip()))
+    }
+
     /// Sends a packet on one link, unless that link lacks an address or is paused.
     fn send_over(&mut self, to: NodeId, link: usize, packet: &[u8]) {
         let Some(Some(socket)) = self.sockets.get(link) else { return };
-        let address = self.setup.addresses.get(&to).and_then(|links| links.get(link).copied().flatten());
-        let Some(address) = address else { return };
+        let [given, fallback] =
+            [&self.setup.addresses, &self.fallbacks].map(|all| address_of(all, (to, link)));
+        let Some(address) = self.fallback_in_use((to, link)).or(given) else { return };
+        if let Some(other) = given.into_iter().chain(fallback).find(|other| *other != address)
+            && !self.state.is_up((to, link))
+        {
+            // One of the two is wrong, so an error at either must not hold up the other.
+            let _ = socket.send_to(packet, other);
+        }
         let now = clock::mono_ms();
         if self.backoff.get(&(to, link)).is_some_and(|backoff| now < backoff.until) {
             return;

@@ -148,6 +148,7 @@ impl Shell {
         let wrong_key_packets = state.dropped.get(Dropped::WrongKey.name()).copied().unwrap_or(0);
         self.report_wrong_key(now_ms, wrong_key_packets);
         self.report_links_dropping_long(&state.dropping_long);
+        self.track_working_addresses(&state);
         let peers = self.configured_link_states(state.up);
         for change in self.link_watch.update(now_ms, &peers) {
             self.report_link_change(&change);

@@ -34,6 +34,12 @@ pub(super) fn convert(warning: &Warning) -> Problem {
         "NAME_UNRESOLVED" => {
             ("status links", Some("Repair the name server, or list all nodes in /etc/hosts on each node"))
         }
+        "NAME_RESOLVES_ELSEWHERE" => (
+            "status links",
+            Some(
+                "Correct the name in DNS or /etc/hosts. If the node is to move, stop and start the cluster on it",
+            ),
+        ),
         "FILE_DAMAGED" | "CHANGE_NOT_STORED" | "CHECK_FAILS" | "NOT_READY" => ("cluster check", None),
         "QDEVICE_NO_VOTE" | "QDEVICE_DISK_FAILING" => ("quorum device status", None),
         "FENCING_REPEATS" => ("stonith history", None),

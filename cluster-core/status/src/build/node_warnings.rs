@@ -26,6 +26,10 @@ const LINKS_DOWN: &str = "#links-down";
 const LINKS_LOSSY: &str = "#links-lossy";
 /// `ID=NAME` for each unseen peer that the node cannot look up.
 const UNRESOLVED: &str = "#unresolved";
+/// On the DC, the ids of the unseen peers for which all starts wait.
+const STARTS_AWAIT: &str = "#starts-await";
+/// `NAME=WORKING=RESOLVED` for each host name that does not resolve to the address at which its link has worked.
+const ADDRESSES_DIFFER: &str = "#addresses-differ";
 /// The node's disk cannot store configuration changes.
 const DISK_REFUSES: &str = "#disk-refuses";
 /// The node's core is detached, and its resources are unmanaged.
@@ -42,6 +46,7 @@ pub fn node_warnings(cluster: &Cluster) -> Vec<Warning> {
     warnings.extend(failed_links(cluster));
     warnings.extend(lossy_links(cluster));
     warnings.extend(unresolved_peers(cluster));
+    warnings.extend(differing_addresses(cluster));
     warnings.extend(failing_disks(cluster));
     warnings.extend(detached_cores(cluster));
     warnings.extend(differing_versions(cluster));
@@ -182,21 +187,51 @@ fn failing_disks(cluster: &Cluster) -> Option<Warning> {
     Some(Warning::new("DISK_REFUSES", text))
 }
 
-/// One warning for each unseen peer that a member cannot look up.
+/// One warning for each unseen peer that a member cannot look up, or for which the starts still wait.
 fn unresolved_peers(cluster: &Cluster) -> impl Iterator<Item = Warning> {
     nodes_with_states(cluster).filter(|(_, state)| state.unseen).filter_map(|(peer, peer_state)| {
-        let mut members = nodes_with_states(cluster).filter(|(_, state)| state.online);
-        let (member, host) = members.find_map(|(member, state)| {
-            let mut words = state.attr(UNRESOLVED)?.split(' ').filter_map(|word| word.split_once('='));
-            words.find(|(id, _)| peer.id == *id).map(|(_, host)| (&member.name, host))
-        })?;
+        let holds_starts = words_of_members(cluster, STARTS_AWAIT).any(|(_, id)| peer.id == id);
+        let failure = words_of_members(cluster, UNRESOLVED).find_map(|(member, word)| {
+            let (_, host) = word.split_once('=').filter(|(id, _)| peer.id == *id)?;
+            Some(format!("{member} cannot resolve the name {host}"))
+        });
+        let cause = failure.or_else(|| holds_starts.then(|| "its name has only just resolved".to_owned()))?;
         let name = &peer.name;
-        let mut text =
-            format!("{name} has not been seen since the start, and {member} cannot resolve the name {host}");
-        if peer_state.is_unclean() {
+        let mut text = format!("{name} has not been seen since the start, and {cause}");
+        if holds_starts {
+            text += &format!(
+                ", so no service starts: {name} could run it too. Only if {name} is down for certain, run \
+                 'rhapsody stonith confirm {name}'"
+            );
+        } else if peer_state.is_unclean() {
             text += &format!(", so {name} is not fenced, and nothing starts that it might run");
         }
         Some(Warning::new("NAME_UNRESOLVED", text))
+    })
+}
+
+fn differing_addresses(cluster: &Cluster) -> impl Iterator<Item = Warning> {
+    let mut members_by_word: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for (member, word) in words_of_members(cluster, ADDRESSES_DIFFER) {
+        members_by_word.entry(word).or_default().push(member);
+    }
+    members_by_word.into_iter().filter_map(|(word, members)| {
+        let (host, addresses) = word.split_once('=')?;
+        let ((working, resolved), members) = (addresses.split_once('=')?, members.join(", "));
+        let text = format!(
+            "The name {host} resolves to {resolved} on {members}, but that node was last seen at {working}"
+        );
+        Some(Warning::new("NAME_RESOLVES_ELSEWHERE", text))
+    })
+}
+
+/// The words in an attribute of the online nodes, each with the name of its node.
+fn words_of_members<'a>(
+    cluster: &'a Cluster,
+    attribute: &'a str,
+) -> impl Iterator<Item = (&'a str, &'a str)> {
+    nodes_with_states(cluster).filter(|(_, state)| state.online).flat_map(move |(node, state)| {
+        state.attr(attribute).unwrap_or_default().split_whitespace().map(|word| (node.name.as_str(), word))
     })
 }
 

@@ -5,6 +5,7 @@ use crate::links::{Addresses, LINKS_MAX};
 use rhapsody_host::Paths;
 use rhapsody_host::names::Resolver;
 use rhapsody_node::NodeId;
+use rhapsody_node::links::Link;
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 use std::time::Duration;
@@ -57,13 +58,7 @@ impl Setup {
 impl Endpoints {
     /// The host names among the addresses.
     pub fn names(&self) -> Vec<&str> {
-        self.written
-            .values()
-            .flatten()
-            .flatten()
-            .map(String::as_str)
-            .filter(|text| is_host_name(text))
-            .collect()
+        self.named_links().map(|(_, name)| name).collect()
     }
 
     /// Looks all names up side by side. Returns false if a lookup still runs after `limit`.
@@ -71,6 +66,28 @@ impl Endpoints {
         let names = self.names();
         names.iter().for_each(|name| resolver.look_up(name));
         resolver.wait(&names, limit)
+    }
+
+    /// The host name of each link that has one, also for this node.
+    pub fn named_links(&self) -> impl Iterator<Item = (Link, &str)> {
+        self.written.iter().flat_map(|(id, links)| {
+            let texts =
+                links.iter().enumerate().filter_map(|(link, text)| Some(((*id, link), text.as_deref()?)));
+            texts.filter(|(_, text)| is_host_name(text))
+        })
+    }
+
+    /// The one of these addresses that `ip_version` prefers, with the link's port.
+    pub fn pick(&self, link: usize, addresses: impl IntoIterator<Item = SocketAddr>) -> Option<SocketAddr> {
+        let mut address = preferred(addresses.into_iter(), &self.ip_version)?;
+        address.set_port(*self.ports.get(link)?);
+        Some(address)
+    }
+
+    #[cfg(test)]
+    pub fn of_names(names: &[&str]) -> Endpoints {
+        let written = (1..).zip(names).map(|(id, name)| (id, vec![Some((*name).to_owned())])).collect();
+        Endpoints { written, ports: [5405; LINKS_MAX], ip_version: "ipv6-4".to_owned() }
     }
 
     /// Converts the written addresses. A host name for which `addresses_of` returns no usable one becomes `None`.

@@ -1,20 +1,27 @@
 //! Gives the links the addresses of the host names in corosync.conf. The lookups are repeated, because a node may
 //! return with another address. A working link keeps its address, whatever the name server returns.
 
+mod choice;
+mod working;
+
 use super::setup::{Endpoints, Setup, WrittenAddresses};
 use super::{LoopEvent, Shell, now};
-use crate::links::Addresses;
+use crate::links::interfaces::local_addresses;
+use crate::links::{Addresses, State, address_of};
 use crate::{log, threads};
+pub use choice::Resolved;
+use choice::{Choice, works};
 use rhapsody_host::Paths;
 use rhapsody_host::names::{PROMPT_ANSWER, Resolver};
 use rhapsody_node::NodeId;
 use rhapsody_node::driver::OWN_KEYS;
-use std::collections::BTreeMap;
-use std::net::IpAddr;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::SyncSender;
 use std::time::{Duration, Instant};
+use working::WorkingAddresses;
 
 /// Host names in corosync.conf are looked up again this often.
 const RESOLVE_INTERVAL: Duration = Duration::from_secs(30);
@@ -23,14 +30,8 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// The time that the links of a new process or file get to show that the addresses in use still work.
 const SETTLE_TIME: Duration = Duration::from_secs(5);
 const STACK_BYTES: usize = 512 << 10;
-
-/// What is known about the addresses of all nodes.
-pub struct Resolved {
-    /// The name server's latest answers.
-    fresh: Addresses,
-    /// These serve only links that have no address.
-    last_good: Addresses,
-}
+/// The node attribute with `NAME=WORKING=RESOLVED` for each name that does not resolve to its working address.
+const DIFFERING_ATTRIBUTE: &str = "#addresses-differ";
 
 impl Shell {
     /// Gives the result of the lookups to the links and the driver, unless it is for an earlier corosync.conf.
@@ -38,16 +39,53 @@ impl Shell {
         if !self.name_resolver.is_current(generation) {
             return;
         }
-        let mut next = self.addresses.clone();
-        if Instant::now() >= self.name_resolver.keeps_until {
-            next = merge_resolved(self.setup.id, &next, &resolved.fresh, &self.links.state().up);
+        let (endpoints, names) = (self.setup.endpoints(), &self.name_resolver);
+        let working = names.working.of(&endpoints);
+        let choice = Choice {
+            local_id: self.setup.id,
+            endpoints: &endpoints,
+            resolved,
+            working: &working,
+            settled: &names.settled,
+        };
+        let (state, keeps_all) = (self.links.state(), Instant::now() < names.keeps_until);
+        let next = choice.addresses(&self.addresses, |link| keeps_all || works(&state, self.setup.id, link));
+        self.links.set_fallbacks(working);
+        self.use_addresses(next);
+        self.report_unresolved_peers();
+    }
+
+    /// Records the addresses at which the links work, and publishes those that the name server contradicts.
+    pub fn track_working_addresses(&mut self, state: &State) {
+        let (endpoints, names) = (self.setup.endpoints(), &mut self.name_resolver);
+        let before = names.working.of(&endpoints);
+        let (mut next, mut working) = (self.addresses.clone(), BTreeMap::new());
+        for (link, name) in endpoints.named_links() {
+            let last = address_of(&before, link);
+            let is_proven = |address: &SocketAddr| {
+                works(state, self.setup.id, link)
+                    && (link.0 == self.setup.id || state.sources.get(&link) == Some(&address.ip()))
+            };
+            let proven = address_of(&next, link).into_iter().chain(last).find(is_proven);
+            if proven.is_some() {
+                choice::set(&mut next, link, proven);
+                names.settled.insert(name.to_owned());
+            }
+            working.extend(proven.or(last).map(|address| (name.to_owned(), address)));
         }
-        fill_missing(&mut next, &resolved.last_good);
+        if names.working.replace(working) {
+            self.links.set_fallbacks(names.working.of(&endpoints));
+        }
+        let differences = names.working.differences(|name| names.resolver.fresh(name));
+        self.use_addresses(next);
+        self.set_attribute_if_changed(DIFFERING_ATTRIBUTE, differences);
+    }
+
+    fn use_addresses(&mut self, next: Addresses) {
         if next != self.addresses {
             self.remember_addresses(&next);
             self.links.set_addresses(next);
         }
-        self.report_unresolved_peers();
     }
 
     /// Reports to the driver which peers may be out of reach only for want of a lookup. The caller must carry out the
@@ -87,29 +125,11 @@ fn fill_missing(addresses: &mut Addresses, earlier: &Addresses) {
     }
 }
 
-/// Takes the newly resolved addresses only for links that do not work. `up` has the working links of each peer.
-fn merge_resolved(
-    local_id: NodeId,
-    in_use: &Addresses,
-    resolved: &Addresses,
-    up: &BTreeMap<NodeId, Vec<bool>>,
-) -> Addresses {
-    let mut next = in_use.clone();
-    for (id, links) in &mut next {
-        for (link, address) in links.iter_mut().enumerate() {
-            // This node's own address works if the link reaches any peer.
-            let works =
-                up.iter().any(|(peer, up)| (peer == id || *id == local_id) && up.get(link) == Some(&true));
-            if address.is_none() || !works {
-                *address = resolved.get(id).and_then(|links| *links.get(link)?).or(*address);
-            }
-        }
-    }
-    next
-}
-
 pub struct NameResolver {
     resolver: Resolver,
+    working: WorkingAddresses,
+    /// The names whose links have worked since the start of the core, or that an earlier process has used.
+    settled: BTreeSet<String>,
     /// No address in use is replaced before this time; see [`SETTLE_TIME`].
     keeps_until: Instant,
     to_loop: SyncSender<LoopEvent>,
@@ -121,6 +141,8 @@ impl NameResolver {
     pub fn new(paths: &Paths, to_loop: SyncSender<LoopEvent>) -> NameResolver {
         NameResolver {
             resolver: Resolver::new(paths),
+            working: WorkingAddresses::read(paths),
+            settled: BTreeSet::new(),
             keeps_until: Instant::now(),
             to_loop,
             generation: Arc::default(),
@@ -137,6 +159,10 @@ impl NameResolver {
         let endpoints = setup.endpoints();
         if endpoints.names().is_empty() {
             return;
+        }
+        if generation == 1 {
+            let inherited = endpoints.named_links().filter(|(link, _)| address_of(in_use, *link).is_some());
+            self.settled.extend(inherited.map(|(_, name)| name.to_owned()));
         }
         if *in_use != setup.literal_addresses() {
             self.keeps_until = Instant::now() + SETTLE_TIME;
@@ -170,28 +196,39 @@ impl Lookups {
     fn repeat(&self) {
         let (mut last_result, mut pause) = (None, RETRY_INTERVAL);
         while self.current_generation.load(Ordering::SeqCst) == self.generation {
-            let Some(addresses) = self.look_up_all() else { return };
+            let Some(resolved) = self.look_up_all() else { return };
+            let addresses = self.endpoints.addresses(|name| resolved.fresh(name));
+            // An address that the machine lacks is not taken, and may be about to appear.
+            let has_own = addresses
+                .get(&self.local_id)
+                .into_iter()
+                .flatten()
+                .flatten()
+                .all(|own| resolved.is_local(own));
             let unresolved = unresolved_names(&self.endpoints.written, &addresses);
             if last_result.as_ref() != Some(&addresses) {
                 self.log_problems(&addresses, &unresolved);
                 last_result = Some(addresses);
             }
-            pause = if unresolved.is_empty() { (2 * pause).min(RESOLVE_INTERVAL) } else { RETRY_INTERVAL };
+            pause = if unresolved.is_empty() && has_own {
+                (2 * pause).min(RESOLVE_INTERVAL)
+            } else {
+                RETRY_INTERVAL
+            };
             std::thread::sleep(pause);
         }
     }
 
     /// Looks each name up once, and sends the addresses as they become known, so that none waits for a slow lookup.
     /// Returns the answers, or `None` if the loop has ended.
-    fn look_up_all(&self) -> Option<Addresses> {
+    fn look_up_all(&self) -> Option<Resolved> {
         let mut is_complete = self.endpoints.look_up(&self.resolver, PROMPT_ANSWER);
-        let mut sent = None;
+        let mut sent: Option<Resolved> = None;
         loop {
-            let fresh = self.endpoints.addresses(|name| self.resolver.fresh(name));
-            if sent.as_ref() != Some(&fresh) {
-                sent = Some(fresh.clone());
-                let last_good = self.endpoints.addresses(|name| self.resolver.last_good(name));
-                let addresses = Resolved { fresh, last_good };
+            let (fresh, local) = (self.for_each_name(Resolver::fresh), local_addresses().ok());
+            if sent.as_ref().is_none_or(|sent| sent.fresh != fresh || sent.local != local) {
+                let addresses = Resolved { fresh, cached: self.for_each_name(Resolver::last_good), local };
+                sent = Some(addresses.clone());
                 self.to_loop.send(LoopEvent::Addresses { generation: self.generation, addresses }).ok()?;
             }
             if is_complete {
@@ -199,6 +236,14 @@ impl Lookups {
             }
             is_complete = self.resolver.wait(&self.endpoints.names(), PROMPT_ANSWER);
         }
+    }
+
+    fn for_each_name(&self, lookup: fn(&Resolver, &str) -> Vec<SocketAddr>) -> choice::Answers {
+        self.endpoints
+            .names()
+            .into_iter()
+            .map(|name| (name.to_owned(), lookup(&self.resolver, name)))
+            .collect()
     }
 
     fn log_problems(&self, addresses: &Addresses, unresolved: &[&str]) {
@@ -254,16 +299,6 @@ mod tests {
             .zip(last_bytes)
             .map(|(id, host)| (id, vec![(host > 0).then(|| ([10, 0, 0, host], 5405).into())]))
             .collect()
-    }
-
-    #[test]
-    fn dns_results_never_remove_a_working_link() {
-        // Node 1 reaches node 2, but not node 3.
-        let up = BTreeMap::from([(2, vec![true]), (3, vec![false])]);
-        let merge = |in_use, resolved| merge_resolved(1, &hosts(in_use), &hosts(resolved), &up);
-        assert_eq!(merge([1, 2, 3], [0, 0, 0]), hosts([1, 2, 3]), "the name server is down");
-        assert_eq!(merge([1, 2, 3], [7, 8, 9]), hosts([1, 2, 9]), "node 3 may have moved");
-        assert_eq!(merge([0, 0, 0], [1, 2, 0]), hosts([1, 2, 0]), "the first lookup");
     }
 
     #[test]
