@@ -4,6 +4,7 @@
 use super::exit::{Exit, Problem};
 use super::xml::add;
 use rhapsody_cib::{Cib, Element, Score, nvpair};
+use rhapsody_ops::node::configured_name;
 
 /// The attributes of `<cib>` that make up its version.
 pub const VERSION_ATTRIBUTES: &[&str] = &["admin_epoch", "epoch", "num_updates"];
@@ -47,9 +48,9 @@ impl Location {
         match self {
             Location::Options(section) => cib.section(section),
             Location::Node { node, .. } => node_element(cib, node),
-            Location::Transient { node } => {
-                cib.node_state(node).and_then(|state| cib.child(state, "transient_attributes"))
-            }
+            Location::Transient { node } => cib
+                .node_state(configured_name(cib, node))
+                .and_then(|state| cib.child(state, "transient_attributes")),
         }
     }
 
@@ -82,20 +83,22 @@ impl Location {
 }
 
 fn is_set_of_another_node(cib: &Cib, name: &str, id: &str) -> bool {
+    let name = configured_name(cib, name);
     let nodes = cib.nodes().into_iter().flat_map(|nodes| cib.children_named(nodes, "node"));
     let others = nodes.filter(|node| cib.attr(*node, "uname") != Some(name));
     others.flat_map(|node| cib.descendants(node)).any(|element| cib.attr(element, "id") == Some(id))
 }
 
-/// Finds a `<node>` by its name.
+/// Finds a `<node>` by its name, in any case.
 pub fn node_element(cib: &Cib, name: &str) -> Option<Element> {
+    let name = configured_name(cib, name);
     cib.children_named(cib.nodes()?, "node").find(|node| cib.attr(*node, "uname") == Some(name))
 }
 
 /// Returns the id of a node. For remote and guest nodes it is the name.
 pub fn node_id(cib: &Cib, name: &str) -> Result<String, Problem> {
     let configured_id = node_element(cib, name).and_then(|node| cib.attr(node, "id"));
-    let id = configured_id.or_else(|| cib.attr(cib.node_state(name)?, "id"));
+    let id = configured_id.or_else(|| cib.attr(cib.node_state(configured_name(cib, name))?, "id"));
     id.map(str::to_owned).ok_or_else(|| unknown_node(name))
 }
 
@@ -111,6 +114,7 @@ pub fn is_unknown_node(problem: &Problem) -> bool {
 
 /// Returns the node's `<transient_attributes>`, and creates it and its `<node_state>` if they are missing.
 fn ensure_transient_attributes(cib: &mut Cib, node: &str) -> Result<Element, Problem> {
+    let node = &configured_name(cib, node).to_owned();
     let id = node_id(cib, node)?;
     let status = cib.status_mut();
     let state = match cib.node_state(node) {

@@ -130,7 +130,7 @@ fn is_bundle_node(cib: &Cib, node: &Node) -> bool {
 fn print_controller_state(status: &Status, args: &Args, words: &[String]) -> Outcome {
     let dc = dc_name(status)?;
     let name = args.value("status").unwrap_or(dc);
-    let Some(node) = status.nodes.iter().find(|node| node.name == name) else {
+    let Some(node) = status.nodes.iter().find(|node| node.name.eq_ignore_ascii_case(name)) else {
         return Err(Problem::new(Exit::NoSuch, format!("there is no node '{name}' in this cluster")));
     };
     if !node.online {

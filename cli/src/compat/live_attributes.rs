@@ -10,7 +10,7 @@ pub fn read(store: &mut Store, name: &str, node: Option<&str>) -> Result<Vec<Att
     let request = Request::GetAttribute { name: name.to_owned(), node: node.map(str::to_owned) };
     match store.request(request)? {
         Response::Attributes { mut values } => {
-            values.retain(|attribute| node.is_none_or(|node| node == attribute.node));
+            values.retain(|attribute| node.is_none_or(|node| node.eq_ignore_ascii_case(&attribute.node)));
             Ok(values)
         }
         other => Err(unexpected(&other)),

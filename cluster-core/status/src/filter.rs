@@ -61,7 +61,8 @@ impl Status {
     }
 
     fn retain_nodes(&mut self, filter: &Filter) {
-        let selected = self.nodes.iter().filter(|node| filter.has(&node.name) || filter.has(&node.id));
+        let is_named = |name: &str| filter.0.iter().any(|given| given.eq_ignore_ascii_case(name));
+        let selected = self.nodes.iter().filter(|node| is_named(&node.name) || filter.has(&node.id));
         let names = Filter(selected.map(|node| node.name.clone()).collect());
         self.nodes.retain(|node| names.has(&node.name));
         self.node_attributes.retain(|attributes| names.has(&attributes.node));

@@ -13,8 +13,10 @@ use rhapsody_status::{FenceWords, fencings_found};
 pub fn show(context: &mut Context, words: &[String]) -> Done {
     let node = optional_node(words)?;
     let history = read_history(context)?;
-    let selected: Vec<&FenceEvent> =
-        history.iter().filter(|event| node.is_none_or(|node| node == event.target)).collect();
+    let selected: Vec<&FenceEvent> = history
+        .iter()
+        .filter(|event| node.is_none_or(|node| node.eq_ignore_ascii_case(&event.target)))
+        .collect();
     for event in &selected {
         let mut line = FenceWords { technical: true, last: false }.tell(event, &history);
         // Scripts read the output of pcs, which has no reason.

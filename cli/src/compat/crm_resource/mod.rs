@@ -27,11 +27,13 @@ struct Call<'a> {
     words: &'a [String],
     args: Args,
     store: Store,
+    /// The node of `--node`, as it is configured.
+    node: Option<String>,
 }
 
 impl Call<'_> {
     fn node(&self) -> Option<&str> {
-        self.args.value("node").or(self.args.value("host"))
+        self.node.as_deref()
     }
 
     fn resource(&self) -> Result<&str, Problem> {
@@ -74,7 +76,12 @@ pub fn run(words: &[String]) -> Outcome {
         return outcome;
     }
     let command = Command::from_args(&args);
-    let call = &mut Call { words, args, store: Store::open(TOOL)? };
+    let mut store = Store::open(TOOL)?;
+    let mut node = args.value("node").or(args.value("host")).map(str::to_owned);
+    if node.is_some() {
+        rhapsody_ops::node::respell(&store.cib()?, &mut node);
+    }
+    let call = &mut Call { words, args, store, node };
     match command {
         Command::List => query::list(call),
         Command::ListRaw => query::list_raw(call),

@@ -30,7 +30,9 @@ fn succeeded_since(history: &[FenceEvent], node: &str, action: FenceAction, sinc
         FenceAction::Off => "off",
         FenceAction::On => "on",
     };
-    let newest = history.iter().find(|event| event.target == node && event.state == FenceState::Success);
+    let newest = history
+        .iter()
+        .find(|event| event.target.eq_ignore_ascii_case(node) && event.state == FenceState::Success);
     newest.is_some_and(|event| event.action == action_name && event.completed > Some(since))
 }
 

@@ -57,7 +57,7 @@ fn clean_up(store: &mut Store, node: &str, words: &[String]) -> Outcome {
 /// Returns the events that target `node`, in the order of [`Store::fence_history`].
 fn read_events(store: &mut Store, node: &str) -> Result<Vec<FenceEvent>, Problem> {
     let mut events = store.fence_history()?;
-    events.retain(|event| node == ALL_NODES || event.target == node);
+    events.retain(|event| node == ALL_NODES || event.target.eq_ignore_ascii_case(node));
     Ok(events)
 }
 

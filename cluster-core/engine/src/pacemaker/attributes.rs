@@ -21,7 +21,7 @@ fn values_in(response: &Document, name: &str, node: Option<&str>) -> Vec<Attribu
     let mut values = Vec::new();
     for element in response.descendants(response.root()) {
         if let Some(host) = response.attr(element, "host")
-            && node.is_none_or(|node| node == host)
+            && node.is_none_or(|node| node.eq_ignore_ascii_case(host))
         {
             let value = response.attr(element, "value").filter(|value| !value.is_empty()).map(str::to_owned);
             values.push(AttributeValue { node: host.to_owned(), name: name.to_owned(), value });

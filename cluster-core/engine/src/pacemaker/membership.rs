@@ -33,15 +33,18 @@ impl Pacemaker {
         Ok(Members { view: quorum.view, dc, local, members })
     }
 
-    /// Fails for an unknown node. Some tools accept any name, and make Pacemaker remember it as a node.
-    pub(super) async fn check_node(&self, node: Option<&str>) -> Result<()> {
-        let Some(node) = node else { return Ok(()) };
-        let is_in_nodelist = self.conf()?.settings().nodes.iter().any(|listed| listed.name == node);
-        // Remote and guest nodes are only in the CIB.
-        if is_in_nodelist || self.current_cib().await?.node_state(node).is_some() {
-            return Ok(());
+    /// The configured name of a node that may be written in another case. Fails for an unknown node, because some tools
+    /// accept any name, and make Pacemaker remember it as a node.
+    pub(super) async fn known_node(&self, node: Option<String>) -> Result<Option<String>> {
+        let Some(node) = node else { return Ok(None) };
+        let is_meant = |name: &String| name.eq_ignore_ascii_case(&node);
+        let mut name = self.conf()?.settings().nodes.into_iter().map(|listed| listed.name).find(is_meant);
+        if name.is_none() {
+            // Remote and guest nodes are only in the CIB.
+            let cib = self.current_cib().await?;
+            name = crate::node_state::all(&cib).map(|(name, _)| name.to_owned()).find(is_meant);
         }
-        Err(EngineError::Core(CoreError::UnknownNode { node: node.to_owned() }))
+        name.map(Some).ok_or(EngineError::Core(CoreError::UnknownNode { node }))
     }
 
     /// When any node joins, the DC lists all nodes of corosync.conf in the CIB, and fences those without a state.

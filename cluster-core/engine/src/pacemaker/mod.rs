@@ -92,7 +92,7 @@ impl Pacemaker {
     /// Runs `crm_resource --cleanup` or `--refresh` on a scope.
     async fn clear_history(&self, crm_resource: Tool, scope: Scope) -> Result<()> {
         let Scope { resource, node, strict } = scope;
-        self.check_node(node.as_deref()).await?;
+        let node = self.known_node(node).await?;
         let output = crm_resource
             .optional("--resource", resource.as_ref())
             .optional("--node", node)
@@ -229,9 +229,9 @@ impl Engine for Pacemaker {
         Box::pin(attributes::query(name, node))
     }
 
-    fn set_attribute(&self, update: AttributeUpdate) -> Pending<'_, ()> {
+    fn set_attribute(&self, mut update: AttributeUpdate) -> Pending<'_, ()> {
         Box::pin(async move {
-            self.check_node(update.node.as_deref()).await?;
+            update.node = self.known_node(update.node.take()).await?;
             attributes::set(update).await
         })
     }
@@ -250,8 +250,8 @@ impl Engine for Pacemaker {
 
     fn confirm_fenced(&self, node: String) -> Pending<'_, ()> {
         Box::pin(async move {
-            self.check_node(Some(&node)).await?;
-            Tool::new("stonith_admin", &[]).option("--confirm", node).run().await
+            let node = self.known_node(Some(node)).await?;
+            Tool::new("stonith_admin", &[]).optional("--confirm", node).run().await
         })
     }
 

@@ -69,7 +69,7 @@ pub struct Request {
 /// `node attribute NODE name=value`. Unless forced, an attribute to remove must exist.
 pub fn set(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let sets_a_value = request.attributes.values().any(|value| !value.is_empty());
-    let mut node = super::find(work, &request.name);
+    let mut node = super::find(work, super::configured_name(&work.cib, &request.name));
     if node.is_none() && sets_a_value {
         node = super::add_remote_node_element(&mut work.cib, &request.name);
     }
@@ -100,7 +100,7 @@ fn check_numbers(work: &mut Work<'_>, attributes: &Attributes) -> Result<(), Sto
 
 /// `node utilization NODE name=number`.
 pub fn utilization(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
-    let Some(node) = super::find(work, &request.name) else {
+    let Some(node) = super::find(work, super::configured_name(&work.cib, &request.name)) else {
         return work.stop(messages::node_not_found_for_utilization(&request.name));
     };
     check_numbers(work, &request.attributes)?;

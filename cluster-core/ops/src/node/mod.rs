@@ -7,6 +7,7 @@ use crate::resource::tree;
 use crate::work::Work;
 use crate::{nvset, sections};
 use rhapsody_api::messages;
+use rhapsody_cib::Cib;
 use rhapsody_xml::{Document, Element};
 
 /// Addresses and names already in use by nodes, remote nodes and guest nodes.
@@ -48,6 +49,24 @@ pub fn is_known(work: &Work<'_>, name: &str) -> bool {
     find(work, name).is_some()
         || tree::primitives(doc).into_iter().any(defines_node)
         || addresses(work).iter().any(|used| used == name)
+}
+
+/// A node's name as it is configured, for one that may be in another case. An unknown name is returned as it is.
+#[doc(hidden)]
+pub fn configured_name<'a>(cib: &'a Cib, name: &'a str) -> &'a str {
+    // Remote and guest nodes may be only in the status.
+    let names = || {
+        let nodes = cib.nodes().into_iter().chain(cib.status()).flat_map(|section| cib.children(section));
+        nodes.filter_map(|node| cib.attr(node, "uname"))
+    };
+    let exact = names().find(|known| *known == name);
+    exact.or_else(|| names().find(|known| known.eq_ignore_ascii_case(name))).unwrap_or(name)
+}
+
+/// Replaces a request's optional node by its [`configured_name`].
+#[doc(hidden)]
+pub fn respell(cib: &Cib, node: &mut Option<String>) {
+    *node = node.as_deref().map(|name| configured_name(cib, name).to_owned());
 }
 
 /// The `node` element with this name.

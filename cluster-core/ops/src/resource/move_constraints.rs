@@ -122,8 +122,9 @@ pub fn find(cib: &Cib, resource: Option<&str>, node: Option<&str>) -> Vec<Elemen
             (None, _) => is_ban_or_preference(id),
             (Some(resource), None) => id == preference_id(resource) || is_ban_of(*location, resource),
             (Some(resource), Some(node)) => {
-                id == ban_id(resource, node)
-                    || (id == preference_id(resource) && node_of(cib, *location) == Some(node))
+                let is_node = |name: &str| name.eq_ignore_ascii_case(node);
+                id.strip_prefix(&ban_id(resource, "")).is_some_and(is_node)
+                    || (id == preference_id(resource) && node_of(cib, *location).is_some_and(is_node))
             }
         }
     };

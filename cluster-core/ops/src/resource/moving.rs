@@ -25,7 +25,8 @@ pub struct Request {
 }
 
 /// `resource ban`: bans the resource from the requested node, or else from its current node.
-pub fn ban(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
+pub fn ban(work: &mut Work<'_>, mut request: Request) -> Result<(), Stop> {
+    crate::node::respell(&work.cib, &mut request.node);
     let resource = find_movable(work, &request.resource_id)?;
     check_promotable(work, resource, &request, "ban")?;
     let end = resolve_lifetime(work, &request)?;
@@ -41,7 +42,8 @@ pub fn ban(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
 }
 
 /// `resource move-with-constraint`: prefers the requested node. Without one, bans the resource from its current node.
-pub fn move_with_constraint(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
+pub fn move_with_constraint(work: &mut Work<'_>, mut request: Request) -> Result<(), Stop> {
+    crate::node::respell(&work.cib, &mut request.node);
     let resource = find_movable(work, &request.resource_id)?;
     check_promotable(work, resource, &request, "move")?;
     let end = resolve_lifetime(work, &request)?;
