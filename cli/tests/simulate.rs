@@ -1,12 +1,14 @@
 //! Tests the input sources, output files and errors of `rhapsody simulate`.
 
+use rustix::process::{Pid, Resource, Rlimit, prlimit};
 use std::io::Write;
 use std::path::Path;
 use std::process::{Command, Stdio};
-use std::time::{Duration, Instant};
 use tempfile::TempDir;
 
 const PRIMITIVE: &str = r#"class="ocf" provider="heartbeat" type="Dummy""#;
+/// A simulation is killed after this much processor time, to which load adds nothing.
+const PROCESSOR_SECONDS_MAX: Option<u64> = Some(20);
 
 fn cib(resources: &str, constraints: &str) -> String {
     format!(
@@ -52,6 +54,8 @@ fn simulate(directory: &Path, line: &str, input: &str) -> Outcome {
         .stderr(Stdio::piped())
         .spawn()
         .unwrap();
+    let limit = Rlimit { current: PROCESSOR_SECONDS_MAX, maximum: PROCESSOR_SECONDS_MAX };
+    prlimit(Some(Pid::from_child(&child)), Resource::Cpu, limit).unwrap();
     // A program that does not read its input may have exited already.
     let _ = child.stdin.take().unwrap().write_all(input.as_bytes());
     let done = child.wait_with_output().unwrap();
@@ -141,10 +145,8 @@ fn disabled_schema_validation_gives_a_warning() {
 
 /// Runs a simulation, and asserts that it ends quickly and without a panic.
 fn run_without_crash(name: &str, input: &str) -> Outcome {
-    let begin = Instant::now();
     let directory = TestDir::new();
     let done = simulate(directory.0.path(), "-p -S -V", input);
-    assert!(begin.elapsed() < Duration::from_secs(20), "{name} takes {:?}", begin.elapsed());
     assert!(matches!(done.code, Some(0 | 1)), "{name}: {:?}", done.code);
     assert!(!done.err.contains("panicked"), "{name}: {}", done.err);
     done

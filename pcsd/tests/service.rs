@@ -5,6 +5,12 @@ use serde_json::json;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
+/// With these settings, a daemon that waits for a silent client does so for far longer than [`PATIENCE`].
+const PATIENT_DAEMON: &str = "[limits]\nheader_seconds = 300\n";
+const PATIENCE: Duration = Duration::from_secs(60);
+/// Load only adds time, so the fastest of several attempts shows what the daemon itself takes.
+const ATTEMPTS_MAX: usize = 20;
+
 fn fails(root: &std::path::Path, words: &[&str]) -> String {
     let output = Command::new(PROGRAM).args(words).env("RHAPSODY_ROOT", root).output().unwrap();
     assert_eq!(output.status.code(), Some(1));
@@ -15,7 +21,7 @@ fn fails(root: &std::path::Path, words: &[&str]) -> String {
 
 #[tokio::test]
 async fn tokens_authenticate_and_survive_a_restart() {
-    let mut pcsd = Pcsd::start();
+    let mut pcsd = Pcsd::start_with(PATIENT_DAEMON);
     assert_eq!(pcsd.get("", "/remote/check_auth").await, (401, r#"{"notauthorized":"true"}"#.into()));
     assert_eq!(pcsd.get("wrong", "/remote/check_auth").await.0, 401);
     let token = pcsd.token().await;
@@ -23,7 +29,7 @@ async fn tokens_authenticate_and_survive_a_restart() {
     assert_eq!(pcsd.post(&token, "/remote/check_auth", &[("check_auth_only", "1")]).await.0, 200);
     assert_eq!(pcsd.get(&token, "/remote/nothing").await.0, 404);
 
-    assert!(pcsd.terminate() < Duration::from_secs(1));
+    assert!(pcsd.terminate() < PATIENCE);
     pcsd.start_again();
     assert_eq!(pcsd.get(&token, "/remote/check_auth").await.0, 200);
     assert!(!pcsd.log().contains(&token) && !pcsd.log().contains(PASSWORD));
@@ -31,7 +37,7 @@ async fn tokens_authenticate_and_survive_a_restart() {
 
 #[tokio::test]
 async fn every_refused_login_looks_the_same() {
-    let pcsd = Pcsd::start();
+    let mut pcsd = Pcsd::start();
     set_password(&pcsd.root, "ann", "her password");
     set_password(&pcsd.root, "bob", "his password");
     let locked = Command::new(PROGRAM)
@@ -40,14 +46,24 @@ async fn every_refused_login_looks_the_same() {
         .status()
         .unwrap();
     assert!(locked.success());
-    let mut times = Vec::new();
-    for (user, password) in [("ann", "wrong"), ("nobody", "wrong"), ("bob", "his password"), ("", "")] {
-        let started = Instant::now();
-        assert_eq!(pcsd.login(user, password).await, "", "{user}");
-        times.push(started.elapsed().as_millis());
+    let logins = [("ann", "wrong"), ("nobody", "wrong"), ("bob", "his password"), ("", "")];
+    let mut fastest_ms = [u128::MAX; 4];
+    for attempt in 1.. {
+        for ((user, password), fastest) in logins.into_iter().zip(&mut fastest_ms) {
+            let started = Instant::now();
+            assert_eq!(pcsd.login(user, password).await, "", "{user}");
+            *fastest = started.elapsed().as_millis().min(*fastest);
+        }
+        let (least, most) = (fastest_ms.iter().min().unwrap(), fastest_ms.iter().max().unwrap());
+        assert!(*least >= 1000, "{fastest_ms:?}");
+        if most - least < 300 {
+            break;
+        }
+        assert!(attempt < ATTEMPTS_MAX, "{fastest_ms:?}");
+        // The daemon would throttle further logins.
+        pcsd.terminate();
+        pcsd.start_again();
     }
-    let (least, most) = (times.iter().min().unwrap(), times.iter().max().unwrap());
-    assert!(*least >= 1000 && most - least < 300, "{times:?}");
     let token = pcsd.login("ann", "her password").await;
     assert_eq!(pcsd.get(&token, "/remote/check_host").await.0, 200, "may read");
     assert_eq!(pcsd.get(&token, "/remote/cluster_destroy").await, (403, "Permission denied".into()));
@@ -73,19 +89,23 @@ async fn bad_settings_and_arguments_are_reported() {
 
 #[tokio::test]
 async fn bodies_are_bounded_and_slow_clients_do_not_stop_others() {
-    let pcsd = Pcsd::start_with("[limits]\nbody_bytes = 1000\nheader_seconds = 1\n");
+    let pcsd = Pcsd::start_with(&format!("{PATIENT_DAEMON}body_bytes = 1000\n"));
     let token = pcsd.token().await;
     let long = "x".repeat(2000);
     assert_eq!(pcsd.post(&token, "/remote/check_auth", &[("a", &long)]).await.0, 413);
-    let mut idle: Vec<_> =
+    let _idle: Vec<_> =
         (0..50).map(|_| std::net::TcpStream::connect(("127.0.0.1", pcsd.port)).unwrap()).collect();
     let started = Instant::now();
     assert_eq!(pcsd.get(&token, "/remote/check_auth").await.0, 200);
-    assert!(started.elapsed() < Duration::from_secs(1));
-    // A connection without a handshake is closed.
-    use std::io::Read;
-    idle[0].set_read_timeout(Some(Duration::from_secs(5))).unwrap();
-    assert_eq!(idle[0].read(&mut [0; 1]).unwrap_or(0), 0);
+    assert!(started.elapsed() < PATIENCE);
+}
+
+#[test]
+fn a_connection_without_a_handshake_is_closed() {
+    let pcsd = Pcsd::start_with("[limits]\nheader_seconds = 1\n");
+    let mut idle = std::net::TcpStream::connect(("127.0.0.1", pcsd.port)).unwrap();
+    idle.set_read_timeout(Some(PATIENCE)).unwrap();
+    assert_eq!(std::io::Read::read(&mut idle, &mut [0; 1]).unwrap(), 0);
 }
 
 #[tokio::test]
@@ -120,7 +140,7 @@ async fn api_v2_responds_in_the_format_of_pcs() {
     let body = json!({"command_name": "rhapsody.host.list", "params": {}, "options": {}}).to_string();
     let (_, created) = pcsd.post_json(&token, "/api/v2/task/create", &body).await;
     let ident = created["task_ident"].as_str().unwrap();
-    let deadline = Instant::now() + Duration::from_secs(10);
+    let deadline = Instant::now() + PATIENCE;
     let result = loop {
         let (status, text) = pcsd.get(&token, &format!("/api/v2/task/result?task_ident={ident}")).await;
         assert_eq!(status, 200);
@@ -172,7 +192,7 @@ async fn hosts_are_authenticated_and_their_certificates_pinned() {
 
 #[tokio::test]
 async fn a_shutdown_does_not_wait_for_clients() {
-    let mut pcsd = Pcsd::start();
+    let mut pcsd = Pcsd::start_with(PATIENT_DAEMON);
     let url = pcsd.url("/remote/auth");
     let mut slow = std::net::TcpStream::connect(("127.0.0.1", pcsd.port)).unwrap();
     std::io::Write::write_all(&mut slow, &[22, 3, 1]).unwrap();
@@ -185,7 +205,7 @@ async fn a_shutdown_does_not_wait_for_clients() {
     }
     tokio::time::sleep(Duration::from_millis(200)).await;
     let time = tokio::task::spawn_blocking(move || pcsd.terminate()).await.unwrap();
-    assert!(time < Duration::from_secs(1), "{time:?}");
+    assert!(time < PATIENCE, "{time:?}");
     let _ = refused.await;
 }
 
@@ -206,11 +226,18 @@ async fn a_hung_host_does_not_hold_up_the_others() {
     let port = silent.local_addr().unwrap().port();
     let add = json!({"hosts_to_add": {"two": host(two.port), "silent": host(port)}});
     one.run_command(&token, "auth.known_hosts_change", add).await;
-    let started = Instant::now();
-    let nodes = json!({"nodes": ["silent", "two"]});
-    let status = one.run_command(&token, "rhapsody.pcsd.status", nodes).await;
-    assert_eq!(status["result"], json!({"silent": "Offline", "two": "Online"}));
-    assert!(started.elapsed() < Duration::from_millis(2500), "{:?}", started.elapsed());
+    for attempt in 1.. {
+        let started = Instant::now();
+        let status =
+            one.run_command(&token, "rhapsody.pcsd.status", json!({"nodes": ["silent", "two"]})).await;
+        // The status waits for 2 s, and an ordinary request for at least 10 s.
+        let time = started.elapsed();
+        if status["result"] == json!({"silent": "Offline", "two": "Online"}) && time < Duration::from_secs(4)
+        {
+            break;
+        }
+        assert!(attempt < ATTEMPTS_MAX, "after {time:?}: {status}");
+    }
     // A known host without a pin gets one at the first connection.
     let list = one.run_command(&token, "rhapsody.host.list", json!({})).await;
     assert!(

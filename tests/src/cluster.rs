@@ -36,21 +36,18 @@ impl Cluster {
         Cluster::boot_with(name, count, &[])
     }
 
-    /// Like `boot`, with further options of `lab up`. Unless they include `--token` or `--bare`, the lab gets a `token`
-    /// timeout of one second.
+    /// Like `boot`, with further options of `lab up`.
     pub fn boot_with(name: &str, count: usize, options: &[&str]) -> Cluster {
-        // Many tests wait until a lost node is detected, which takes over twice as long with the default timeout.
-        let has_token = options.iter().any(|option| ["--token", "--bare"].contains(option));
-        let token: &[&str] = if has_token { &[] } else { &["--token", "1000"] };
-        Cluster::boot_with_defaults(name, count, &[options, token].concat())
-    }
-
-    /// Like `boot_with`, but keeps the default `token` timeout.
-    pub fn boot_with_defaults(name: &str, count: usize, options: &[&str]) -> Cluster {
         Cluster::boot_from(&bin_dir().join("rhapsody"), name, count, options)
     }
 
-    /// Like `boot_with_defaults`, with another `rhapsody` and the daemons in its directory.
+    /// Like `boot_with`, for a test that waits for a lost node. It gets a `token` timeout of one second, with which a
+    /// stall of the machine can lose a node too.
+    pub fn boot_for_loss(name: &str, count: usize, options: &[&str]) -> Cluster {
+        Cluster::boot_with(name, count, &[options, &["--token", "1000"]].concat())
+    }
+
+    /// Like `boot_with`, with another `rhapsody` and the daemons in its directory.
     pub fn boot_from(program: &Path, name: &str, count: usize, options: &[&str]) -> Cluster {
         Cluster::boot_as("namespaces", program, name, count, options)
     }
@@ -60,8 +57,7 @@ impl Cluster {
     pub fn boot_plain(name: &str, count: usize, options: &[&str]) -> Cluster {
         // Each user has a lock file of this name.
         let name = format!("{name}-{}", rustix::process::geteuid().as_raw());
-        let options = [options, &["--token", "1000"]].concat();
-        Cluster::boot_as("processes", &bin_dir().join("rhapsody"), &name, count, &options)
+        Cluster::boot_as("processes", &bin_dir().join("rhapsody"), &name, count, options)
     }
 
     fn boot_as(kind: &'static str, program: &Path, name: &str, count: usize, options: &[&str]) -> Cluster {

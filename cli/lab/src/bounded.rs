@@ -97,9 +97,9 @@ mod tests {
     #[test]
     fn a_command_is_killed_at_its_timeout() {
         let began = Instant::now();
-        let error = output(Command::new("sleep").arg("60"), b"", Duration::from_millis(50)).unwrap_err();
+        let error = output(Command::new("sleep").arg("600"), b"", Duration::from_millis(50)).unwrap_err();
         assert!(error.to_string().contains("sleep did not end"));
-        assert!(began.elapsed() < Duration::from_secs(10));
+        assert!(began.elapsed() < Duration::from_secs(60));
     }
 
     #[test]

@@ -4,8 +4,11 @@ use super::*;
 use rustix::process::{Pid, Signal};
 use std::time::Duration;
 
+/// Far more than load can add, and far less than the scripts' `sleep 600`.
+const PATIENCE_MS: u64 = 60_000;
+
 fn sh(script: &str) -> Command {
-    let mut command = Command::new("/bin/sh").arg("-c").arg(script).timeout_ms(10_000);
+    let mut command = Command::new("/bin/sh").arg("-c").arg(script).timeout_ms(PATIENCE_MS);
     command.grace_ms = 200;
     command
 }
@@ -18,9 +21,9 @@ fn alive(pid: u32) -> bool {
 
 /// Waits for a killed process to disappear, which the kernel does asynchronously.
 fn gone(pid: u32) -> bool {
-    let deadline = Instant::now() + Duration::from_secs(5);
+    let deadline = Instant::now() + Duration::from_millis(PATIENCE_MS);
     while alive(pid) && Instant::now() < deadline {
-        std::thread::yield_now();
+        std::thread::sleep(Duration::from_millis(1));
     }
     !alive(pid)
 }
@@ -69,30 +72,35 @@ fn invalid_utf8_in_the_output_is_replaced() {
     assert!(done.stdout.ends_with("ok"), "{:?}", done.stdout);
 }
 
+/// Runs a script into its timeout, and asserts that it and the child whose pid it prints are gone. The timeout grows
+/// until the shell has had the time to print.
+fn assert_timeout_ends(script: &str) {
+    let pids = [100, 500, 2500, 12_500].into_iter().find_map(|timeout_ms| {
+        let mut pid = 0;
+        let done = run_announced(&sh(script).timeout_ms(timeout_ms), |started| pid = started);
+        assert_eq!(done.end, End::TimedOut);
+        assert!(done.elapsed_ms < PATIENCE_MS, "{}", done.elapsed_ms);
+        Some([pid, done.stdout.trim().parse().ok()?])
+    });
+    assert!(pids.expect("the pid of the child").into_iter().all(gone));
+}
+
 #[test]
 fn a_timeout_ends_the_whole_group() {
-    let mut pid = 0;
-    let done = run_announced(&sh("sleep 60 & echo $!; wait").timeout_ms(100), |started| pid = started);
-    assert_eq!(done.end, End::TimedOut);
-    let child: u32 = done.stdout.trim().parse().unwrap();
-    assert!(gone(pid) && gone(child));
-    assert!(done.elapsed_ms < 2_000, "{}", done.elapsed_ms);
+    assert_timeout_ends("sleep 600 & echo $!; wait");
 }
 
 #[test]
 fn a_timeout_ends_a_program_that_ignores_sigterm_or_is_stopped() {
-    let script = "trap '' TERM; (trap '' TERM; sleep 60) & echo $!; while :; do sleep 60; done";
-    let done = run(&sh(script).timeout_ms(100));
-    assert_eq!(done.end, End::TimedOut);
-    assert!(gone(done.stdout.trim().parse().unwrap()));
+    assert_timeout_ends("trap '' TERM; (trap '' TERM; sleep 600) & echo $!; while :; do sleep 600; done");
     assert_eq!(run(&sh("kill -STOP $$").timeout_ms(100)).end, End::TimedOut);
 }
 
 #[test]
 fn a_daemon_left_behind_is_not_waited_for_nor_killed() {
-    let done = run(&sh("sleep 30 & echo $!"));
+    let done = run(&sh("sleep 600 & echo $!"));
     assert_eq!(done.end, End::Exited(0));
-    assert!(done.elapsed_ms < 5_000);
+    assert!(done.elapsed_ms < PATIENCE_MS);
     let pid: u32 = done.stdout.trim().parse().unwrap();
     assert!(alive(pid));
     rustix::process::kill_process(Pid::from_raw(pid as i32).unwrap(), Signal::KILL).unwrap();

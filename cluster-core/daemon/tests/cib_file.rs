@@ -1,6 +1,6 @@
 //! Tests `/var/lib/pacemaker/cib/cib.xml` on real cores: the copy, a prepared file, and the reset of a wiped node.
 
-use crate::support::{Cluster, until};
+use crate::support::{Cluster, TOKEN_MS, until};
 use rhapsody_host::{Paths, cib_copy, files, reset};
 use rhapsody_protocol::{Request, Response};
 use std::fs;
@@ -10,7 +10,6 @@ use std::process::{Command, Output};
 /// The property by which the tests tell configurations apart.
 const MARK: &str = "cluster-delay";
 const RESOURCE: &str = r#"<primitive id="r" class="ocf" provider="test" type="absent"/>"#;
-const TOKEN_MS: u64 = 3000;
 
 fn paths(cluster: &Cluster, node: usize) -> Paths {
     Paths::below(cluster.root(node))

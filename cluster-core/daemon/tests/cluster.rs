@@ -1,6 +1,6 @@
 //! Tests membership, clients and storage with real cores, each on its own loopback address and below its own root.
 
-use crate::support::{Cluster, until};
+use crate::support::{Cluster, LOSS_TOKEN_MS, TOKEN_MS, until};
 use rhapsody_client::ClientError;
 use rhapsody_protocol::{CoreError, Request, Response};
 use serde_json::Value;
@@ -36,7 +36,7 @@ fn settled_version(cluster: &Cluster, node: usize) -> Response {
 
 #[test]
 fn cores_find_each_other_and_notice_a_death() {
-    let mut cluster = Cluster::new(1, 3, 1000);
+    let mut cluster = Cluster::new(1, 3, LOSS_TOKEN_MS);
     for node in 1..=3 {
         cluster.start(node);
     }
@@ -65,7 +65,7 @@ fn cores_find_each_other_and_notice_a_death() {
 /// The executor and the node process each restart the other when it is killed, and the node stays a member.
 #[test]
 fn the_executor_and_the_node_process_restart_each_other() {
-    let mut cluster = Cluster::new(2, 2, 1000);
+    let mut cluster = Cluster::new(2, 2, TOKEN_MS);
     cluster.start(1);
     cluster.start(2);
     until(|| (online(&cluster, 1).len() == 2).then_some(()));
@@ -86,7 +86,7 @@ fn the_executor_and_the_node_process_restart_each_other() {
 /// Garbage and packets with another authkey are counted, and have no other effect.
 #[test]
 fn foreign_packets_are_dropped_and_counted() {
-    let mut cluster = Cluster::new(3, 2, 1000);
+    let mut cluster = Cluster::new(3, 2, TOKEN_MS);
     cluster.start(1);
     cluster.start(2);
     until(|| (online(&cluster, 1).len() == 2).then_some(()));
@@ -108,7 +108,7 @@ fn foreign_packets_are_dropped_and_counted() {
 
 #[test]
 fn events_resume_by_number() {
-    let mut cluster = Cluster::new(4, 1, 1000);
+    let mut cluster = Cluster::new(4, 1, TOKEN_MS);
     cluster.start(1);
     until(|| (online(&cluster, 1).len() == 1).then_some(()));
     let journal = cluster.root(1).join("var/log/rhapsody/journal.jsonl");
@@ -129,7 +129,7 @@ fn events_resume_by_number() {
 /// connections leaves room for others.
 #[test]
 fn many_event_readers_do_not_stall_the_core_or_block_other_clients() {
-    let mut cluster = Cluster::new(9, 1, 1000);
+    let mut cluster = Cluster::new(9, 1, TOKEN_MS);
     let log = cluster.root(1).join("var/log/rhapsody");
     std::fs::create_dir_all(&log).unwrap();
     let text = "t".repeat(500);
@@ -159,7 +159,7 @@ fn many_event_readers_do_not_stall_the_core_or_block_other_clients() {
 /// With ACLs enabled, the core checks a user's change, whichever client submits it.
 #[test]
 fn acls_are_enforced_by_the_core() {
-    let mut cluster = Cluster::new(10, 1, 1000);
+    let mut cluster = Cluster::new(10, 1, TOKEN_MS);
     cluster.start(1);
     until(|| cluster.set_property(1, "enable-acl", "true").ok());
     let refused = cluster.set_property(1, "cluster-delay", "61s").unwrap_err();
@@ -174,7 +174,7 @@ fn acls_are_enforced_by_the_core() {
 /// the peers.
 #[test]
 fn an_acknowledged_change_survives_a_power_cut() {
-    let mut cluster = Cluster::new(5, 3, 1000);
+    let mut cluster = Cluster::new(5, 3, TOKEN_MS);
     let start_all = |cluster: &mut Cluster| {
         for node in 1..=3 {
             cluster.start(node);
@@ -238,7 +238,7 @@ fn a_full_disk_refuses_a_change_and_loses_nothing() {
     if !rhapsody_needs::has_namespaces() {
         return;
     }
-    let mut cluster = Cluster::new(6, 1, 1000);
+    let mut cluster = Cluster::new(6, 1, TOKEN_MS);
     let disk = cluster.root(1).join("var/lib/rhapsody");
     std::fs::create_dir_all(&disk).unwrap();
     // The mount is in a private namespace, which ends with the core.
@@ -272,7 +272,7 @@ fn a_full_disk_refuses_a_change_and_loses_nothing() {
 /// with n1.
 #[test]
 fn packets_of_an_earlier_run_change_nothing() {
-    let mut cluster = Cluster::new(7, 2, 1000);
+    let mut cluster = Cluster::new(7, 2, TOKEN_MS);
     let detour = "127.77.7.102";
     let conf = cluster.root(1).join("etc/corosync/corosync.conf");
     let text = std::fs::read_to_string(&conf).unwrap();
@@ -324,7 +324,7 @@ fn packets_of_an_earlier_run_change_nothing() {
 /// direction only, and the nodes continue over the second.
 #[test]
 fn the_cluster_works_while_some_links_are_down() {
-    let mut cluster = Cluster::new(8, 2, 1000);
+    let mut cluster = Cluster::new(8, 2, TOKEN_MS);
     let (first, second) = (cluster.address(1), cluster.address(2));
     let rewrite = |cluster: &Cluster, node: usize, edit: &dyn Fn(String) -> String| {
         let conf = cluster.root(node).join("etc/corosync/corosync.conf");

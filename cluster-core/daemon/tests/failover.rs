@@ -4,7 +4,7 @@
 //! The agent `ocf:test:record` writes a line for each start and stop, with the node and the time of
 //! the monotonic clock.
 
-use crate::support::{Cluster, send, until};
+use crate::support::{Cluster, LOSS_TOKEN_MS, TOKEN_MS, send, until};
 use rhapsody_protocol::{Request, Response};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -122,12 +122,27 @@ fn uptime() -> f64 {
 
 #[test]
 fn a_service_survives_the_death_of_its_node() {
-    let mut cluster = Cluster::new(11, 3, 1000);
+    crash_the_active_node_twice(11);
+}
+
+/// These measure time, and run alone.
+mod long {
+    #[test]
+    #[ignore = "needs an idle machine: make test-long"]
+    fn a_service_is_back_soon_after_the_token_timeout() {
+        let outages = super::crash_the_active_node_twice(91);
+        assert!(outages.iter().all(|seconds| *seconds < 3.0), "{outages:?}");
+    }
+}
+
+/// Returns the outages in seconds.
+fn crash_the_active_node_twice(number: u8) -> Vec<f64> {
+    let mut cluster = Cluster::new(number, 3, LOSS_TOKEN_MS);
     let log = install(&cluster, 3);
     start_all(&mut cluster, 3);
     create(&cluster, &log, "", "10s");
     until(|| started_on(&log));
-    // The node that runs the resource crashes, in two successive rounds.
+    let mut outages = Vec::new();
     for round in 0..2 {
         let node = until(|| started_on(&log));
         let before = uptime();
@@ -135,13 +150,14 @@ fn a_service_survives_the_death_of_its_node() {
         let next = until(|| started_on(&log).filter(|next| *next != node));
         let outage = lines(&log).last().unwrap().2 - before;
         println!("round {round}: n{node} died, n{next} took over after {:.0} ms", outage * 1000.0);
-        assert!(outage < 3.0, "took {outage} s");
+        outages.push(outage);
         cluster.start(node);
         until(|| (online(&cluster, next) == 3).then_some(()));
     }
     // The nodes that have returned must not start the resource again.
     std::thread::sleep(Duration::from_millis(500));
     assert_eq!(lines(&log).iter().filter(|line| line.0 == "started").count(), 3, "{:?}", lines(&log));
+    outages
 }
 
 /// Node processes and executors are killed during a start of three seconds, on the DC and on other nodes. The
@@ -157,7 +173,7 @@ fn a_restarted_core_waits_for_a_running_agent_without_pidfd_open() {
 }
 
 fn kill_daemons_during_a_start(number: u8) {
-    let mut cluster = Cluster::new(number, 3, 1000);
+    let mut cluster = Cluster::new(number, 3, TOKEN_MS);
     let log = install(&cluster, 3);
     start_all(&mut cluster, 3);
     create(&cluster, &log, "3", "1s");
@@ -187,7 +203,7 @@ fn kill_daemons_during_a_start(number: u8) {
 
 #[test]
 fn detached_resources_go_on_and_are_adopted() {
-    let mut cluster = Cluster::new(13, 1, 1000);
+    let mut cluster = Cluster::new(13, 1, TOKEN_MS);
     let log = install(&cluster, 1);
     start_all(&mut cluster, 1);
     create(&cluster, &log, "", "1s");
@@ -210,7 +226,7 @@ fn detached_resources_go_on_and_are_adopted() {
 
 #[test]
 fn a_node_that_shuts_down_moves_its_resources_first() {
-    let mut cluster = Cluster::new(14, 3, 1000);
+    let mut cluster = Cluster::new(14, 3, TOKEN_MS);
     let log = install(&cluster, 3);
     start_all(&mut cluster, 3);
     create(&cluster, &log, "", "10s");
@@ -232,7 +248,7 @@ fn a_resource_starts_on_the_oldest_kernel_and_in_a_container() {
     let also =
         [libc::SYS_pidfd_open, libc::SYS_mlockall, libc::SYS_sched_setscheduler, libc::SYS_setpriority];
     rhapsody_needs::old_kernel::run(&also, || {
-        let mut cluster = Cluster::new(40, 1, 1000);
+        let mut cluster = Cluster::new(40, 1, TOKEN_MS);
         let log = install(&cluster, 1);
         start_all(&mut cluster, 1);
         create(&cluster, &log, "0", "10s");

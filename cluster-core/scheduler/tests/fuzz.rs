@@ -148,6 +148,13 @@ fn mutate(doc: &mut Document, random: &mut Random) {
     }
 }
 
+/// The time that this thread has run in user mode, to which load adds nothing.
+fn processor_time() -> Duration {
+    let stat = std::fs::read_to_string("/proc/thread-self/stat").unwrap();
+    let ticks: u64 = stat.rsplit(')').next().unwrap().split_whitespace().nth(11).unwrap().parse().unwrap();
+    Duration::from_millis(10 * ticks)
+}
+
 #[test]
 fn any_configuration_can_be_planned() {
     let seconds = std::env::var("RHAPSODY_FUZZ_SECONDS").ok().and_then(|s| s.parse().ok()).unwrap_or(1);
@@ -162,10 +169,11 @@ fn any_configuration_can_be_planned() {
                 schedule(&cib, &Options { now: 1_700_001_000, show_scores: true, ..Options::default() });
             (format!("{:?}", outcome.transition), outcome.scores)
         };
-        let start = Instant::now();
+        let start = processor_time();
         let first = std::panic::catch_unwind(plan);
         assert!(first.is_ok(), "seed {seed} panics");
-        assert!(start.elapsed() < Duration::from_secs(20), "seed {seed} takes {:?}", start.elapsed());
+        let used = processor_time() - start;
+        assert!(used < Duration::from_secs(20), "seed {seed} takes {used:?}");
         assert_eq!(first.ok(), std::panic::catch_unwind(plan).ok(), "seed {seed}: not the same twice");
     }
     eprintln!("{seed} rounds");

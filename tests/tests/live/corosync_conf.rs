@@ -210,7 +210,7 @@ fn a_stopped_node_believes_a_command_that_the_other_is_gone_and_hands_when_told_
     if !can_run_live() {
         return;
     }
-    let c = Cluster::start("conf-edited", 2, &[]);
+    let c = Cluster::start("conf-edited", 2, &["totem token=1000"]);
     c.ok("n1", "rhapsody property set stonith-enabled=false");
     c.ok("n1", "rhapsody cluster stop --all");
     c.ok("n2", "sed -z -i 's/node {[^}]*name: n1[^}]*}//; s/two_node: 1//' /etc/corosync/corosync.conf");
@@ -234,7 +234,7 @@ fn nodes_are_added_and_removed_while_the_cluster_runs() {
     if !can_run_live() {
         return;
     }
-    let c = Cluster::boot("conf-nodes", 3);
+    let c = Cluster::boot_for_loss("conf-nodes", 3, &[]);
     c.authenticate();
     let host = |node: &str| format!("{node} addr={}", c.address(node));
     c.ok("n1", &format!("rhapsody cluster setup linuxha {} {} --start --wait=60", host("n1"), host("n2")));
@@ -363,7 +363,7 @@ fn nodes_start_from_stored_addresses_and_spare_a_peer_that_does_not_resolve() {
     c.ok("n1", "rhapsody property set dc-deadtime=3s && rhapsody cluster stop --all");
     c.on_each(|node| {
         c.ok(node, "cp /etc/hosts /run/hosts && echo 127.0.0.1 localhost >/etc/hosts");
-        c.ok(node, "echo 'hosts: files' >/etc/nsswitch.conf");
+        c.ok(node, "echo 'hosts: files' >/etc/nsswitch.conf && echo '{' >/var/lib/rhapsody/addresses.json");
     });
     // One stored address is damaged, and one is outdated.
     c.write("n1", "/var/lib/rhapsody/addresses/n3", "[\"10.");
@@ -375,4 +375,41 @@ fn nodes_start_from_stored_addresses_and_spare_a_peer_that_does_not_resolve() {
     c.shows("n1", "rhapsody status", &["Online: [ n1 n2 n3 ]"]);
     assert!(!c.ok("n1", "rhapsody stonith history").contains("n3"));
     c.shows("n1", "cat /var/lib/rhapsody/addresses/n3", &[&c.address("n3")]);
+}
+
+#[test]
+#[ignore = "needs root with namespaces: make test-system"]
+fn a_pair_outlives_wrong_records_and_starts_nothing_while_it_cannot_meet() {
+    if !can_run_live() {
+        return;
+    }
+    let c = Cluster::boot("conf-records", 2);
+    let restart_with_hosts = |hosts: &str| {
+        c.ok("n1", "rhapsody cluster stop --all");
+        c.on_each(|node| _ = c.ok(node, &format!("printf '{hosts}\\n' >/etc/hosts")));
+        c.ok("n1", "rhapsody cluster start --all");
+    };
+    c.on_each(|node| {
+        c.ok(node, "echo 'hosts: files' >/etc/nsswitch.conf");
+        c.ok(node, "printf '10.77.0.11 hb1\\n10.77.0.12 hb2\\n' >>/etc/hosts");
+    });
+    c.authenticate();
+    c.ok("n1", "rhapsody cluster setup own n1 addr=hb1 n2 addr=hb2 --start --wait=60");
+    c.ok("n1", "rhapsody property set stonith-enabled=false no-quorum-policy=ignore --force");
+    c.ok("n1", "rhapsody resource create r ocf:rhapsody:Dummy");
+    c.on_each(|node| _ = c.shows(node, "cat /var/lib/rhapsody/addresses.json", &["hb1", "hb2"]));
+
+    restart_with_hosts("10.77.0.21 hb1\\n10.77.0.22 hb2");
+    c.shows("n1", "rhapsody status", &["Online: [ n1 n2 ]", "hb2 resolves to 10.77.0.22"]);
+
+    // The record of n2 becomes true, while the machine keeps its old address too.
+    c.ok("n2", "ip address add 10.77.0.22/24 dev eth0");
+    restart_with_hosts("10.77.0.11 hb1\\n10.77.0.22 hb2");
+    c.shows("n1", "cat /var/lib/rhapsody/addresses.json", &["10.77.0.22"]);
+    c.shows("n1", "rhapsody status", &["Online: [ n1 n2 ]"]);
+
+    c.ok("n1", "rhapsody cluster stop --all && : >/etc/hosts && rhapsody cluster start");
+    c.shows("n1", "rhapsody status", &["no service starts", "rhapsody stonith confirm n2", "Stopped"]);
+    c.ok("n1", "rhapsody stonith confirm N2 --force");
+    c.see("n1", "the service starts", 30, |view| view.running("r") == ["n1"]);
 }

@@ -37,7 +37,7 @@ fn check(c: &Cluster, engine: &str) {
 #[ignore = "needs root with namespaces: make test-system"]
 fn a_wrong_port_is_found_and_only_really_fences() {
     if can_run_live() {
-        check(&Cluster::boot("fence-test", 2), "embedded");
+        check(&Cluster::boot_for_loss("fence-test", 2, &[]), "embedded");
     }
 }
 
@@ -47,7 +47,7 @@ fn a_witness_and_watchdogs_pass_the_test_and_survive_a_split() {
     if !can_run_live() {
         return;
     }
-    let c = Cluster::boot_with("fence-test-watchdog", 3, &["--systemd", "--watchdog"]);
+    let c = Cluster::boot_for_loss("fence-test-watchdog", 3, &["--systemd", "--watchdog"]);
     c.authenticate();
     c.ok("n3", "rhapsody qdevice setup model net --start");
     for command in [
@@ -77,7 +77,7 @@ mod long {
     #[ignore = "takes long: make test-long"]
     fn the_same_on_pacemaker() {
         if can_run_live() && has("pacemakerd") {
-            let c = Cluster::boot_with("fence-test-pacemaker", 2, &["--systemd"]);
+            let c = Cluster::boot_for_loss("fence-test-pacemaker", 2, &["--systemd"]);
             c.on_each(|node| drop(c.ok(node, "ln -s rhapsody-agent /usr/sbin/fence_rhapsody_lab")));
             // Pacemaker exits on a node that is back before its own fencing is confirmed.
             c.ok("n2", "mkdir -p /etc/systemd/system/corosync.service.d");
@@ -96,7 +96,7 @@ mod long {
         if !can_run_live() {
             return;
         }
-        let c = Cluster::boot_with("fence-test-really", 3, &["--cluster"]);
+        let c = Cluster::boot_for_loss("fence-test-really", 3, &["--cluster"]);
         c.ok("n1", "rhapsody stonith create switch fence_rhapsody_lab pcmk_reboot_action=status --wait");
         c.refused("n1", "rhapsody stonith test n3 --really --wait=60", &["did not reboot"]);
         c.ok("n1", "rhapsody cluster start n3 --wait=60");

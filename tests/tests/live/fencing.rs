@@ -38,7 +38,7 @@ fn a_lost_node_is_fenced_before_its_resource_starts_elsewhere() {
     }
     // Declared first, so that it outlives the agents that write to it.
     let temp = tempfile::tempdir().unwrap();
-    let c = Cluster::start("fencing", 3, &[]);
+    let c = Cluster::start("fencing", 3, &["totem token=1000"]);
     let log = temp.path().join("stamps");
     let directory = "/usr/lib/ocf/resource.d/rhapsody-test";
     std::fs::create_dir_all(directory).expect("root may write agents");
@@ -113,7 +113,7 @@ fn a_failed_fencing_is_seen_everywhere() {
     if !can_run_live() {
         return;
     }
-    let c = Cluster::start("fencing-fails", 3, &[]);
+    let c = Cluster::start("fencing-fails", 3, &["totem token=1000"]);
     c.ok("n1", "rhapsody stonith create fence fence_rhapsody_lab pcmk_host_list='n1 n2 n3' --wait=30");
     // Map n3 to a machine that the device does not know.
     c.ok("n1", "rhapsody stonith update fence pcmk_host_map='n3:nowhere' pcmk_host_list=");
@@ -139,7 +139,7 @@ fn old_devices_fall_through_to_a_person() {
     if !can_run_live() {
         return;
     }
-    let c = Cluster::start("glue", 3, &[]);
+    let c = Cluster::start("glue", 3, &["totem token=1000"]);
     for line in [
         // One of the addresses still answers, and the BMC does not exist, so the first two devices fail.
         "primitive s1 stonith:external/stonith-helper params hostlist=n3 dead_check_target='10.77.0.13 10.77.0.11' \

@@ -157,7 +157,7 @@ mod long {
         if !can_run_live() || !has("boothd") {
             return;
         }
-        let c = Cluster::boot_with("sites", 3, &["--systemd"]);
+        let c = Cluster::boot_for_loss("sites", 3, &["--systemd"]);
         c.on_each(|node| {
             c.ok(
                 node,

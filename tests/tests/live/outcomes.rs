@@ -8,7 +8,7 @@ fn empty_changes_are_refused_without_quorum() {
     if !can_run_live() {
         return;
     }
-    let c = Cluster::start("cut-off", 3, &[]);
+    let c = Cluster::start("cut-off", 3, &["totem token=1000"]);
     c.ok("n1", "rhapsody property set stonith-enabled=false");
     let policy = "rhapsody tools crm_attribute -n no-quorum-policy -v";
     for (risky, safe) in [

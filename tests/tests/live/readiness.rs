@@ -100,7 +100,7 @@ mod long {
         if !can_run_live() {
             return;
         }
-        let c = Cluster::start("switched", 3, &[]);
+        let c = Cluster::start("switched", 3, &["totem token=1000"]);
         // The fencing does not wait for the answer of n1's pcsd, and the lab's switch can be faster than that.
         let device = "power fence_rhapsody_lab pcmk_host_list='n1 n2 n3' pcmk_delay_base=2s";
         c.ok("n2", &format!("rhapsody stonith create {device} --wait=60"));

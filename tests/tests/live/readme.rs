@@ -26,7 +26,7 @@ fn the_examples_of_the_readme_work_as_printed() {
     if !can_run_live() || !has("curl") || !has("nginx") {
         return;
     }
-    let c = Cluster::boot_with_defaults("readme", 3, &["--systemd"]);
+    let c = Cluster::boot_with("readme", 3, &["--systemd"]);
     c.write("client", "~/n1.crt", c.ok("n1", "cat /var/lib/rhapsody/pcsd/pcsd.crt"));
     let page = std::fs::read_to_string(rhapsody_tests::tree().join("README.md")).unwrap();
     let session = blocks(&page, "console");

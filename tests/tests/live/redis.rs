@@ -21,7 +21,7 @@ fn a_redis_pair_keeps_its_data_when_the_promoted_node_dies() {
         rhapsody_tests::missing("resource-agents is not installed");
         return;
     }
-    let c = Cluster::start("redis", 2, &[]);
+    let c = Cluster::start("redis", 2, &["totem token=1000"]);
     c.ok("n1", "rhapsody property set stonith-enabled=false no-quorum-policy=ignore");
     for node in ["n1", "n2"] {
         c.ok(node, "mkdir -p /run/redis /var/lib/redis /var/log/redis && chown redis /run/redis /var/lib/redis /var/log/redis");

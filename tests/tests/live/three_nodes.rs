@@ -15,7 +15,7 @@ fn a_virtual_ip_survives_the_loss_of_its_node() {
     if !can_run_live() {
         return;
     }
-    let c = Cluster::boot("three", 3);
+    let c = Cluster::boot_for_loss("three", 3, &[]);
     c.authenticate();
     let setup = c.ok("n1", &format!("rhapsody cluster setup linuxha {} 2>&1", c.hosts()));
     for step in

@@ -13,6 +13,10 @@ use std::time::{Duration, Instant};
 use tempfile::TempDir;
 
 const TIMEOUT: Duration = Duration::from_secs(30);
+/// Corosync's default, with which a stall of a busy machine loses no node.
+pub const TOKEN_MS: u64 = 3000;
+/// For tests that wait for a lost node.
+pub const LOSS_TOKEN_MS: u64 = 1000;
 
 pub struct Cluster {
     directory: TempDir,

@@ -151,7 +151,7 @@ fn with_constraints(cib: &str, constraints: impl Iterator<Item = String>) -> Str
 /// one sample, which is the processor time that its pcsd uses between the setup and the end of the round.
 pub fn measure_round(table: &mut Table) {
     let began = Instant::now();
-    let lab = Cluster::start("round", 3, &[]);
+    let lab = Cluster::start("round", 3, &["totem token=1000"]);
     lab.ok("n1", "rhapsody stonith create power fence_rhapsody_lab pcmk_host_list='n1 n2 n3'");
     let resources: String = (0..30).map(primitive_with_process).collect();
     lab.write("n1", "/run/new.xml", format!("<resources>{resources}</resources>"));

@@ -60,7 +60,7 @@ struct Lab {
 
 impl Lab {
     fn start(engine: &str, options: &str) -> Lab {
-        let cluster = Cluster::boot_with_defaults("bench-detection", 3, &["--systemd"]);
+        let cluster = Cluster::boot_with("bench-detection", 3, &["--systemd"]);
         cluster.on_each(|node| drop(cluster.ok(node, "ln -s rhapsody-agent /usr/sbin/fence_rhapsody_lab")));
         cluster.authenticate();
         for command in [

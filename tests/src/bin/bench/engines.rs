@@ -41,7 +41,7 @@ pub fn measure(table: &mut Table, runs: usize) {
 
 fn start_cluster() -> Cluster {
     // One node, because Pacemaker takes minutes to probe a thousand resources on each.
-    let lab = Cluster::boot_with_defaults("bench-engines", 1, &["--systemd"]);
+    let lab = Cluster::boot_with("bench-engines", 1, &["--systemd"]);
     lab.authenticate();
     lab.set_up("bench", &["--engine pacemaker --start --wait=180"]);
     lab.ok("n1", "rhapsody property set stonith-enabled=false load-threshold=10000% node-action-limit=8");

@@ -56,7 +56,7 @@ fn measure_engine(engine: &str, tools: &str, runs: usize) -> [Samples; 2] {
 }
 
 fn start_cluster(engine: &str) -> Cluster {
-    let lab = Cluster::boot_with_defaults("bench-loss", 3, &["--systemd"]);
+    let lab = Cluster::boot_with("bench-loss", 3, &["--systemd"]);
     lab.authenticate();
     lab.ok(
         "n1",

@@ -71,7 +71,7 @@ fn random_phases_ms(count: usize) -> Vec<u64> {
 
 /// Returns one sample for each phase, for each of `SERVICES`.
 fn measure_engine(engine: &str, phases_ms: &[u64]) -> [Vec<Recovery>; SERVICES.len()] {
-    let lab = Cluster::boot_with_defaults("bench-recovery", 1, &["--systemd"]);
+    let lab = Cluster::boot_with("bench-recovery", 1, &["--systemd"]);
     lab.authenticate();
     lab.ok(
         "n1",

@@ -25,7 +25,7 @@ pub fn measure(table: &mut Table, runs: usize) {
 }
 
 fn start_cluster() -> Cluster {
-    let lab = Cluster::boot_with("bench-rolling", 3, &["--systemd"]);
+    let lab = Cluster::boot_for_loss("bench-rolling", 3, &["--systemd"]);
     lab.authenticate();
     lab.set_up("bench", &["--start --enable --wait=180"]);
     for command in [

@@ -116,7 +116,7 @@ fn on_both_stacks<T>(runs: usize, scenario: impl Fn(&Settings) -> T) -> (Vec<T>,
 
 /// Returns a stopped cluster of n1 and n2, with its witness on n3.
 fn set_up(stack: &Settings, lab_options: &[&str], device_options: &str) -> Cluster {
-    let lab = Cluster::boot_with_defaults("bench-witness", 3, &[&["--systemd"], lab_options].concat());
+    let lab = Cluster::boot_with("bench-witness", 3, &[&["--systemd"], lab_options].concat());
     lab.on_each(|node| drop(lab.ok(node, PREPARE_NODE)));
     lab.authenticate();
     lab.ok("n3", stack.start_witness);

@@ -23,7 +23,7 @@ const NO_STATE: [&str; 28] = [
     "/var/lib/rhapsody/engine-switch-replaced-",
     "/var/lib/rhapsody/pcsd/certificate.tmp",
     "/var/lib/rhapsody/pcsd/known-hosts.pcs",
-    // A cache with one file for each host name, whose damage has tests of its own.
+    // The caches of the addresses of host names, whose damage has tests of its own.
     "/var/lib/rhapsody/addresses",
     // These exist only for a command that this cluster does not get.
     "/var/lib/rhapsody/pcsd/owed",

@@ -10,7 +10,7 @@ const ENABLE: &str = "rhapsody stonith sbd enable --no-watchdog-validation";
 const START: &str = "rhapsody cluster start --all --wait=60";
 
 fn set_up(name: &str, lab_options: &[&str]) -> Cluster {
-    let c = Cluster::boot_with(name, 3, lab_options);
+    let c = Cluster::boot_for_loss(name, 3, lab_options);
     c.authenticate();
     c.set_up(name, &[]);
     c

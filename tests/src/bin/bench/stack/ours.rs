@@ -10,7 +10,7 @@ pub struct Ours {
 impl Ours {
     /// Boots the nodes and sets up a cluster, without starting it.
     pub fn set_up() -> Ours {
-        let lab = Cluster::boot_with_defaults("bench", NODES, &[]);
+        let lab = Cluster::boot_with("bench", NODES, &[]);
         lab.authenticate();
         lab.ok("n1", &format!("rhapsody cluster setup bench {}", lab.hosts()));
         Ours { lab }
