@@ -16,6 +16,9 @@ const JOURNAL: &str = "/run/systemd/journal/socket";
 /// The socket of any other syslog daemon.
 const SYSLOG: &str = "/dev/log";
 const SYSLOG_IDENTIFIER: &str = "rhapsody-core";
+/// `journalctl -u UNIT` also shows the entries of root that name the unit in this field. So one entry appears under the
+/// names where people look for the cluster's events, and only once in the whole journal.
+const ORIGINAL_UNITS: &str = "OBJECT_SYSTEMD_UNIT=corosync.service\nOBJECT_SYSTEMD_UNIT=pacemaker.service\n";
 /// At this size the `logfile` is rotated.
 const BYTES_MAX: u64 = 16 << 20;
 const ROTATED_FILES: u32 = 1;
@@ -104,6 +107,7 @@ fn journal_entry(event: &Event, line: &Line, facility: u8) -> Vec<u8> {
          PRIORITY={}\n\
          SYSLOG_FACILITY={facility}\n\
          SYSLOG_IDENTIFIER={SYSLOG_IDENTIFIER}\n\
+         {ORIGINAL_UNITS}\
          RHAPSODY_EVENT={}\n",
         printable::line(&line.text),
         line.priority as u8,
@@ -188,6 +192,8 @@ mod tests {
         assert_eq!(
             lines[4..],
             [
+                "OBJECT_SYSTEMD_UNIT=corosync.service",
+                "OBJECT_SYSTEMD_UNIT=pacemaker.service",
                 "RHAPSODY_EVENT=operation",
                 "RHAPSODY_NODE=n1",
                 "RHAPSODY_RC=7",
