@@ -1,4 +1,4 @@
-//! Stubs under the names of Pacemaker's and Corosync's daemons, for programs that query their options or versions.
+//! Stubs under the names of Pacemaker's daemons, for programs that query their options or versions.
 //! `rhapsody-core` does the daemons' work.
 
 use super::PACEMAKER_VERSION;
@@ -6,8 +6,6 @@ use super::exit::{Exit, Outcome, Problem};
 use super::option_lists::{metadata, options};
 use rhapsody_agents_catalog::{Described, Parameter};
 
-/// The output of `corosync -v`.
-const COROSYNC_VERSION_TEXT: &str = "Corosync Cluster Engine, version '3.1.7'";
 /// The output of `pacemaker-controld version`. crmsh chooses the CIB syntax that it writes by this number, which is
 /// independent of [`PACEMAKER_VERSION`].
 const CONTROLLER_VERSION_TEXT: &str = "CRM Version: 2.1.5";
@@ -46,7 +44,7 @@ fn print_metadata(name: &str, words: &[String], about: &str, options: &[Paramete
     Ok(Exit::Ok)
 }
 
-/// Prints the version for `corosync -v` and `pacemakerd --version`, which users and programs check before they start.
+/// Prints the version as for `pacemakerd --version`, which users and programs check before they start.
 fn print_version(name: &str, words: &[String], version_options: &[&str], version_text: &str) -> Outcome {
     match words {
         [word] if version_options.contains(&word.as_str()) => {
@@ -58,10 +56,6 @@ fn print_version(name: &str, words: &[String], version_options: &[&str], version
             version_options.join(", ")
         ))),
     }
-}
-
-pub fn corosync(words: &[String]) -> Outcome {
-    print_version("corosync", words, &["-v"], COROSYNC_VERSION_TEXT)
 }
 
 pub fn pacemakerd(words: &[String]) -> Outcome {

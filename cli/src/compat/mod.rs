@@ -61,7 +61,7 @@ const TOOLS: &[(&str, Tool)] = &[
     ("attrd_updater", attrd_updater::run),
     ("cibadmin", cibadmin::run),
     ("cibsecret", cibsecret::run),
-    ("corosync", daemons::corosync),
+    ("corosync", corosync::daemon::run),
     ("corosync-cfgtool", corosync::cfgtool::run),
     ("corosync-cmapctl", corosync::cmapctl::run),
     ("corosync-keygen", corosync::keygen::run),

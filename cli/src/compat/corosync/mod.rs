@@ -2,6 +2,7 @@
 
 pub mod cfgtool;
 pub mod cmapctl;
+pub mod daemon;
 pub mod keygen;
 mod links;
 pub mod qdevice;
