@@ -104,7 +104,7 @@ pub async fn command(ctx: &Ctx, params: NodeDrain) -> Done {
 pub async fn preview(ctx: &Ctx, params: NodeDrain) -> Done<Cib> {
     let request = Request::new(ctx, params).await?;
     let (view, node) = (ctx.view().await?, &request.node);
-    view.require_member(ctx, node)?;
+    view.require_host(ctx, node).await?;
     if let Some(reason) = request.blocker(ctx, &view, active_drain(&view.cib, node).is_some()) {
         ctx.warning(messages::node_drain_waits(node, reason));
         return Ok(view.cib.clone());
@@ -129,7 +129,7 @@ pub(super) async fn run(
     let fail = |reason: String| ctx.stop(messages::node_drain_failed(node, reason));
     loop {
         let view = ctx.view().await?;
-        view.require_member(ctx, node)?;
+        view.require_host(ctx, node).await?;
         let claim = || records::claim(&view.cib, node).filter(|_| request.is_for_reboot);
         if let Some(reason) = obstacle(&view).or_else(claim) {
             return Err(fail(reason));

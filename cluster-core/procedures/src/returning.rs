@@ -26,7 +26,7 @@ const DAMPEN_MARGIN_MS: u64 = 1000;
 pub async fn command(ctx: &Ctx, node: &str, force: bool, deadline: Instant) -> Done {
     let pace = Pace { deadline, ..Pace::within(ctx, Duration::ZERO) };
     let view = ctx.view().await?;
-    view.require_member(ctx, node)?;
+    view.require_host(ctx, node).await?;
     end_transient_standby(ctx, &view, node).await?;
     if force {
         if let Some(loss) = loss_at_return(&view, node) {

@@ -50,6 +50,33 @@ fn a_drain_is_refused_if_a_service_would_be_lost() {
     assert!(drain::check(&pinned, &site(), "n2", UNFORCED).is_ok());
 }
 
+const EDGE: &str = "<primitive id='edge' class='ocf' provider='pacemaker' type='remote'/>";
+
+#[test]
+fn a_remote_node_is_drained_and_returns() {
+    let resources = format!("{EDGE}{WEB}");
+    let before = cluster(&resources, &location("web", "edge", "100"));
+    let view = drained(&before, "edge", UNFORCED);
+    assert!(before.is_active_on("web", "edge") && !view.is_active_on("web", "edge"));
+    assert!(matches!(drain::progress(&view, "edge"), Progress::Reached(_)));
+    let back = settled(&view, |cib| returning::end_standby(cib, "edge"));
+    assert!(
+        back.is_active_on("web", "edge") && matches!(return_progress(&back, "edge"), Progress::Reached(_))
+    );
+
+    let pinned = cluster(&resources, &["n1", "n2", "n3"].map(|it| location("web", it, "-INFINITY")).concat());
+    assert!(refusal(&pinned, "edge", UNFORCED).starts_with("web would stay down"));
+}
+
+#[test]
+fn a_holder_is_drained_only_if_its_connections_can_move() {
+    let view = drained(&cluster(EDGE, &location("edge", "n1", "100")), "n1", UNFORCED);
+    assert!(view.is_online("edge") && !view.is_active_on("edge", "n1"));
+    let pinned = cluster(EDGE, &["n2", "n3"].map(|it| location("edge", it, "-INFINITY")).concat());
+    assert!(refusal(&pinned, "n1", UNFORCED).ends_with("the connection to edge"));
+    assert!(matches!(drain::progress(&drained(&pinned, "n1", FORCED), "n1"), Progress::Reached(_)));
+}
+
 #[test]
 fn a_leader_that_another_program_elects_is_taken_out_only_with_force() {
     let check = "<clone id='checks'><primitive id='c' class='ocf' provider='rhapsody' type='NodeCheck'>\

@@ -123,9 +123,26 @@ impl View {
         if self.members().any(|member| member == name) {
             Ok(())
         } else if self.node(name).is_some() {
-            Err(ctx.stop(messages::request_refused(format!("'{name}' is not a cluster node"))))
+            Err(ctx.stop(messages::request_refused(format!(
+                "'{name}' is not a cluster node; drain, reboot and return it yourself"
+            ))))
         } else {
             Err(ctx.stop(messages::node_not_found(name)))
+        }
+    }
+
+    /// Fails unless `name` is a member, or a remote or guest node. Only a member can judge the drain of those.
+    pub(crate) async fn require_host(&self, ctx: &Ctx, name: &str) -> Done {
+        if self.members().any(|member| member == name) {
+            return Ok(());
+        }
+        let here = ctx.own_name().await;
+        if !rhapsody_readiness::remote::names(&self.cluster.config).iter().any(|remote| remote == name) {
+            Err(ctx.stop(messages::node_not_found(name)))
+        } else if self.members().all(|member| member != here) {
+            Err(ctx.stop(messages::request_refused(format!("run this on a cluster node, and name {name}"))))
+        } else {
+            Ok(())
         }
     }
 

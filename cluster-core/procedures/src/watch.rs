@@ -122,7 +122,9 @@ impl Watch {
                 (format!("{} of {}", timer.mode.attribute, timer.node), view.clone(), here.clone());
             self.spawn(ctx, name, move |ctx| async move { timer.expire(&*ctx, view, &here, late).await });
         }
-        let has_work = self.spawn_jobs(ctx, &view, &here).await?;
+        // A remote node knows neither the votes nor the results of the probes, and so cannot judge a step.
+        let is_member = view.members().any(|member| member == here);
+        let has_work = is_member && self.spawn_jobs(ctx, &view, &here).await?;
         if !has_work {
             self.due = next_end;
         }

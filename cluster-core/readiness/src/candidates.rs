@@ -52,6 +52,18 @@ fn select(cib: &Cib, node: &str, now: i64, must_be_wanted: bool) -> Vec<Candidat
     primitives.filter_map(|primitive| candidate(&input, &cluster, primitive, node)).collect()
 }
 
+/// The ids of all primitives that no permanent constraint keeps off the node.
+pub(crate) fn allowed_ids(cib: &Cib, node: &str, now: i64) -> BTreeSet<String> {
+    let cib = cib.upgraded();
+    let input = Input::new(&cib, now);
+    let cluster = Cluster::read(&input);
+    let config = &cluster.config;
+    let Some(node) = config.node(node) else { return BTreeSet::new() };
+    let allowed = allowed_resources(config, &lower::placement_facts(&input, &cluster), node);
+    let primitives = config.units().filter(|&primitive| allowed.contains(&config.outermost(primitive)));
+    primitives.map(|primitive| config[primitive].name.to_string()).collect()
+}
+
 /// Whether the primitive is a service outside a bundle. Of a clone, only the first instance counts.
 fn is_service(config: &Config, primitive: ResourceIdx) -> bool {
     services::name(config, primitive).is_some()

@@ -193,11 +193,11 @@ fn assumption(base: &Baseline, events: &Events, recovery: &Recovery) -> Option<S
 fn doubt<'a>(base: &'a Baseline, id: &str, node: &str) -> Option<&'a str> {
     let config = &base.state.cluster.config;
     if base.site.is_silent(node) {
-        let is_member = base.state.members().contains(node);
-        Some(if is_member {
-            "its pcsd did not answer; run the check again"
+        let is_in_bundle = config.node(node).is_some_and(|node| config[node].reserved_for.is_some());
+        Some(if is_in_bundle {
+            "bundles are not probed"
         } else {
-            "remote nodes are not probed"
+            "its pcsd did not answer; run the check again"
         })
     } else if base.probes.changed.contains(id) {
         Some("it has changed since the probes; run the check again")
@@ -241,6 +241,7 @@ fn unfenceable_note(base: &Baseline, broken: &Broken) -> Option<String> {
         Attempt { base, target, members: &others, broken }.run().is_ok()
     };
     let is_exposed = |node: &&String| !can_be_fenced(node, broken) && can_be_fenced(node, &Broken::default());
-    let exposed: Vec<&String> = members.iter().filter(is_exposed).collect();
+    let targets = base.state.fencing_targets();
+    let exposed: Vec<&String> = targets.iter().filter(is_exposed).collect();
     (!exposed.is_empty()).then(|| format!("{} cannot be fenced until it is repaired", text::list(&exposed)))
 }

@@ -7,10 +7,10 @@ use crate::services::{self, ResourceOnNode};
 use crate::state::Broken;
 use rhapsody_api::readiness::LossCause;
 use rhapsody_cib::{Cib, Role, nvpair};
-use rhapsody_scheduler::Cluster;
 use rhapsody_scheduler::config::{Config, ResourceIdx};
 use rhapsody_scheduler::observe::rc;
 use rhapsody_scheduler::simulate::{Injections, OpSpec};
+use rhapsody_scheduler::{Cluster, Input};
 
 /// When and whether the cluster detects the injected failures.
 #[derive(Default)]
@@ -55,7 +55,8 @@ pub fn inject(base: &Baseline, cluster: &Cluster, cib: &mut Cib, broken: &mut Br
     let mut operations = Vec::new();
     for FailedInstance { primitive, node } in failed {
         if let Some(monitor) = failed_monitor(cluster, primitive, node) {
-            detection.after_ms = detection.after_ms.max(monitor.interval_ms);
+            let silence_ms = silence_ms(cib, cluster, primitive, monitor.interval_ms).unwrap_or(0);
+            detection.after_ms = detection.after_ms.max(monitor.interval_ms.saturating_add(silence_ms));
             operations.push(monitor);
         } else {
             let role = cluster.observed[primitive].role;
@@ -67,6 +68,14 @@ pub fn inject(base: &Baseline, cluster: &Cluster, cib: &mut Cib, broken: &mut Br
         let _ = Injections { operations, ..Injections::default() }.apply(cib, cluster, base.site.now);
     }
     detection
+}
+
+/// A lost remote node does not answer, so the monitor of its connection fails only at its timeout.
+fn silence_ms(cib: &Cib, cluster: &Cluster, primitive: ResourceIdx, interval_ms: u64) -> Option<u64> {
+    cluster.config[primitive].connects?;
+    let meta =
+        cluster.config.operation_meta(&Input::new(cib, cluster.now), primitive, "monitor", interval_ms, None);
+    meta.get("timeout")?.parse().ok()
 }
 
 /// The instance of the service that is active on the node.

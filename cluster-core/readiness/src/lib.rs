@@ -40,6 +40,8 @@ pub mod problems;
 pub mod proofs;
 mod quorum;
 mod regressions;
+#[doc(hidden)]
+pub mod remote;
 mod services;
 mod settle;
 mod site;

@@ -4,6 +4,7 @@ use crate::quorum::WitnessReach;
 use crate::services::{self, Names, ResourceOnNode, Service};
 use rhapsody_api::readiness::{LossCause, Recovery};
 use rhapsody_scheduler::Cluster;
+use rhapsody_scheduler::config::NodeKind;
 use std::collections::BTreeMap;
 
 /// Everything that has failed in one prediction.
@@ -69,6 +70,13 @@ impl State {
         // A node that has just been stopped is pending for a moment, and is about to lose its vote.
         let online = nodes.filter(|(node, state)| !node.is_remote() && state.online && !state.pending);
         online.map(|(node, _)| node.name.to_string()).filter(|name| !self.down.contains(name)).collect()
+    }
+
+    /// The nodes that are up, and that a device would have to fence. A guest is fenced by stopping its machine.
+    pub fn fencing_targets(&self) -> Names {
+        let nodes = self.cluster.config.nodes.iter().zip(&self.cluster.observed.nodes);
+        let remote = nodes.filter(|(node, state)| node.kind == NodeKind::Remote && state.online);
+        remote.map(|(node, _)| node.name.to_string()).chain(self.members()).collect()
     }
 
     /// The services that really run, which excludes those whose failure the cluster has not detected.

@@ -115,7 +115,9 @@ fn nodes(base: &Baseline) -> BTreeMap<String, NodeFacts> {
         }
         facts
     };
-    base.votes.corosync().nodes.iter().map(|peer| (peer.name.clone(), facts_of(&peer.name))).collect()
+    let members = base.votes.corosync().nodes.iter().map(|peer| peer.name.clone());
+    let remote = &base.state.fencing_targets() - &base.state.members();
+    members.chain(remote).map(|node| (node.clone(), facts_of(&node))).collect()
 }
 
 /// The devices that have left the node running, and that would still be used. A later level is no help, because their

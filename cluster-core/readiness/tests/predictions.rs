@@ -13,6 +13,8 @@ mod large;
 mod leaders;
 #[path = "predictions/present.rs"]
 mod present;
+#[path = "predictions/remote_nodes.rs"]
+mod remote_nodes;
 #[path = "predictions/spares.rs"]
 mod spares;
 

@@ -56,7 +56,10 @@ fn fails_again(view: &View, id: &str, since: i64) -> bool {
             && number("last-failure").is_some_and(|time| time >= since)
     };
     !is_trying
-        && view.members().any(|node| has_failed_twice(node, "promote") || has_failed_twice(node, "start"))
+        && config
+            .nodes
+            .iter()
+            .any(|node| ["promote", "start"].iter().any(|task| has_failed_twice(&node.name, task)))
 }
 
 /// Why a drain has not succeeded.

@@ -6,7 +6,7 @@ use crate::gate::{self, Known, Refusal, Watch};
 use crate::records::{self, DRAIN, Drain, DrainStart, Instances};
 use crate::roles::Roles;
 use crate::view::{Instance, View};
-use rhapsody_readiness::{Site, leaders, text};
+use rhapsody_readiness::{Site, leaders, outlook, text};
 use rhapsody_scheduler::Cluster;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -37,13 +37,18 @@ pub fn check(view: &View, site: &Site, node: &str, force: bool) -> Result<Drain,
         let reason = format!("{} would stay down ({})", comma_list(lost), text::main_causes(&prediction));
         return Err(Refusal::forceable(reason));
     }
+    let cut_off = stranded_connections(view, site, node);
+    if !cut_off.is_empty() && !force {
+        let names = comma_list(cut_off);
+        return Err(Refusal::forceable(format!("no other node can take over the connection to {names}")));
+    }
 
     let mut clones = count_clone_instances(view, node);
     // If the node is drained again before it has returned, its return must still wait for the earlier instances.
     if let Some(earlier_drain) = earlier_drain {
         clones.extend(earlier_drain.clones);
     }
-    let accepted = prediction.acknowledged.into_keys().chain(prediction.lost);
+    let accepted = prediction.acknowledged.into_keys().chain(prediction.lost).chain(cut_off);
     Ok(Drain {
         // A failed drain ends the standby unless it is complete. A standby that existed before must stay, so such a
         // drain counts as complete from the start.
@@ -52,6 +57,19 @@ pub fn check(view: &View, site: &Site, node: &str, force: bool) -> Result<Drain,
         clones,
         ..Drain::default()
     })
+}
+
+/// The remote nodes whose connections the node holds, and which its standby would take offline.
+fn stranded_connections(view: &View, site: &Site, node: &str) -> Vec<String> {
+    let is_held = |it: &Instance| it.node == node && view.cluster.config[it.primitive].connects.is_some();
+    let mut held: Vec<String> = view.instances().filter(is_held).map(|it| it.id.to_owned()).collect();
+    if !held.is_empty() {
+        let mut drained = view.cib.clone();
+        records::set(&mut drained, node, "standby", "on");
+        let down = View::new(outlook(&drained, site).cib, view.now).down_services();
+        held.retain(|id| down.contains(id));
+    }
+    held
 }
 
 /// Records the services that leave the node, and the problems that the cluster has with and without it.

@@ -175,6 +175,17 @@ fn node_element(cib: &Cib, node: &str) -> Option<Element> {
     nodes(cib).find(|(name, _)| *name == node).map(|(_, element)| element)
 }
 
+/// A remote or guest node has no element until it gets its first attribute.
+fn add_remote_node(cib: &mut Cib, name: &str) -> Option<Element> {
+    let is_remote = rhapsody_readiness::remote::nodes(cib, 0).iter().any(|node| node.name == name);
+    let section = cib.nodes().filter(|_| is_remote)?;
+    let node = cib.append(section, "node");
+    for (attribute, value) in [("id", name), ("uname", name), ("type", "remote")] {
+        cib.set_attr(node, attribute, value);
+    }
+    Some(node)
+}
+
 /// Returns a permanent node attribute.
 pub(crate) fn get<'a>(cib: &'a Cib, node: &str, name: &str) -> Option<&'a str> {
     nvpair::value(cib, node_element(cib, node)?, "instance_attributes", name)
@@ -187,7 +198,9 @@ pub fn is_on(cib: &Cib, node: &str, name: &str) -> bool {
 
 /// Sets a permanent node attribute. An empty value removes it.
 pub fn set(cib: &mut Cib, node: &str, name: &str, value: &str) {
-    let Some(node) = node_element(cib, node) else { return };
+    let element =
+        node_element(cib, node).or_else(|| if value.is_empty() { None } else { add_remote_node(cib, node) });
+    let Some(node) = element else { return };
     let blocks: Vec<Element> = cib.children_named(node, "instance_attributes").collect();
     let holder = blocks.iter().find(|block| nvpair::get(cib, **block, name).is_some());
     // Avoid a block with a rule, which would not always apply.

@@ -1,4 +1,4 @@
-//! Findings about the ways in which each member would be fenced.
+//! Findings about the ways in which each node would be fenced.
 
 use super::{error, warning};
 use crate::baseline::Baseline;
@@ -37,15 +37,19 @@ impl Means {
     }
 }
 
-/// Checks each member as a target. One that cannot be fenced at all gets only that warning. There are no findings if
+/// Checks each member and remote node as a target. One that cannot be fenced at all gets only that warning. There are no findings if
 /// fencing is off or has no device, or if there is no second node to do the fencing.
 pub fn findings(base: &Baseline) -> Vec<Finding> {
     let members = base.state.members();
-    if !base.state.cluster.config.can_fence() || base.votes.corosync().nodes.len() < 2 || members.len() < 2 {
+    let mut targets = base.state.fencing_targets();
+    if base.votes.corosync().nodes.len() < 2 || members.len() < 2 {
+        targets = &targets - &members;
+    }
+    if !base.state.cluster.config.can_fence() {
         return Vec::new();
     }
     let means_by_node: BTreeMap<String, Means> =
-        members.iter().map(|node| (node.clone(), Means::new(base, node))).collect();
+        targets.iter().map(|node| (node.clone(), Means::new(base, node))).collect();
     let action = base.devices.action.as_str();
     let mut findings = Vec::new();
     for (target, means) in &means_by_node {

@@ -6,6 +6,7 @@
 mod lines;
 mod nodes;
 mod outages;
+mod remote;
 mod resources;
 mod warnings;
 
@@ -15,6 +16,7 @@ pub use outages::enable_advice;
 pub use resources::failure_result;
 pub use rhapsody_api::problems::{Problem, Urgency};
 
+use crate::remote::{Reach, RemoteNode};
 use crate::tested::Checked;
 use rhapsody_cib::Cib;
 use rhapsody_scheduler::Cluster;
@@ -44,11 +46,13 @@ pub struct Facts<'a> {
     /// The last check, which may be older than the CIB.
     pub checked: Option<&'a Checked>,
     pub apart: Option<&'a Apart>,
+    /// What this node has last found at the ports of offline remote and guest nodes.
+    pub remote: &'a [(RemoteNode, Reach)],
 }
 
 impl<'a> Facts<'a> {
     pub fn new(cib: &'a Cib, cluster: &'a Cluster, status: &'a Status) -> Facts<'a> {
-        Facts { cib, cluster, status, checked: None, apart: None }
+        Facts { cib, cluster, status, checked: None, apart: None, remote: &[] }
     }
 }
 
@@ -59,6 +63,7 @@ pub fn list(facts: Facts) -> Vec<Problem> {
     resources::add(&mut list, facts);
     warnings::add(&mut list, facts);
     outages::add(&mut list, facts);
+    remote::add_stopped_guests(&mut list, facts);
     list.problems.sort_by_key(|it| (it.severity, it.down.is_empty(), it.code == "NOT_READY"));
     list.problems
 }

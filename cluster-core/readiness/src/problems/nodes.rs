@@ -1,6 +1,6 @@
 //! The problems of the membership, of quorum and of single nodes.
 
-use super::{Apart, Cause, Facts, List, Problem, Urgency, problem, warnings};
+use super::{Apart, Cause, Facts, List, Problem, Urgency, problem, remote, warnings};
 use crate::text::{self, quote};
 use rhapsody_api::core::{FenceEvent, FenceState};
 use rhapsody_status::{Health, Node};
@@ -59,6 +59,7 @@ pub(super) fn add<'a>(list: &mut List<'a>, facts: Facts<'a>) {
         }
         let found = match node.unclean && status.summary.stonith_enabled {
             true => Some(unfenced(facts, node, may_confirm(node))),
+            false if node.is_remote() && !node.online => remote::offline(list, facts, &node.name),
             false => unavailable(list, node, status.summary.maintenance_mode),
         };
         if let Some(mut problem) = found {
@@ -173,7 +174,7 @@ fn unfenced(facts: Facts, node: &Node, may_confirm: bool) -> Problem {
             format!("Node {name} is in an unknown state"),
             &format!("log --node {argument}"),
         );
-        found.advice.push(start_advice(&argument));
+        found.advice.extend((!node.is_remote()).then(|| start_advice(&argument)));
     } else {
         let text =
             format!("Waiting until fencing of {name} is confirmed before its resources start elsewhere");
@@ -203,12 +204,11 @@ fn unavailable(list: &mut List, node: &Node, is_maintenance_mode: bool) -> Optio
     };
     let when_done =
         |verb: &str| Some(format!("Once the work on {name} is done, run 'rhapsody node {verb} {argument}'"));
-    // A guest is down when its resource is, which may be intended.
-    if node.pending || (!node.online && node.id_as_resource.is_some()) {
+    if node.pending {
         return None;
     }
     if !node.online {
-        return found("NODE_DOWN", "is offline", (!node.is_remote()).then(|| start_advice(&argument)));
+        return found("NODE_DOWN", "is offline", Some(start_advice(&argument)));
     }
     // Planned work has words of its own, and may have its own way back.
     let planned = list.take_warning(|warning| match warning.code {

@@ -13,7 +13,8 @@ const STATUS_DONE: i32 = 0;
 pub(super) fn add<'a>(list: &mut List<'a>, facts: Facts<'a>) {
     let Cluster { config, observed, .. } = facts.cluster;
     let mut failures: BTreeMap<&str, Vec<&Failure>> = BTreeMap::new();
-    for failure in &facts.status.failures {
+    // The problem of an offline remote node has the failures of its connection.
+    for failure in facts.status.failures.iter().filter(|it| !list.has(Cause::Failure(it.resource()))) {
         // A check fails because its service does.
         let service = config.resource_or_instance(failure.resource()).and_then(|it| config[it].container);
         failures
@@ -124,7 +125,7 @@ fn failed(id: &str, failures: &[&Failure]) -> Problem {
 }
 
 /// One line for each distinct result, with its nodes. It names the action, unless the heading has done so.
-fn evidence(failures: &[&Failure], named: Option<&str>) -> Vec<String> {
+pub(super) fn evidence(failures: &[&Failure], named: Option<&str>) -> Vec<String> {
     let mut nodes: BTreeMap<String, BTreeSet<&str>> = BTreeMap::new();
     for failure in failures {
         let (action, result) = (action(failure), failure_result(failure));

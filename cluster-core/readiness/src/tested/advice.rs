@@ -66,7 +66,7 @@ pub fn test_command(base: &Baseline, node: &str) -> String {
 }
 
 fn cluster_obstacle(base: &Baseline, readiness: &Readiness, tested: &Tested) -> Option<String> {
-    let (cluster, members) = (&base.state.cluster, base.state.members());
+    let (cluster, online) = (&base.state.cluster, base.state.fencing_targets());
     let (config, observed) = (&cluster.config, &cluster.observed);
     let has_failed_replica = |&it: &_| {
         config.is_promotable(it) && observed[it].fail_counts.iter().any(|count| count.effective > 0)
@@ -74,7 +74,7 @@ fn cluster_obstacle(base: &Baseline, readiness: &Readiness, tested: &Tested) -> 
     let probed_at = readiness.probed_at.unwrap_or_default();
     if !config.can_fence() {
         Some("fencing is off".to_owned())
-    } else if let Some(node) = tested.nodes.keys().find(|node| !members.contains(*node)) {
+    } else if let Some(node) = tested.nodes.keys().find(|node| !online.contains(*node)) {
         Some(format!("{node} is offline"))
     } else if let Some(finding) = readiness.findings.iter().find(|it| it.error || UNSAFE.contains(&code(it)))
     {
@@ -183,9 +183,11 @@ impl<'a> Target<'a> {
             false => format!(", and interrupts {}", list_with_and(&self.moved)),
         };
         sentences.push(format!("{opening}, run '{command}' on another node at a quiet time."));
-        sentences.push(format!(
-            "That resets {node}{effect}. Unless the cluster starts at boot, start it there from a second shell. Then check again."
-        ));
+        let way_back = match base.state.members().contains(node) {
+            true => "Unless the cluster starts at boot, start it there from a second shell".to_owned(),
+            false => format!("Once it is up, run 'rhapsody resource cleanup {}'", quote(node)),
+        };
+        sentences.push(format!("That resets {node}{effect}. {way_back}. Then check again."));
         sentences
     }
 }
