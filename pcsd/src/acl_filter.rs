@@ -21,7 +21,7 @@ fn filter(app: &App, user: &User, acls: Option<&Cib>, cib: Cib) -> Option<Cib> {
     if user.is_superuser() {
         return Some(cib);
     }
-    let mut cib = readable_part(app, user, acls, cib)?;
+    let mut cib = readable_part(user, acls, cib)?;
     if !knows_secrets(app, user) {
         secrets::hide(&mut cib);
     }
@@ -44,13 +44,12 @@ fn acls_apply(cib: &Cib, user: &User) -> bool {
 }
 
 /// The elements of `cib` that the ACLs let the user read, as a well-formed CIB.
-fn readable_part(app: &App, user: &User, acls: Option<&Cib>, cib: Cib) -> Option<Cib> {
+fn readable_part(user: &User, acls: Option<&Cib>, cib: Cib) -> Option<Cib> {
     let acls = acls.unwrap_or(&cib);
     if !acls_apply(acls, user) {
         return Some(cib);
     }
-    let groups = user.groups(&app.paths);
-    let mut visible = acl::visible_by(acls, &cib, Who { user: &user.name, groups: &groups })?;
+    let mut visible = acl::visible_by(acls, &cib, Who { user: &user.name, groups: &user.groups })?;
     // The version is not secret, and a client needs it to name the base of a change.
     let root = visible.root();
     for (name, value) in cib.attrs(cib.root()) {
@@ -63,18 +62,17 @@ fn readable_part(app: &App, user: &User, acls: Option<&Cib>, cib: Cib) -> Option
 }
 
 /// Checks that the ACLs allow actions that write to the status, such as cleanup and fencing.
-pub fn check_action(app: &App, user: &User, cib: &Cib) -> Result<(), String> {
+pub fn check_action(user: &User, cib: &Cib) -> Result<(), String> {
     if !acls_apply(cib, user) {
         return Ok(());
     }
-    let groups = user.groups(&app.paths);
-    acl::may_write(cib, Who { user: &user.name, groups: &groups }, "/cib/status")
+    acl::may_write(cib, Who { user: &user.name, groups: &user.groups }, "/cib/status")
         .map_err(|denied| denied.to_string())
 }
 
 /// Checks that the ACLs allow the change from `old` to `new`, which are filtered views of `cib`. The engine checks
 /// that too, but a command may have to act before it applies the change.
-pub fn check_change(app: &App, user: &User, cib: &Cib, old: &Cib, new: &Cib) -> Result<(), String> {
+pub fn check_change(user: &User, cib: &Cib, old: &Cib, new: &Cib) -> Result<(), String> {
     let Some(difference) = patch::diff(old, new).filter(|_| acls_apply(cib, user)) else {
         return Ok(());
     };
@@ -82,6 +80,6 @@ pub fn check_change(app: &App, user: &User, cib: &Cib, old: &Cib, new: &Cib) -> 
     patch::Patch::parse(&difference)
         .and_then(|difference| difference.apply_unchecked(&mut changed))
         .map_err(|error| format!("the configuration was changed concurrently: {error}"))?;
-    let groups = user.groups(&app.paths);
-    acl::check(cib, &changed, Who { user: &user.name, groups: &groups }).map_err(|denied| denied.to_string())
+    acl::check(cib, &changed, Who { user: &user.name, groups: &user.groups })
+        .map_err(|denied| denied.to_string())
 }

@@ -2,6 +2,7 @@
 //! size and time.
 
 use crate::app::App;
+use crate::auth::accounts::Lookup;
 use crate::auth::{User, api_tokens, cookies, expired, pcs_users};
 use crate::permissions::{Access, Permission};
 use crate::request_cost::{cost, is_too_costly};
@@ -36,26 +37,30 @@ pub fn token(headers: &HeaderMap) -> Option<&str> {
 }
 
 /// The owner of a valid API token or login token.
-pub async fn owner(app: &App, token: &str) -> Option<User> {
+pub async fn owner(app: &App, token: &str) -> Lookup<Option<User>> {
     if token.starts_with(api_tokens::PREFIX)
         && let Some(user) = app.api_tokens.user(token).await
     {
-        return Some(user);
+        return Ok(Some(user));
     }
-    let issued = app.tokens.user(token, &app.paths).map(|name| User::named(&name));
-    issued.or_else(|| pcs_users::user(app, token).map(|name| User::named(&name)))
+    match app.tokens.user(token, &app.paths).or_else(|| pcs_users::user(app, token).map(Into::into)) {
+        Some(name) => Box::pin(User::of_login(&app.paths, &name)).await,
+        None => Ok(None),
+    }
 }
 
 /// Returns the effective user of a request: that of the local socket, or the token's owner. A superuser's token may act
 /// as the user in pcs's cookies.
-pub async fn authenticate(app: &App, peer: &Peer, headers: &HeaderMap) -> Option<User> {
-    if peer.user.is_some() {
-        return peer.user.clone();
+pub async fn authenticate(app: &App, peer: &Peer, headers: &HeaderMap) -> Lookup<Option<User>> {
+    if let Some(uid) = peer.uid {
+        return Box::pin(User::of_uid(&app.paths, uid)).await;
     }
-    let token = token(headers)?;
+    let Some(token) = token(headers) else { return Ok(None) };
     let cookies = cookies::parse(header_text(headers, header::COOKIE).unwrap_or_default());
-    let mut owner = owner(app, token).await.or_else(|| expired::admit(app, token, cookies.node_proof?))?;
+    let owner = owner(app, token).await?.or_else(|| expired::admit(app, token, cookies.node_proof?));
+    let Some(mut owner) = owner else { return Ok(None) };
     owner.origin.address = Some(peer.name.clone());
+    owner.origin.login_expires = app.tokens.expiry(token);
     if owner.is_superuser() {
         peer.slot.protect();
         owner.origin.is_relayed = cookies.relayed_for.is_some();
@@ -64,7 +69,7 @@ pub async fn authenticate(app: &App, peer: &Peer, headers: &HeaderMap) -> Option
             owner.origin.address = Some(client.into());
         }
     }
-    Some(owner.acting_as(cookies.user, cookies.groups()))
+    owner.acting_as(&app.paths, cookies.user, cookies.groups()).await.map(Some)
 }
 
 /// A permit to hold a large body in memory. It limits the total size of large bodies, and of the data parsed from them.

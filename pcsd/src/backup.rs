@@ -253,7 +253,10 @@ impl Tar {
         header.set_mtime(rhapsody_host::unix_seconds());
         // Record the owners that the files need, in case the tarball is unpacked manually.
         let (uid, gid) = match name {
-            CIB => accounts::user_ids(crate::auth::SUPERUSER).unwrap_or((0, 0)),
+            CIB => accounts::in_place(|| accounts::user_ids(crate::auth::SUPERUSER))
+                .ok()
+                .flatten()
+                .unwrap_or((0, 0)),
             _ => (0, 0),
         };
         header.set_uid(uid.into());

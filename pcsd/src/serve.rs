@@ -8,7 +8,6 @@ mod pcs_request;
 pub use listeners::Listeners;
 
 use crate::app::App;
-use crate::auth::User;
 use crate::connection_limits::Slot;
 use crate::event_stream;
 use crate::http::v1::problem::Problem;
@@ -40,7 +39,7 @@ pub struct Peer {
     /// The client's address, or `unix` on the local socket.
     pub name: Arc<str>,
     /// The user of a local socket. Over TLS it is `None`, and a token identifies the user.
-    pub user: Option<User>,
+    pub uid: Option<u32>,
     pub slot: Arc<Slot>,
 }
 

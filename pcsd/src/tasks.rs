@@ -236,7 +236,7 @@ mod tests {
     #[tokio::test]
     async fn the_limit_of_a_user_also_holds_when_the_store_is_full() {
         let tasks = Tasks::new(PER_USER_MAX + 1);
-        let [ann, joe] = ["ann", "joe"].map(|name| User::in_groups(name, Some(Vec::new())));
+        let [ann, joe] = ["ann", "joe"].map(User::named);
         let succeed: Work = Box::pin(std::future::ready((TaskFinish::Success, Arc::<str>::from("null"))));
         let finished = spawn(&tasks, &ann, succeed).unwrap();
         tasks.ended(&ann, &finished).await;

@@ -82,7 +82,7 @@ impl Cache {
 fn create_system_directory() -> Option<PathBuf> {
     let root = std::env::var_os("RHAPSODY_ROOT").map_or_else(|| PathBuf::from("/"), PathBuf::from);
     let directory = root.join("var/cache/rhapsody/agents");
-    fs::create_dir_all(&directory).ok()?;
+    rhapsody_host::files::public_folder(&directory).ok()?;
     rustix::fs::access(&directory, rustix::fs::Access::WRITE_OK).ok()?;
     Some(directory)
 }

@@ -4,7 +4,6 @@ use crate::exec::Command;
 use crate::programs::{current_program_directory, find_program};
 use rhapsody_host::Paths;
 use std::collections::BTreeMap;
-use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 /// The standard directories of programs, which are always in the PATH of agents.
@@ -60,7 +59,7 @@ impl Surroundings {
     ///
     /// A directory that cannot be created is no error here, because only some agents need it.
     pub fn find(run: &Path, log: &Path, temporary: PathBuf, root: Option<&Path>) -> Surroundings {
-        let _ = std::fs::DirBuilder::new().recursive(true).mode(0o755).create(&temporary);
+        let _ = rhapsody_host::files::public_folder(&temporary);
         let paths = root.map(Paths::below).unwrap_or_default();
         Surroundings {
             tools: find_or_create_tools(run),

@@ -97,6 +97,7 @@ struct Arguments {
 }
 
 fn main() -> ExitCode {
+    rhapsody_host::files::reset_umask();
     if let Err(error) = rhapsody_host::default_host::restart_without() {
         eprintln!("Error: {error}");
         return ExitCode::FAILURE;

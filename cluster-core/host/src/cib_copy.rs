@@ -124,7 +124,7 @@ pub(crate) fn create_directory(paths: &Paths) -> Result<()> {
     let directory = paths.pacemaker_cib();
     if !directory.is_dir() {
         // The owner must be able to pass the parent.
-        fs::create_dir_all(files::containing_directory(&directory))?;
+        files::public_folder(files::containing_directory(&directory))?;
         files::private_folder(&directory)?;
         give_to_cluster_user(paths, &directory);
     }

@@ -16,8 +16,7 @@ enum Durability {
 
 /// The size limit for state files, such as keys, tokens, corosync.conf and known hosts.
 pub const FILE_BYTES_MAX: u64 = 64 << 20;
-/// The usual mode of a new directory, which the umask then restricts.
-const DEFAULT_DIRECTORY_MODE: u32 = 0o777;
+const PUBLIC_DIRECTORY_MODE: u32 = 0o755;
 const PRIVATE_DIRECTORY_MODE: u32 = 0o750;
 
 /// Writes a temporary file and renames it, so that a reader sees either the old or the new content. A missing
@@ -36,10 +35,7 @@ pub fn write_volatile(path: &Path, bytes: &[u8], mode: u32) -> io::Result<()> {
 fn write(path: &Path, bytes: &[u8], mode: u32, durability: Durability) -> io::Result<()> {
     let directory = containing_directory(path);
     if !directory.is_dir() {
-        match durability {
-            Durability::Synced => create_directories(directory, DEFAULT_DIRECTORY_MODE)?,
-            Durability::Volatile => fs::create_dir_all(directory)?,
-        }
+        create_directories(directory, PUBLIC_DIRECTORY_MODE, durability)?;
     }
     let temporary = temporary_path(path);
     write_and_rename(&temporary, path, bytes, mode, durability).inspect_err(|_| {
@@ -115,15 +111,45 @@ pub fn set_aside(path: &Path) -> PathBuf {
 
 /// Creates a directory and any missing parents, with access only for their owner and group.
 pub fn private_folder(path: &Path) -> io::Result<()> {
-    create_directories(path, PRIVATE_DIRECTORY_MODE)
+    create_directories(path, PRIVATE_DIRECTORY_MODE, Durability::Synced)
 }
 
-/// Creates a directory and its missing parents, and syncs each new entry. Otherwise a power cut could lose a synced
-/// file together with its directory.
-fn create_directories(path: &Path, mode: u32) -> io::Result<()> {
-    let missing: Vec<&Path> = path.ancestors().take_while(|directory| !directory.exists()).collect();
-    DirBuilder::new().recursive(true).mode(mode).create(path)?;
-    missing.into_iter().try_for_each(sync_parent)
+/// Creates a directory and any missing parents that all users can read, without a sync.
+#[doc(hidden)]
+pub fn public_folder(path: &Path) -> io::Result<()> {
+    create_directories(path, PUBLIC_DIRECTORY_MODE, Durability::Volatile)
+}
+
+/// Gives a daemon the usual umask, so that the modes of its files and sockets do not depend on who has started it.
+#[doc(hidden)]
+pub fn reset_umask() {
+    rustix::process::umask(rustix::fs::Mode::from_raw_mode(0o022));
+}
+
+/// Creates a directory and its missing parents with this mode, whatever the umask. Unless each new entry is synced, a
+/// power cut could lose a synced file together with its directory.
+fn create_directories(path: &Path, mode: u32, durability: Durability) -> io::Result<()> {
+    let is_missing = |directory: &&Path| !directory.as_os_str().is_empty() && !directory.is_dir();
+    let missing: Vec<&Path> = path.ancestors().take_while(is_missing).collect();
+    for directory in missing.into_iter().rev() {
+        match DirBuilder::new().mode(mode).create(directory) {
+            Ok(()) => {
+                // The parent may belong to another user, who could put a link in the directory's place.
+                let flags = libc::O_DIRECTORY | libc::O_NOFOLLOW;
+                let created = OpenOptions::new().read(true).custom_flags(flags).open(directory)?;
+                let present = created.metadata()?.permissions().mode();
+                if present & mode != mode {
+                    created.set_permissions(Permissions::from_mode(present | mode))?;
+                }
+            }
+            Err(_) if directory.is_dir() => {}
+            Err(error) => return Err(error),
+        }
+        if durability == Durability::Synced {
+            sync_parent(directory)?;
+        }
+    }
+    Ok(())
 }
 
 /// Makes the creation or removal of `path` durable.

@@ -7,6 +7,8 @@
 //! Nothing here knows a protocol, and nothing is async.
 
 #[doc(hidden)]
+pub mod accounts;
+#[doc(hidden)]
 pub mod addresses;
 #[doc(hidden)]
 pub mod awaited_disks;

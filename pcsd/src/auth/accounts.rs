@@ -1,101 +1,52 @@
-//! The system's accounts and groups, through the name service switch.
-//!
-//! Unsafe because libc's reentrant lookups are C interfaces; nothing else is done here.
-#![allow(unsafe_code)]
+//! The lookups of accounts, and the ways to wait for them without holding up other requests.
 
-use std::ffi::{CStr, CString, c_char};
+pub use rhapsody_host::accounts::*;
 
-/// The room for the strings of one passwd or group entry.
-const BUFFER_BYTES: usize = 64 << 10;
-/// A user with more groups is treated as having none.
-const GROUPS_MAX: usize = 1024;
+use std::time::Duration;
+use tokio::runtime::{Handle, RuntimeFlavor};
+use tokio::sync::{Semaphore, oneshot};
 
-/// Returns the user name for a user id.
-pub fn name_of(uid: u32) -> Option<String> {
-    let mut buffer = vec![0 as c_char; BUFFER_BYTES];
-    let mut result = std::ptr::null_mut();
-    // SAFETY: `entry` is plain data, filled by the call; its strings live in `buffer`, read before it ends.
-    unsafe {
-        let mut entry: libc::passwd = std::mem::zeroed();
-        libc::getpwuid_r(uid, &mut entry, buffer.as_mut_ptr(), buffer.len(), &mut result);
-        if result.is_null() {
-            return None;
-        }
-        CStr::from_ptr(entry.pw_name).to_str().ok().map(str::to_owned)
+/// For the accounts of callers.
+pub static CALLERS: Queue = Queue::new(8, TIMEOUT);
+
+/// Runs work that may hang with the directory. It has threads of its own, so that the runtime keeps all of its.
+pub struct Queue {
+    threads: Semaphore,
+    timeout: Duration,
+}
+
+impl Queue {
+    pub const fn new(threads: usize, timeout: Duration) -> Queue {
+        Queue { threads: Semaphore::const_new(threads), timeout }
+    }
+
+    pub async fn run<T: Send + 'static>(
+        &'static self,
+        subject: &str,
+        work: impl FnOnce() -> Lookup<T> + Send + 'static,
+    ) -> Lookup<T> {
+        let running = async {
+            let permit = self.threads.acquire().await;
+            let (sender, receiver) = oneshot::channel();
+            // The thread holds the permit, because it outlives a timeout.
+            let thread = std::thread::Builder::new().spawn(move || {
+                let _permit = permit;
+                let _ = sender.send(work());
+            });
+            thread.map_err(|error| LookupError::new(subject, error))?;
+            receiver.await.map_err(|_| LookupError::new(subject, "internal error"))?
+        };
+        tokio::time::timeout(self.timeout, running)
+            .await
+            .unwrap_or_else(|_| Err(LookupError::timed_out(subject)))
     }
 }
 
-/// Returns a user's id and primary group id.
-pub fn user_ids(name: &str) -> Option<(u32, u32)> {
-    let name = CString::new(name).ok()?;
-    let mut buffer = vec![0 as c_char; BUFFER_BYTES];
-    let mut result = std::ptr::null_mut();
-    // SAFETY: as in `name_of`; only numbers are taken.
-    unsafe {
-        let mut entry: libc::passwd = std::mem::zeroed();
-        libc::getpwnam_r(name.as_ptr(), &mut entry, buffer.as_mut_ptr(), buffer.len(), &mut result);
-        (!result.is_null()).then_some((entry.pw_uid, entry.pw_gid))
-    }
-}
-
-pub fn group_id(name: &str) -> Option<u32> {
-    let name = CString::new(name).ok()?;
-    let mut buffer = vec![0 as c_char; BUFFER_BYTES];
-    let mut result = std::ptr::null_mut();
-    // SAFETY: as in `name_of`; only a number is taken.
-    unsafe {
-        let mut entry: libc::group = std::mem::zeroed();
-        libc::getgrnam_r(name.as_ptr(), &mut entry, buffer.as_mut_ptr(), buffer.len(), &mut result);
-        (!result.is_null()).then_some(entry.gr_gid)
-    }
-}
-
-/// Returns the names of all groups of a user. The list is empty for an unknown user.
-pub fn groups_of(name: &str) -> Vec<String> {
-    let Some((_, primary)) = user_ids(name) else { return Vec::new() };
-    let Ok(name) = CString::new(name) else { return Vec::new() };
-    let mut ids = vec![0 as libc::gid_t; GROUPS_MAX];
-    let mut count = GROUPS_MAX as libc::c_int;
-    // SAFETY: `ids` has room for `count` numbers, and the call returns how many it wrote.
-    let written = unsafe { libc::getgrouplist(name.as_ptr(), primary, ids.as_mut_ptr(), &mut count) };
-    if written < 0 {
-        tracing::warn!("user {name:?} is in more than {GROUPS_MAX} groups; all of them are ignored");
-        return Vec::new();
-    }
-    ids.truncate(written as usize);
-    ids.into_iter().filter_map(group_name).collect()
-}
-
-/// Returns the users that a group lists. Those who have it as their primary group are not among them.
-pub fn members_of(group: &str) -> Vec<String> {
-    let Ok(group) = CString::new(group) else { return Vec::new() };
-    let mut buffer = vec![0 as c_char; BUFFER_BYTES];
-    let mut result = std::ptr::null_mut();
-    // SAFETY: `entry` is plain data, filled by the call. Its list of members ends with a null pointer, and lives in
-    // `buffer`, which outlives the reads.
-    unsafe {
-        let mut entry: libc::group = std::mem::zeroed();
-        libc::getgrnam_r(group.as_ptr(), &mut entry, buffer.as_mut_ptr(), buffer.len(), &mut result);
-        if result.is_null() || entry.gr_mem.is_null() {
-            return Vec::new();
-        }
-        let members =
-            (0..).map(|index| entry.gr_mem.add(index).read_unaligned()).take_while(|name| !name.is_null());
-        members.map(|name| CStr::from_ptr(name).to_string_lossy().into_owned()).collect()
-    }
-}
-
-pub fn group_name(gid: libc::gid_t) -> Option<String> {
-    let mut buffer = vec![0 as c_char; BUFFER_BYTES];
-    let mut result = std::ptr::null_mut();
-    // SAFETY: as in `name_of`.
-    unsafe {
-        let mut entry: libc::group = std::mem::zeroed();
-        libc::getgrgid_r(gid, &mut entry, buffer.as_mut_ptr(), buffer.len(), &mut result);
-        if result.is_null() {
-            return None;
-        }
-        CStr::from_ptr(entry.gr_name).to_str().ok().map(str::to_owned)
+/// For a rare lookup in a command. Another thread takes over the other tasks of this worker meanwhile.
+pub fn in_place<T>(lookup: impl FnOnce() -> T) -> T {
+    match Handle::try_current().map(|runtime| runtime.runtime_flavor()) {
+        Ok(RuntimeFlavor::MultiThread) => tokio::task::block_in_place(lookup),
+        _ => lookup(),
     }
 }
 
@@ -103,13 +54,15 @@ pub fn group_name(gid: libc::gid_t) -> Option<String> {
 mod tests {
     use super::*;
 
-    #[test]
-    fn root_is_found_and_an_unknown_user_is_not() {
-        assert_eq!(name_of(0).as_deref(), Some("root"));
-        assert_eq!(user_ids("root").map(|(uid, _)| uid), Some(0));
-        assert!(groups_of("root").contains(&"root".to_owned()));
-        assert_eq!(group_id("root"), Some(0));
-        assert_eq!(user_ids("no-such-user-here"), None);
-        assert!(groups_of("no-such-user-here").is_empty());
+    #[tokio::test]
+    async fn work_that_hangs_keeps_its_thread_and_blocks_no_task() {
+        static QUEUE: Queue = Queue::new(1, Duration::from_millis(1));
+        let mut answers = Vec::new();
+        for _ in 0..3 {
+            let (answer, waiting) = std::sync::mpsc::channel::<()>();
+            assert_eq!(QUEUE.run("x", move || Ok(waiting.recv())).await, Err(LookupError::timed_out("x")));
+            answers.push(answer);
+        }
+        assert_eq!(answers.iter().filter(|answer| answer.send(()).is_ok()).count(), 1);
     }
 }

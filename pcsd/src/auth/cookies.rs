@@ -3,7 +3,10 @@
 //! Separators are `;` with or without a space. Ruby clients leave stray `path=` parts, even in front
 //! of the next cookie without a separator of their own.
 
-use base64::Engine as _;
+use base64::prelude::{BASE64_STANDARD, Engine as _};
+
+/// Longer cookies of groups do not fit into a request's head.
+const GROUPS_BYTES_MAX: usize = 60 << 10;
 
 /// Stands for the address of a client on the local socket.
 pub const NO_ADDRESS: &str = "local";
@@ -15,6 +18,8 @@ pub struct Cookies<'a> {
     pub user: Option<&'a str>,
     /// `CIB_user_groups`: that user's groups, separated by spaces and encoded in base64.
     groups: Option<&'a str>,
+    /// `spaced_groups`: the groups with white space in their names, separated by NUL and encoded in base64.
+    spaced_groups: Option<&'a str>,
     /// `relayed_for`: set by our own nodes, to the address of the client that they serve, or to [`NO_ADDRESS`].
     pub relayed_for: Option<&'a str>,
     /// `node_proof`: shows that the holder of an expired token is a node with the cluster's key.
@@ -31,6 +36,7 @@ pub fn parse(header: &str) -> Cookies<'_> {
             "token" => &mut cookies.token,
             "CIB_user" => &mut cookies.user,
             "CIB_user_groups" => &mut cookies.groups,
+            "spaced_groups" => &mut cookies.spaced_groups,
             "relayed_for" => &mut cookies.relayed_for,
             "node_proof" => &mut cookies.node_proof,
             _ => continue,
@@ -46,10 +52,24 @@ impl Cookies<'_> {
     /// Decodes the groups of `user`. They are ignored if there is no user cookie.
     pub fn groups(&self) -> Option<Vec<String>> {
         self.user?;
-        let bytes = base64::engine::general_purpose::STANDARD.decode(self.groups?).ok()?;
-        let text = String::from_utf8(bytes).ok()?;
-        Some(text.split_whitespace().map(str::to_owned).collect())
+        self.groups.or(self.spaced_groups)?;
+        let decode =
+            |value: Option<&str>| String::from_utf8(BASE64_STANDARD.decode(value.unwrap_or("")).ok()?).ok();
+        let (plain, spaced) = (decode(self.groups)?, decode(self.spaced_groups)?);
+        Some(plain.split_whitespace().chain(spaced.split_terminator('\0')).map(str::to_owned).collect())
     }
+}
+
+/// The cookies that carry these groups, each after a separator. pcs and older nodes split their cookie at white space,
+/// so it gets no name that has any. If the groups are too many, none is sent, and the receiver looks them up.
+pub fn of_groups(groups: &[String]) -> String {
+    let (spaced, plain): (Vec<&str>, Vec<&str>) =
+        groups.iter().map(String::as_str).partition(|name| name.contains(char::is_whitespace));
+    let mut cookies = format!("; CIB_user_groups={}", BASE64_STANDARD.encode(plain.join(" ")));
+    if !spaced.is_empty() {
+        cookies.push_str(&format!("; spaced_groups={}", BASE64_STANDARD.encode(spaced.join("\0"))));
+    }
+    if cookies.len() > GROUPS_BYTES_MAX { String::new() } else { cookies }
 }
 
 #[cfg(test)]
@@ -75,6 +95,20 @@ mod tests {
         let full = parse("CIB_user=joe; CIB_user_groups=YSBi");
         assert_eq!(full.groups().unwrap(), ["a", "b"]);
         assert_eq!(parse("CIB_user_groups=YSBi").groups(), None);
+    }
+
+    #[test]
+    fn any_name_arrives_whole_and_an_older_node_gets_no_part_of_one() {
+        let pieces = ["a", " ", "\t", "\u{a0}", "\u{3000}", ";", "=", "\"", "\\", "ä", ","];
+        for name in pieces.iter().flat_map(|a| pieces.map(|b| format!("{a}admins{b}"))) {
+            for groups in [vec![name.clone()], vec!["haclient".to_owned(), name, "x y".to_owned()]] {
+                let header = format!("CIB_user=joe{}", of_groups(&groups));
+                assert_eq!(parse(&header).groups().unwrap(), groups);
+                let of_older = Cookies { spaced_groups: None, ..parse(&header) }.groups();
+                assert!(of_older.iter().flatten().all(|group| groups.contains(group)));
+            }
+        }
+        assert_eq!(of_groups(&vec!["a-long-name".to_owned(); 9000]), "");
     }
 
     #[test]

@@ -1,8 +1,8 @@
-//! The standing of an account: a fingerprint that stays the same while the account exists, is not locked, has the same
-//! password and may log in. A token is valid only while the standing equals that at its login. It is read from the
-//! account files at each request, so a change takes effect at once.
+//! The standing of an account: a fingerprint that stays the same while the account is not locked and has the same
+//! password. A token is valid only while the standing equals that at its login. It is read from the local files at each
+//! request, so a change takes effect at once. Only [`User::of_login`](super::User::of_login) asks a directory.
 
-use super::{SECONDS_PER_DAY, accounts, local, may_log_in, uses_pam};
+use super::{SECONDS_PER_DAY, local, uses_pam};
 use rhapsody_host::Paths;
 use rhapsody_tls::fingerprint;
 
@@ -18,13 +18,10 @@ pub fn current(paths: &Paths, user: &str) -> Option<String> {
     if !uses_pam(paths) {
         return local::salted_hash(paths, user).map(|hash| fingerprint(hash.as_bytes()));
     }
-    accounts::user_ids(user)?;
-    account_standing(user, &accounts::groups_of(user), &read_shadow())
+    password_fingerprint(user, &read_shadow())
 }
 
-/// Returns the standing for a token of format 0, which has none, or `None` if the account is locked. Unlike
-/// [`current`], it does not query the name service, which may be unreachable when pcsd starts. That is safe because
-/// each request checks the account again.
+/// Returns the standing for a token of format 0, which has none, or `None` if the account is locked.
 pub fn for_old_token(paths: &Paths, user: &str) -> Option<String> {
     if !uses_pam(paths) {
         return current(paths, user);
@@ -39,14 +36,10 @@ fn read_shadow() -> String {
     std::fs::read_to_string(rhapsody_host::system::SHADOW).unwrap_or_default()
 }
 
-fn account_standing(user: &str, groups: &[String], shadow: &str) -> Option<String> {
-    password_fingerprint(user, shadow).filter(|_| may_log_in(user, groups))
-}
-
 fn password_fingerprint(user: &str, shadow: &str) -> Option<String> {
     match shadow.lines().find(|line| line.split(':').next() == Some(user)) {
         Some(line) => entry_fingerprint(line, rhapsody_host::unix_seconds() / SECONDS_PER_DAY),
-        // The password is stored elsewhere, such as on a directory server, so only the account's existence is known.
+        // The password is stored elsewhere, such as on a directory server.
         None => Some(fingerprint(user.as_bytes())),
     }
 }
@@ -77,18 +70,6 @@ fn days(fields: &[&str], position: usize) -> Option<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_user_outside_the_group_has_no_standing() {
-        let standing = |user: &str, groups: &[&str]| {
-            let groups: Vec<String> = groups.iter().map(|group| (*group).to_owned()).collect();
-            account_standing(user, &groups, "joe:$y$a:19000:0:99999:7:::\n")
-        };
-        assert!(standing("joe", &["staff", "haclient"]).is_some());
-        assert_eq!(standing("joe", &["staff"]), None);
-        assert!(standing("elsewhere", &["haclient"]).is_some() && standing("elsewhere", &[]).is_none());
-        assert!(standing("hacluster", &[]).is_some());
-    }
 
     #[test]
     fn changing_locking_or_expiring_an_account_changes_its_standing() {

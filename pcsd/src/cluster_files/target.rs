@@ -146,11 +146,16 @@ fn merge_settings(app: &App, bytes: &[u8], has_file: bool) -> anyhow::Result<Out
 
 /// Pacemaker's own programs, where they are installed, read this key as hacluster.
 fn give_to_hacluster(path: &Path) {
-    let owner = accounts::user_ids(crate::auth::SUPERUSER).map(|(uid, _)| uid);
-    let group = accounts::group_id(crate::auth::GROUP);
-    if let (Some(owner), Some(group)) = (owner, group)
-        && rustix::process::geteuid().is_root()
-        && let Err(error) = std::os::unix::fs::chown(path, Some(owner), Some(group))
+    let give = || -> anyhow::Result<()> {
+        if let Some((owner, _)) = accounts::user_ids(crate::auth::SUPERUSER)?
+            && let Some(group) = accounts::group_id(crate::auth::GROUP)?
+        {
+            std::os::unix::fs::chown(path, Some(owner), Some(group))?;
+        }
+        Ok(())
+    };
+    if rustix::process::geteuid().is_root()
+        && let Err(error) = accounts::in_place(give)
     {
         tracing::warn!("cannot change the owner of {}: {error}", path.display());
     }

@@ -31,7 +31,7 @@ pub async fn check_limit(ctx: &Ctx, command: &Declaration, params: &Value) -> Do
 }
 
 /// Warns of the users and tokens that a change locks out, and of the tokens whose resource it deletes or creates.
-pub fn warn_of_change(ctx: &Ctx, old: &Cib, new: &Cib) {
+pub async fn warn_of_change(ctx: &Ctx, old: &Cib, new: &Cib) {
     let records = ctx.app.api_tokens.records().unwrap_or_default();
     let tokens: Vec<ApiToken> =
         records.iter().filter(|record| api_tokens::is_valid(record)).map(api_tokens::describe).collect();
@@ -45,15 +45,18 @@ pub fn warn_of_change(ctx: &Ctx, old: &Cib, new: &Cib) {
         }
     }
     if acl::enabled(new) && !acl::enabled(old) {
+        let readers = Box::pin(readers(ctx)).await.unwrap_or_else(|error| {
+            ctx.warning(messages::account_lookup_failed(format!("The ACLs may lock users out; {error}")));
+            Vec::new()
+        });
         let unlimited = tokens.iter().filter(|token| token.resources.is_empty());
         let holders = unlimited.map(|it| User::of_token(&it.token.name, it.token.scope));
         let sees_nothing = |user: &User| {
-            let groups = user.groups(&ctx.app.paths);
             acl::concern(new, &user.name)
-                && acl::visible(new, Who { user: &user.name, groups: &groups }).is_none()
+                && acl::visible(new, Who { user: &user.name, groups: &user.groups }).is_none()
         };
         let names: Vec<String> =
-            accounts(ctx).chain(holders).filter(sees_nothing).map(|user| user.name).collect();
+            readers.into_iter().chain(holders).filter(sees_nothing).map(|user| user.name).collect();
         if !names.is_empty() {
             ctx.warning(messages::acls_lock_out(&names));
         }
@@ -61,14 +64,18 @@ pub fn warn_of_change(ctx: &Ctx, old: &Cib, new: &Cib) {
 }
 
 /// The accounts that this node knows and that may read.
-fn accounts(ctx: &Ctx) -> impl Iterator<Item = User> {
+async fn readers(ctx: &Ctx) -> accounts::Lookup<Vec<User>> {
     let paths = &ctx.app.paths;
     let entries = permissions::list(paths).map(|list| list.permissions).unwrap_or_default();
     let mut names = BTreeSet::from_iter(entries.into_iter().filter(|it| it.kind == "user").map(|it| it.name));
     names.extend(if auth::uses_pam(paths) { Vec::new() } else { local::names(paths) });
-    names.extend(if paths.is_system() { accounts::members_of(auth::GROUP) } else { Vec::new() });
-    names
-        .into_iter()
-        .map(|name| User::named(&name))
-        .filter(|user| Access::Needs(Permission::Read).allows(user, paths))
+    if paths.is_system() {
+        names.extend(accounts::in_place(|| accounts::members_of(auth::GROUP))?);
+    }
+    let mut users = Vec::new();
+    for name in names {
+        users.push(User::look_up(paths, &name).await?);
+    }
+    users.retain(|user| Access::Needs(Permission::Read).allows(user, paths));
+    Ok(users)
 }

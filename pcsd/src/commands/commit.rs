@@ -36,7 +36,7 @@ pub async fn review(ctx: &Ctx, old: &Cib, new: &Cib, forced: bool, tries_checks:
     if tries_checks {
         checks::before_change(ctx, old, new, forced).await?;
     }
-    access::warn_of_change(ctx, old, new);
+    access::warn_of_change(ctx, old, new).await;
     Ok(())
 }
 
@@ -96,7 +96,7 @@ fn new_change(ctx: &Ctx, old: &Cib, new: Cib) -> Change {
     let from = old.version();
     let patch = versioned_patch(old, new);
     let base = ConfigVersion { admin_epoch: from.admin_epoch, epoch: from.epoch };
-    let groups = if ctx.user.is_superuser() { Vec::new() } else { ctx.user.groups(&ctx.app.paths) };
+    let groups = ctx.user.groups.clone();
     // The engine knows only ACLs. A limited token needs none, and its change has been checked against its limit.
     let is_exempt = ctx.user.limit().is_some() && acl::enabled(old);
     let user = if is_exempt { crate::auth::SUPERUSER.to_owned() } else { ctx.user.name.clone() };

@@ -35,7 +35,7 @@ pub async fn request(ctx: &Ctx, forwarded: Asked) -> Done<Response> {
             }
             // The engine checks the ACLs for this identity, so the tool must not choose it.
             *user = Some(ctx.user.name.clone());
-            *groups = ctx.user.groups(&ctx.app.paths);
+            groups.clone_from(&ctx.user.groups);
         }
         Request::Cleanup { .. }
         | Request::Refresh { .. }

@@ -100,7 +100,14 @@ pub fn is_read(command: &str) -> bool {
 /// Runs a command to its end, and returns its outcome and its result.
 pub async fn run(app: Arc<App>, user: User, command: Command, reports: Sink) -> (TaskFinish, Value) {
     let Command { command_name, params, options } = command;
-    let user = user.acting_as(options.effective_username.as_deref(), options.effective_groups.clone());
+    let (name, groups) = (options.effective_username.as_deref(), options.effective_groups.clone());
+    let user = match user.acting_as(&app.paths, name, groups).await {
+        Ok(user) => user,
+        Err(error) => {
+            reports.push(Report::error(messages::account_lookup_failed(error)));
+            return (TaskFinish::Fail, Value::Null);
+        }
+    };
     let Some(command) = declaration(&command_name) else {
         reports.push(Report::error(messages::command_unknown(&command_name)));
         return (TaskFinish::Fail, Value::Null);
@@ -132,6 +139,7 @@ pub async fn run(app: Arc<App>, user: User, command: Command, reports: Sink) -> 
         false => None,
     };
     let done = run_handler(&ctx, command, params).await;
+    hosts::name_unused_file(&ctx);
     if let Some(audit_record) = audit_record {
         Box::pin(audit_record.end(&user, &reports, done.is_ok() && !reports.has_errors())).await;
     } else if done.is_err() && refusals::is_among(&reports.list()) {

@@ -75,16 +75,19 @@ pub async fn set(ctx: &Ctx, entry: Entry) -> Done {
     if has_full(&entry) || previous.as_ref().is_some_and(has_full) {
         require_full(ctx)?;
     }
-    let wider_by_group = wider_group_warning(ctx, &entry);
-    let no_effect = no_effect_warning(&ctx.app.paths, &entry);
     let replace_entry = |entries: &mut Vec<Entry>| {
         entries.retain(|old| account(old) != account(&entry));
         entries.push(entry.clone());
     };
     permissions::change(&ctx.app.paths, Some(&entry), replace_entry)
         .map_err(|error| ctx.stop(messages::permissions_not_saved(format!("{error:#}"))))?;
-    no_effect.into_iter().chain(wider_by_group).for_each(|message| ctx.warning(message));
-    distribute(ctx).await
+    distribute(ctx).await?;
+    // The lookups come last, so that a directory that hangs delays no revocation.
+    let warnings = warnings_of_effect(&ctx.app.paths, &entry).await.unwrap_or_else(|error| {
+        vec![messages::account_lookup_failed(format!("The change is made, but this node {error}"))]
+    });
+    warnings.into_iter().for_each(|message| ctx.warning(message));
+    Ok(())
 }
 
 /// The kind and the name of an entry's account, which together identify the entry.
@@ -108,30 +111,31 @@ fn require_full(ctx: &Ctx) -> Done {
     Ok(())
 }
 
-/// Returns a warning if the entry has no effect on this node. Other nodes may have different accounts.
-fn no_effect_warning(paths: &Paths, entry: &Entry) -> Option<Message> {
+/// Returns warnings if the entry has no effect on this node. Other nodes may have different accounts.
+async fn warnings_of_effect(paths: &Paths, entry: &Entry) -> accounts::Lookup<Vec<Message>> {
     let Entry { kind, name, allow } = entry;
-    if allow.is_empty() {
-        return None;
-    }
     if kind == "group" {
-        let exists = accounts::group_id(name).is_some();
-        return (!exists).then(|| messages::permissions_without_effect_unknown(kind, name));
+        let is_unknown = !allow.is_empty() && accounts::in_place(|| accounts::group_id(name))?.is_none();
+        return Ok(Vec::from_iter(
+            is_unknown.then(|| messages::permissions_without_effect_unknown(kind, name)),
+        ));
     }
-    if name == "root" || name == auth::SUPERUSER {
-        return Some(messages::permissions_without_effect_superuser(name));
-    }
-    if !local::exists(paths, name) && accounts::user_ids(name).is_none() {
-        return Some(messages::permissions_without_effect_unknown(kind, name));
-    }
-    let is_member = User::named(name).groups(paths).iter().any(|group| group == auth::GROUP);
-    (!is_member).then(|| messages::permissions_without_effect_no_member(name, auth::GROUP))
+    let user = User::look_up(paths, name).await?;
+    let no_effect = if allow.is_empty() {
+        None
+    } else if name == "root" || name == auth::SUPERUSER {
+        Some(messages::permissions_without_effect_superuser(name))
+    } else if !local::exists(paths, name) && accounts::in_place(|| accounts::user_ids(name))?.is_none() {
+        Some(messages::permissions_without_effect_unknown(kind, name))
+    } else {
+        (!user.may_log_in()).then(|| messages::permissions_without_effect_no_member(name, auth::GROUP))
+    };
+    Ok(no_effect.into_iter().chain(wider_group_warning(paths, entry, &user.groups)).collect())
 }
 
 /// Returns a warning if a group gives the user more permissions than the entry does.
-fn wider_group_warning(ctx: &Ctx, entry: &Entry) -> Option<Message> {
-    let groups = User::named(&entry.name).groups(&ctx.app.paths);
-    let list = permissions::list(&ctx.app.paths).ok().filter(|_| entry.kind == "user")?;
+fn wider_group_warning(paths: &Paths, entry: &Entry, groups: &[String]) -> Option<Message> {
+    let list = permissions::list(paths).ok()?;
     let group = list.permissions.into_iter().find(|other| {
         let adds_level = other.allow.iter().any(|level| !entry.allow.contains(level));
         other.kind == "group" && groups.contains(&other.name) && adds_level
@@ -184,10 +188,15 @@ mod tests {
         let temp = tempfile::tempdir().unwrap();
         let paths = Paths::below(temp.path());
         local::set_password(&paths, "joe", "secret").unwrap();
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
         let warning = |kind: &str, name: &str, allow: &[&str]| {
             let allow = allow.iter().map(|level| (*level).to_owned()).collect();
             let entry = Entry { kind: kind.into(), name: name.into(), allow };
-            no_effect_warning(&paths, &entry).map_or_else(String::new, |message| message.message)
+            let warnings = runtime.block_on(warnings_of_effect(&paths, &entry)).unwrap().into_iter();
+            warnings
+                .filter(|it| it.code == "PERMISSIONS_WITHOUT_EFFECT")
+                .map(|it| it.message)
+                .collect::<String>()
         };
         assert_eq!(warning("user", "joe", &["read"]), "");
         assert_eq!(warning("user", "no-such-user-here", &[]), "", "removing an entry gives no warning");

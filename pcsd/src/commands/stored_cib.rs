@@ -36,7 +36,7 @@ fn load(ctx: &Ctx) -> Done<Option<Cib>> {
 /// Checks the change against the ACLs, and stores `new` with the next epoch.
 fn store(ctx: &Ctx, old: &Cib, mut new: Cib) -> Done {
     if !ctx.user.is_superuser() {
-        acl_filter::check_change(&ctx.app, &ctx.user, old, old, &new)
+        acl_filter::check_change(&ctx.user, old, old, &new)
             .map_err(|denied| ctx.stop(messages::not_authorized_by_acls(denied)))?;
     }
     // A change would make an outdated store look current.

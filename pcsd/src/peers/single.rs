@@ -4,10 +4,9 @@ use super::client::{classify, new_client, read_body, url};
 use super::request::FORM;
 use super::{PeerError, PeerRequest};
 use crate::app::App;
-use crate::auth::{User, cluster_key};
+use crate::auth::{User, cluster_key, cookies};
 use crate::http;
 use crate::known_hosts::{Destination, Host};
-use base64::Engine as _;
 use rhapsody_tls::Trust;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -78,7 +77,7 @@ async fn send_to(
         };
         builder.header("cookie", cookie).timeout(deadline.saturating_duration_since(Instant::now())).send()
     };
-    let cookie = cookie(app, host, &request.user);
+    let cookie = cookie(host, &request.user);
     let mut response = send(cookie.clone()).await;
     // The token may have expired. The host has done nothing, so the request may be repeated.
     if response.as_ref().is_ok_and(|response| response.status() == 401)
@@ -98,6 +97,10 @@ async fn send_to(
     match status {
         200 => Ok((text, seen.or_else(|| host.cert_sha256.clone()))),
         400 => Err(PeerError::Refused(text)),
+        503 => {
+            let reason = serde_json::from_str::<serde_json::Value>(&text).unwrap_or_default();
+            Err(PeerError::Refused(reason["error_message"].as_str().map_or(text, str::to_owned)))
+        }
         401 => Err(PeerError::NotAuthenticated),
         403 => Err(PeerError::Denied),
         status => Err(PeerError::UnexpectedStatus(status)),
@@ -105,12 +108,11 @@ async fn send_to(
 }
 
 /// Builds pcs's cookie: the token for the host, and the user to act as unless that is the superuser.
-fn cookie(app: &App, host: &Host, user: &User) -> String {
-    let client = user.origin.address.as_deref().unwrap_or(crate::auth::cookies::NO_ADDRESS);
+fn cookie(host: &Host, user: &User) -> String {
+    let client = user.origin.address.as_deref().unwrap_or(cookies::NO_ADDRESS);
     let mut cookie = format!("token={}; relayed_for={client}", host.token);
     if !user.is_superuser() {
-        let groups = base64::engine::general_purpose::STANDARD.encode(user.groups(&app.paths).join(" "));
-        cookie.push_str(&format!("; CIB_user={}; CIB_user_groups={groups}", user.name));
+        cookie.push_str(&format!("; CIB_user={}{}", user.name, cookies::of_groups(&user.groups)));
     }
     cookie
 }
@@ -156,7 +158,7 @@ pub async fn log_in(
         (200, Some(_)) if text.trim().is_empty() => Ok(None),
         (200, Some(fingerprint)) => Ok(Some(Grant { token: text.trim().to_owned(), fingerprint })),
         // The text says why the login is refused or throttled.
-        (400 | 429, _) => Err(PeerError::Refused(text)),
+        (400 | 429 | 503, _) => Err(PeerError::Refused(text)),
         (status, _) => Err(PeerError::UnexpectedStatus(status)),
     }
 }

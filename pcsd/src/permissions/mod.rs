@@ -63,11 +63,10 @@ fn is_granted(user: &User, needed: Permission, paths: &Paths) -> bool {
             return false;
         }
     };
-    let groups = user.groups(paths);
     entries.iter().any(|entry| {
         let names_user = match entry.kind.as_str() {
             "user" => entry.name == user.name,
-            "group" => groups.contains(&entry.name),
+            "group" => user.groups.contains(&entry.name),
             _ => false,
         };
         names_user && entry.allow.iter().any(|level| level_includes(level, needed))
@@ -103,11 +102,11 @@ mod tests {
     }
 
     fn member() -> User {
-        User::in_groups("joe", Some(vec!["haclient".into()]))
+        User::in_groups("joe", vec!["haclient".into()])
     }
 
     fn stranger() -> User {
-        User::in_groups("eve", Some(vec![]))
+        User::named("eve")
     }
 
     #[test]

@@ -99,7 +99,10 @@ fn other_error(errno: Errno, address: SocketAddr) -> anyhow::Error {
 pub fn unix(app: &App) -> anyhow::Result<UnixListener> {
     let path = app.paths.pcsd_socket();
     if let Some(directory) = path.parent() {
-        std::fs::create_dir_all(directory).with_context(|| format!("cannot make {}", directory.display()))?;
+        // An earlier release may have made it under a strict umask.
+        std::fs::create_dir_all(directory)
+            .and_then(|()| std::fs::set_permissions(directory, std::fs::Permissions::from_mode(0o755)))
+            .with_context(|| format!("cannot make {}", directory.display()))?;
     }
     if std::os::unix::net::UnixStream::connect(&path).is_ok() {
         bail!("another rhapsody-pcsd serves {}; stop it first", path.display());
@@ -107,7 +110,10 @@ pub fn unix(app: &App) -> anyhow::Result<UnixListener> {
     let _ = std::fs::remove_file(&path);
     let listener =
         UnixListener::bind(&path).with_context(|| format!("cannot make the socket {}", path.display()))?;
-    let group = accounts::group_id(auth::GROUP);
+    let group = accounts::group_id(auth::GROUP).unwrap_or_else(|error| {
+        tracing::error!("only root can use {} until pcsd is restarted: {error}", path.display());
+        None
+    });
     let is_root = rustix::process::geteuid().is_root();
     // A user namespace may not have the group. Only root can use the socket then.
     let has_group = group.is_some() && (!is_root || std::os::unix::fs::chown(&path, None, group).is_ok());

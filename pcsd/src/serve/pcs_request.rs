@@ -71,7 +71,7 @@ async fn admit(
     let content_type = head.headers.get(header::CONTENT_TYPE);
     let call = Call {
         // An anonymous client has no name and no groups, and so no permission.
-        user: user.unwrap_or_else(|| User::in_groups("", Some(Vec::new()))),
+        user: user.unwrap_or_else(|| User::named("")),
         peer: peer.name,
         path: path.to_owned(),
         content_type: content_type.and_then(|value| Some(value.to_str().ok()?.to_owned())),
@@ -85,7 +85,7 @@ async fn admit(
     Ok(Admitted { route, call, memory_permit })
 }
 
-/// Returns the user of a request, if that user has `access`. On a public route only the local socket has a user.
+/// Returns the user of a request, if that user has `access`. A public route has none.
 async fn authorize(
     app: &Arc<App>,
     access: Access,
@@ -94,10 +94,12 @@ async fn authorize(
     errors: ErrorFormat,
 ) -> Result<Option<User>, Reply> {
     if access == Access::Public {
-        return Ok(peer.user.clone());
+        return Ok(None);
     }
-    let user =
-        admission::authenticate(app, peer, &head.headers).await.ok_or_else(|| errors.not_authenticated())?;
+    let user = admission::authenticate(app, peer, &head.headers).await;
+    let user = user
+        .map_err(|error| errors.reply(503, &error.to_string()))?
+        .ok_or_else(|| errors.not_authenticated())?;
     if !access.allows(&user, &app.paths) {
         Box::pin(refusals::log(app, &user, &format!("{} {}", head.method, head.uri.path()))).await;
         return Err(errors.reply(403, "Permission denied"));

@@ -81,6 +81,6 @@ fn create_booth_directory(path: &str) {
     if let Some(directory) =
         Path::new(path).parent().filter(|directory| *directory == Paths::from_env().booth())
     {
-        let _ = fs::create_dir_all(directory);
+        let _ = rhapsody_host::files::public_folder(directory);
     }
 }

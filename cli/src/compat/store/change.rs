@@ -33,10 +33,11 @@ struct Author {
 }
 
 impl Author {
-    fn from_env() -> Author {
+    /// The groups are looked up only if the ACLs of `cib` need them, because that can fail.
+    fn from_env(cib: &Cib) -> Result<Author, Problem> {
         let user = acl_user();
-        let groups = user.as_deref().map(system_groups).unwrap_or_default();
-        Author { user, groups }
+        let groups = user.as_deref().filter(|user| acl::concern(cib, user)).map(system_groups).transpose()?;
+        Ok(Author { user, groups: groups.unwrap_or_default() })
     }
 
     fn check_acls(&self, old: &Cib, new: &Cib) -> Result<(), Problem> {
@@ -75,11 +76,11 @@ impl Store {
         is_reviewed: bool,
         change: impl Fn(&mut Cib) -> Result<T, Problem>,
     ) -> Result<T, Problem> {
-        let author = Author::from_env();
         // An agent's change must not wait for pcsd, and nobody would read its warnings.
         let mut needs_review = !is_reviewed && !is_called_by_agent();
         for _ in 0..ATTEMPTS {
             let old = parse_cib(&self.unfiltered_text()?)?;
+            let author = Author::from_env(&old)?;
             let mut new = old.clone();
             let result = change(&mut new)?;
             // The user's input may come from a copy in which secrets were hidden. Restore their real values.
@@ -113,7 +114,7 @@ impl Store {
     pub fn change_status(&mut self, change: impl Fn(&mut Cib) -> Result<(), Problem>) -> Result<(), Problem> {
         // The file must keep the parts that ACLs hide from the user.
         let mut cib = parse_cib(&self.unfiltered_text()?)?;
-        Author::from_env().check_status_acls(&cib)?;
+        Author::from_env(&cib)?.check_status_acls(&cib)?;
         change(&mut cib)?;
         let Store::File(path) = self else {
             return Err(Problem::new(Exit::Error, "the status of a live cluster cannot be edited"));

@@ -7,6 +7,11 @@ use std::fmt::Display;
 
 // Denied commands.
 
+#[doc(hidden)]
+pub fn account_lookup_failed(reason: impl Display) -> Message {
+    reason_only(code::ACCOUNT_LOOKUP_FAILED, reason)
+}
+
 pub fn not_authorized(user: &str, command: &str) -> Message {
     let text = format!("user '{user}' is not permitted to run '{command}'");
     Message::new(code::NOT_AUTHORIZED, text).with("user", user).with("command", command)

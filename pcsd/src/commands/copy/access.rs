@@ -1,6 +1,6 @@
 //! The owner, the group and the extended attributes of a file. Accounts travel by name, also within an ACL.
 
-use crate::auth::accounts;
+use crate::auth::accounts::{self, Lookup};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use rhapsody_procedures::copy::{ACL, Attributes, Version};
 use rustix::fs::XattrFlags;
@@ -21,25 +21,36 @@ const ACL_USER: u16 = 2;
 const ACL_GROUP: u16 = 8;
 const NO_ID: u32 = u32::MAX;
 
-pub fn user_name(uid: u32) -> String {
-    accounts::name_of(uid).unwrap_or_else(|| uid.to_string())
+pub fn user_name(uid: u32) -> io::Result<String> {
+    Ok(accounts::name_of(uid).map_err(io::Error::other)?.unwrap_or_else(|| uid.to_string()))
 }
 
-pub fn group_name(gid: u32) -> String {
-    accounts::group_name(gid).unwrap_or_else(|| gid.to_string())
+pub fn group_name(gid: u32) -> io::Result<String> {
+    Ok(accounts::group_name(gid).map_err(io::Error::other)?.unwrap_or_else(|| gid.to_string()))
 }
 
-/// A number stands only for an id that has no name here either.
 fn user_id(name: &str) -> Result<u32, String> {
-    let uid = accounts::user_ids(name).map(|(uid, _)| uid);
-    let uid = uid.or_else(|| name.parse().ok().filter(|uid| accounts::name_of(*uid).is_none()));
-    uid.filter(|uid| *uid != NO_ID).ok_or_else(|| format!("the user '{name}'"))
+    id_of("user", name, accounts::user_ids(name).map(|ids| ids.map(|(uid, _)| uid)), accounts::name_of)
 }
 
 fn group_id(name: &str) -> Result<u32, String> {
-    let gid = accounts::group_id(name);
-    let gid = gid.or_else(|| name.parse().ok().filter(|gid| accounts::group_name(*gid).is_none()));
-    gid.filter(|gid| *gid != NO_ID).ok_or_else(|| format!("the group '{name}'"))
+    id_of("group", name, accounts::group_id(name), accounts::group_name)
+}
+
+/// A number stands only for an id that has no name here either. The error says what a file needs.
+fn id_of(
+    kind: &str,
+    name: &str,
+    found: Lookup<Option<u32>>,
+    name_of: fn(u32) -> Lookup<Option<String>>,
+) -> Result<u32, String> {
+    let id = found.and_then(|found| match (found, name.parse()) {
+        (None, Ok(id)) => Ok(name_of(id)?.is_none().then_some(id)),
+        _ => Ok(found),
+    });
+    id.map_err(|error| format!("a {kind}, but this node {error}"))?
+        .filter(|id| *id != NO_ID)
+        .ok_or_else(|| format!("the {kind} '{name}', which this node does not have"))
 }
 
 /// The names of the attributes that are copied. `list` fills a buffer as `listxattr` does.
@@ -60,27 +71,31 @@ pub fn read_attributes(file: &File) -> io::Result<Attributes> {
         let length = rustix::fs::fgetxattr(file, &name, &mut value[..])?;
         let value = &value[..length];
         let text =
-            if ACLS.contains(&name.as_str()) { acl_text(value) } else { BASE64_STANDARD.encode(value) };
+            if ACLS.contains(&name.as_str()) { acl_text(value)? } else { BASE64_STANDARD.encode(value) };
         attributes.insert(name, text);
     }
     Ok(attributes)
 }
 
 /// The lines are sorted, because the kernel's order follows the ids.
-fn acl_text(value: &[u8]) -> String {
+fn acl_text(value: &[u8]) -> io::Result<String> {
     let line = |entry: &[u8]| {
         let (tag, id) = (u16::from_le_bytes([entry[0], entry[1]]), [entry[4], entry[5], entry[6], entry[7]]);
         let name = match tag {
-            ACL_USER => user_name(u32::from_le_bytes(id)),
-            ACL_GROUP => group_name(u32::from_le_bytes(id)),
+            ACL_USER => user_name(u32::from_le_bytes(id))?,
+            ACL_GROUP => group_name(u32::from_le_bytes(id))?,
             _ => String::new(),
         };
-        format!("{tag}:{}:{name}", entry[2])
+        Ok(format!("{tag}:{}:{name}", entry[2]))
     };
-    let mut lines: Vec<String> =
-        value.get(ACL_HEADER.len()..).unwrap_or_default().chunks_exact(8).map(line).collect();
+    let mut lines: Vec<String> = value
+        .get(ACL_HEADER.len()..)
+        .unwrap_or_default()
+        .chunks_exact(8)
+        .map(line)
+        .collect::<io::Result<_>>()?;
     lines.sort();
-    lines.join("\n")
+    Ok(lines.join("\n"))
 }
 
 fn acl_bytes(text: &str) -> Result<Vec<u8>, String> {
@@ -131,7 +146,7 @@ impl Access {
                 attributes,
             })
         };
-        translate().map_err(|what| format!("{path} needs {what}, which this node does not have"))
+        translate().map_err(|what| format!("{path} needs {what}"))
     }
 
     /// The owner comes first, because its change clears capabilities and the set-user-ID bit. An ACL that the file has

@@ -99,7 +99,7 @@ impl Place {
         };
         (version.bytes, version.mode) = (present.bytes.len() as u64, metadata.mode() & 0o7777);
         (version.owner, version.group) =
-            (access::user_name(metadata.uid()), access::group_name(metadata.gid()));
+            (access::user_name(metadata.uid())?, access::group_name(metadata.gid())?);
         version.attributes =
             present.file.as_ref().map(access::read_attributes).transpose()?.unwrap_or_default();
         present.id = metadata.is_file().then(|| (metadata.dev(), metadata.ino()));

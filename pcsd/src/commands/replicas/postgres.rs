@@ -38,7 +38,8 @@ pub async fn needs_standby(parameters: &Parameters, names: Names) -> Result<bool
 /// Runs psql as the server's own user, as the agents do for their queries about the replication.
 async fn psql(parameters: &Parameters, names: Names, query: &str) -> Result<String, String> {
     let user = parameters.require(names.user)?;
-    let (uid, gid) = accounts::user_ids(user).ok_or_else(|| format!("there is no user {user}"))?;
+    let (uid, gid) =
+        accounts::in_place(|| accounts::user_ids(user))?.ok_or_else(|| format!("there is no user {user}"))?;
     let (client, suffix) = names.client;
     let mut command = Command::new(format!("{}{suffix}", parameters.require(client)?));
     command.uid(uid).gid(gid).current_dir("/").env_remove("HOME");

@@ -113,7 +113,7 @@ pub(super) async fn check_change(ctx: &Ctx, old: &Cib, new: &Cib) -> Done {
     }
     crate::auth::changes::authorize(&ctx.app.paths, &ctx.user, old, new)
         .map_err(|denied| ctx.stop(denied))?;
-    acl_filter::check_change(&ctx.app, &ctx.user, &whole(ctx).await?, old, new)
+    acl_filter::check_change(&ctx.user, &whole(ctx).await?, old, new)
         .map_err(|denied| ctx.stop(messages::not_authorized_by_acls(denied)))
 }
 

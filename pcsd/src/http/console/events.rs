@@ -27,13 +27,17 @@ pub async fn stream(
     Extension(peer): Extension<Peer>,
     headers: HeaderMap,
 ) -> Result<Response, Refusal> {
-    let session = Session::find(&app, &headers)?;
+    let session = Session::find(&app, &headers).await?;
+    let request = Arc::new(headers);
     let headers = [(header::CONTENT_TYPE, CONTENT_TYPE), (header::CONNECTION, "close")];
     // A user from whom ACLs hide the events polls by reconnecting.
     let Ok(listener) = Listener::new(&app, &session.user, &peer, None).await else {
         return Ok((headers, RECONNECT).into_response());
     };
-    let frames = notifications(listener).take_while(move |_| std::future::ready(session.is_valid(&app)));
+    let frames = notifications(listener).take_while(move |_| {
+        let (app, request) = (app.clone(), request.clone());
+        async move { Session::find(&app, &request).await.is_ok() }
+    });
     let body = Body::from_stream(stream::iter([RECONNECT]).chain(frames).map(Ok::<_, Infallible>));
     Ok((headers, body).into_response())
 }

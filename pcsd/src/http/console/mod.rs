@@ -59,8 +59,11 @@ async fn asset(Path(name): Path<String>) -> Result<Response, StatusCode> {
 
 /// Renders a page. Without a session it shows the login form, which then leads to that page.
 async fn page(State(app): State<Arc<App>>, uri: Uri, headers: HeaderMap) -> Result<Response, Refusal> {
-    let Ok(session) = Session::find(&app, &headers) else {
-        return Ok(Html(rhapsody_console::login(&uri.to_string(), "", None)).into_response());
+    let session = match Session::find(&app, &headers).await {
+        Err((StatusCode::UNAUTHORIZED, _)) => {
+            return Ok(Html(rhapsody_console::login(&uri.to_string(), "", None)).into_response());
+        }
+        session => session?,
     };
     let query = Input::parse(uri.query().unwrap_or_default().as_bytes());
     backend::render(app, session, &PAGE_THREADS, move |context| {
@@ -77,8 +80,8 @@ async fn dialog(
     headers: HeaderMap,
     body: Body,
 ) -> Result<Response, Refusal> {
-    let mut session = Session::find(&app, &headers)?;
-    session.user.origin.address = peer.user.is_none().then_some(peer.name);
+    let mut session = Session::find(&app, &headers).await?;
+    session.user.origin.address = peer.uid.is_none().then_some(peer.name);
     let input = session.read_form(&app, &headers, body).await?;
     backend::render(app, session, &DIALOG_THREADS, move |context| {
         rhapsody_console::dialog(context, &name, &input)

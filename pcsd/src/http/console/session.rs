@@ -6,6 +6,7 @@
 use super::{Refusal, internal_error, status_code};
 use crate::admission::{self, header_text};
 use crate::app::App;
+use crate::auth::accounts::LookupError;
 use crate::auth::{Login, User, refusals};
 use crate::serve::Peer;
 use axum::body::Body;
@@ -28,18 +29,12 @@ pub struct Session {
 
 impl Session {
     /// Finds the session that the request's cookie names.
-    pub fn find(app: &App, headers: &HeaderMap) -> Result<Session, Refusal> {
-        let prefix = format!("{}=", cookie_name(headers));
-        let mut cookies = header_text(headers, header::COOKIE).unwrap_or_default().split(';');
-        let token = cookies.find_map(|cookie| cookie.trim().strip_prefix(&prefix)).unwrap_or_default();
-        match app.tokens.user(token, &app.paths) {
-            Some(name) => Ok(Session { user: User::named(&name), token: token.to_owned() }),
-            None => Err((StatusCode::UNAUTHORIZED, "The session has ended. Log in again.".to_owned())),
-        }
-    }
-
-    pub fn is_valid(&self, app: &App) -> bool {
-        app.tokens.user(&self.token, &app.paths).is_some()
+    pub async fn find(app: &App, headers: &HeaderMap) -> Result<Session, Refusal> {
+        let token = token(headers);
+        let ended = || (StatusCode::UNAUTHORIZED, "The session has ended. Log in again.".to_owned());
+        let name = app.tokens.user(token, &app.paths).ok_or_else(ended)?;
+        let user = User::of_login(&app.paths, &name).await.map_err(unavailable)?.ok_or_else(ended)?;
+        Ok(Session { user, token: token.to_owned() })
     }
 
     /// The value that each form must send back. It is derived from the session's token, so it need not be stored.
@@ -57,6 +52,16 @@ impl Session {
         }
         Ok(input)
     }
+}
+
+fn token(headers: &HeaderMap) -> &str {
+    let prefix = format!("{}=", cookie_name(headers));
+    let mut cookies = header_text(headers, header::COOKIE).unwrap_or_default().split(';');
+    cookies.find_map(|cookie| cookie.trim().strip_prefix(&prefix)).unwrap_or_default()
+}
+
+fn unavailable(error: LookupError) -> Refusal {
+    (StatusCode::SERVICE_UNAVAILABLE, format!("This node {error}."))
 }
 
 /// The cookie's name includes the port. Browsers share cookies among ports, and tunnels to several nodes differ only by
@@ -104,17 +109,18 @@ pub async fn login(
     let input = read_same_origin(&app, &headers, body).await?;
     let (user, next) = (input.text("username"), destination(input.text("next")));
     let (status, error) = match app.logins.login(&peer.name, user, input.text("password")).await {
-        Login::Accepted => {
+        Ok(Login::Accepted) => {
             let token = app.tokens.create(user, &app.paths).map_err(internal_error)?;
             tracing::info!("{} logged in to the console from {}", refusals::short(user), peer.name);
             let cookie = format!("{}={token}; {COOKIE_ATTRIBUTES}", cookie_name(&headers));
             return Ok(([(header::SET_COOKIE, cookie)], Redirect::to(next)).into_response());
         }
-        Login::Refused => {
+        Ok(Login::Refused) => {
             app.refusals.log(user, &peer.name);
             (StatusCode::FORBIDDEN, "The user name or password is wrong.")
         }
-        Login::TooMany => (StatusCode::TOO_MANY_REQUESTS, "Too many attempts. Try again later."),
+        Err(error) => return Err(unavailable(error)),
+        Ok(Login::TooMany) => (StatusCode::TOO_MANY_REQUESTS, "Too many attempts. Try again later."),
     };
     Ok((status, Html(rhapsody_console::login(next, user, Some(error)))).into_response())
 }
@@ -125,7 +131,12 @@ pub async fn logout(
     headers: HeaderMap,
     body: Body,
 ) -> Result<Response, Refusal> {
-    let Ok(session) = Session::find(&app, &headers) else { return Ok(Redirect::to("/").into_response()) };
+    let token = token(&headers).to_owned();
+    let Some(name) = app.tokens.user(&token, &app.paths) else {
+        return Ok(Redirect::to("/").into_response());
+    };
+    // It needs no groups, and so works while the directory hangs.
+    let session = Session { user: User::named(&name), token };
     session.read_form(&app, &headers, body).await?;
     app.tokens.remove(&[session.token]).map_err(internal_error)?;
     let cookie = format!("{}=; Max-Age=0; {COOKIE_ATTRIBUTES}", cookie_name(&headers));

@@ -4,7 +4,7 @@
 //! apply to it as to any other request.
 
 use super::v0_command::required_json;
-use crate::auth::{self, User, accounts};
+use crate::auth::{self, accounts};
 use crate::commands::audit::PendingRecord;
 use crate::http::{Call, Reply};
 use crate::permissions::{Access, Permission};
@@ -73,7 +73,11 @@ pub async fn run(call: Call) -> Result<Reply, Reply> {
     let mut command = Command::new(program);
     command.args(options).arg("--").args(&words).current_dir("/").env("RHAPSODY_USE_SOCKET", "1");
     if !as_root && !call.user.is_superuser() {
-        let (uid, gid) = process_ids(&call.user).ok_or_else(|| refusal("access_denied"))?;
+        let name = call.user.name.clone();
+        let ids = accounts::CALLERS.run("the caller", move || process_ids(&name)).await;
+        let (uid, gid) = ids
+            .map_err(|error| Reply::refused(error.to_string()))?
+            .ok_or_else(|| refusal("access_denied"))?;
         command.uid(uid).gid(gid);
     }
 
@@ -133,10 +137,10 @@ fn are_allowed(options: &[String]) -> bool {
 }
 
 /// Returns the uid and gid with which the local socket authenticates a process as this user, with no more rights.
-fn process_ids(user: &User) -> Option<(u32, u32)> {
-    let (uid, _) = accounts::user_ids(&user.name)?;
-    let is_same_user = uid != 0 && *user == User::in_groups(&accounts::name_of(uid)?, user.groups.clone());
-    is_same_user.then_some((uid, accounts::group_id(auth::GROUP)?))
+fn process_ids(name: &str) -> accounts::Lookup<Option<(u32, u32)>> {
+    let Some((uid, _)) = accounts::user_ids(name)? else { return Ok(None) };
+    let is_same_user = uid != 0 && accounts::name_of(uid)?.as_deref() == Some(name);
+    Ok(is_same_user.then_some(uid).zip(accounts::group_id(auth::GROUP)?))
 }
 
 #[cfg(test)]
@@ -165,6 +169,6 @@ mod tests {
 
     #[test]
     fn a_callers_command_never_gets_the_uid_of_root() {
-        assert_eq!(process_ids(&User::named("root")), None);
+        assert_eq!(process_ids("root"), Ok(None));
     }
 }

@@ -12,15 +12,16 @@ pub async fn auth(call: Call) -> Reply {
         return Reply::refused("Missing mandatory parameters 'username' and 'password'");
     };
     match call.app.logins.login(&call.peer, user, password).await {
-        Login::Accepted => {
+        Ok(Login::Accepted) => {
             let is_host = form.get("host").is_some();
             issue_token(&call, user, is_host)
         }
-        Login::Refused => {
+        Ok(Login::Refused) => {
             call.app.refusals.log(user, &call.peer);
             Reply::text("")
         }
-        Login::TooMany => {
+        Err(error) => Reply::new(503, "text/plain;charset=utf-8", error.to_string()),
+        Ok(Login::TooMany) => {
             Reply::new(429, HTML, "Too many login attempts are waiting for this user; try again later")
         }
     }

@@ -135,8 +135,11 @@ async fn authorize(
     line: &str,
 ) -> Result<User, Problem> {
     let user = match route.access {
-        Access::Public => User::in_groups("", Some(Vec::new())),
-        _ => admission::authenticate(app, peer, headers).await.ok_or_else(messages::not_authenticated)?,
+        Access::Public => User::named(""),
+        _ => admission::authenticate(app, peer, headers)
+            .await
+            .map_err(messages::account_lookup_failed)?
+            .ok_or_else(messages::not_authenticated)?,
     };
     let is_allowed =
         route.access.allows(&user, &app.paths) || (user.limit().is_some() && limited::allows(route));

@@ -29,7 +29,7 @@ pub async fn handle(call: Call, route: &Route, stream: axum::body::Body) -> Hand
     let received = admission::read_body(app, None, headers, stream).await;
     let (bytes, _) = received.map_err(|(status, reason)| Problem::refused(status, &reason))?;
     let Login { username, password } = body::parse_as(route, headers, &bytes)?;
-    match app.logins.login(&peer.name, &username, &password).await {
+    match app.logins.login(&peer.name, &username, &password).await.map_err(messages::account_lookup_failed)? {
         auth::Login::Accepted => {}
         auth::Login::Refused => {
             app.refusals.log(&username, &peer.name);

@@ -213,11 +213,11 @@ impl Spare<'_> {
         let has_storage = host.layout.after_mount.contains(id) || !usage.mounts.is_empty();
         for user in &usage.users {
             let (name, their_uid, their_gid) = (&user.name, user.uid, user.gid);
-            let Some((uid, gid)) = accounts::user_ids(name) else {
+            let Some((uid, gid)) = host.look_up(|| accounts::user_ids(name)) else {
                 self.result.losses.extend((!self.has_run).then(|| format!("the user {name} does not exist")));
                 continue;
             };
-            let groups = accounts::groups_of(name);
+            let groups = host.look_up(|| accounts::groups_of(name));
             if has_storage && uid != their_uid && !self.has_run {
                 self.result.losses.push(format!(
                     "{name} has the uid {uid}, but {their_uid} on {active_node}, where it writes the data"

@@ -2,7 +2,6 @@
 //!
 //! Call these directly only for `/proc`. Other paths go through a [`Reader`](super::reader::Reader).
 
-use crate::auth::accounts;
 use crate::commands::readiness::host::free_if_full;
 use procfs_core::{FromRead, MountEntry};
 use rustix::fs::{Mode, OFlags, StatVfsMountFlags};
@@ -99,11 +98,6 @@ fn mount_table() -> Vec<(String, String)> {
 
 pub fn is_shared_file_system(kind: &str) -> bool {
     SHARED_FILE_SYSTEMS.contains(&kind)
-}
-
-/// The name of a file's owner, or the uid if it has none.
-pub fn owner(metadata: &Metadata) -> String {
-    accounts::name_of(metadata.uid()).unwrap_or_else(|| metadata.uid().to_string())
 }
 
 /// When the contents were last written, in milliseconds since 1970.

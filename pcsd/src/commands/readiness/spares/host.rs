@@ -9,6 +9,7 @@ use super::reader::Reader;
 use super::runs::Records;
 use super::unit::{Unit, units};
 use crate::app::{App, agent_surroundings};
+use crate::auth::accounts::{self, Lookup, LookupError};
 use crate::cluster_files;
 use crate::commands::fence_test::probe::boot_id;
 use crate::commands::readiness::resources::agent_name;
@@ -16,6 +17,8 @@ use rhapsody_cib::Cib;
 use rhapsody_readiness::{Candidate, Finding, Layout, has_process, warning};
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
+use std::fs::Metadata;
+use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -44,6 +47,8 @@ pub struct Host {
     /// Read only if a service has a port.
     pub firewall: OnceCell<Firewall>,
     pub install_times: OnceCell<Vec<i64>>,
+    /// The first lookup of an account that has failed. What was found about this host is then incomplete.
+    pub failed_lookup: OnceCell<LookupError>,
 }
 
 impl Host {
@@ -76,6 +81,7 @@ impl Host {
             masks: Masks::new(cluster_files::node_names(app), &layout.moving_addresses),
             firewall: OnceCell::new(),
             install_times: OnceCell::new(),
+            failed_lookup: OnceCell::new(),
             units: units(&candidates),
             mounts: files::mounts(),
             name,
@@ -95,6 +101,19 @@ impl Host {
         let (path, here) = (self.reader.take_unanswered().pop_first()?, &self.name);
         let text = format!("{path}, which {id} uses, does not answer on {here}");
         Some(warning(format!("path-hangs@{path}@{here}"), text, format!("repair its file system on {here}")))
+    }
+
+    /// Runs a lookup of accounts, unless one has failed, because each could take its whole timeout.
+    pub fn look_up<T: Default>(&self, lookup: impl FnOnce() -> Lookup<T>) -> T {
+        if self.failed_lookup.get().is_some() {
+            return T::default();
+        }
+        lookup().map_err(|error| self.failed_lookup.set(error)).unwrap_or_default()
+    }
+
+    /// The name of a file's owner, or the uid if it has none.
+    pub fn owner(&self, metadata: &Metadata) -> String {
+        self.look_up(|| accounts::name_of(metadata.uid())).unwrap_or_else(|| metadata.uid().to_string())
     }
 
     /// The point and the type of the innermost mount that has the path.

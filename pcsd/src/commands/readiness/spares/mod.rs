@@ -116,14 +116,18 @@ async fn on_host<T: Send + 'static>(ctx: &Ctx, work: impl FnOnce(&Host) -> T + S
         blocking(move || {
             // The thread holds the permit, because it outlives a timeout.
             let _permit = permit;
-            work(&Host::read(&app, &cib))
+            let host = Host::read(&app, &cib);
+            let found = work(&host);
+            host.failed_lookup.into_inner().map_or(Ok(found), Err)
         })
         .await
     };
     let Ok(result) = tokio::time::timeout(STEP_TIMEOUT, reading).await else {
         return Err(ctx.stop(messages::request_refused("reading the files of the services takes too long")));
     };
-    result.map_err(|error| cluster::refused(ctx, &error))
+    result
+        .map_err(|error| cluster::refused(ctx, &error))?
+        .map_err(|error| ctx.stop(messages::account_lookup_failed(error)))
 }
 
 /// Texts of randomly chosen pieces for the tests of the parsers. They are the same in every run.

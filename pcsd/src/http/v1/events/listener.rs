@@ -73,6 +73,7 @@ impl Listener {
             }
         };
         if !batch.is_empty() && self.authorized_at.elapsed() > RECHECK_INTERVAL {
+            Box::pin(self.user.refresh(&self.app.paths)).await.ok()?;
             match Box::pin(authorize(&self.app, &self.user)).await {
                 Ok(hidden_secrets) => self.hidden_secrets = hidden_secrets,
                 Err(problem) if problem.status == 403 => return None,

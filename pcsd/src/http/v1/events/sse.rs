@@ -21,7 +21,7 @@ pub async fn serve(call: Call) -> HandlerResult {
         header_text(&call.headers, HeaderName::from_static("last-event-id")).filter(|id| !id.is_empty());
     let listener = Listener::new(&call.app, &call.user, &call.peer, last_event_id).await?;
     // A user of the local socket is not authenticated by a token.
-    let token = admission::token(&call.headers).filter(|_| call.peer.user.is_none()).map(str::to_owned);
+    let token = admission::token(&call.headers).filter(|_| call.peer.uid.is_none()).map(str::to_owned);
     let source = Frames { listener, kinds: call.query.kinds(), token };
     let frames = stream::unfold(source, |mut source| async move { Some((source.next().await?, source)) });
     let body = stream::iter([RETRY_FRAME.to_owned()]).chain(frames).map(Ok::<_, Infallible>);
@@ -43,7 +43,7 @@ impl Frames {
         loop {
             let batch = self.listener.next().await?;
             if let Some(token) = &self.token {
-                admission::owner(&self.listener.app, token).await?;
+                admission::owner(&self.listener.app, token).await.ok()??;
             }
             let frames: String = batch
                 .iter()

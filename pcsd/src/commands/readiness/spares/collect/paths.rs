@@ -214,7 +214,7 @@ impl Collector<'_> {
             kind,
             need,
             named_by: named_by.map(str::to_owned),
-            owner: files::owner(&metadata),
+            owner: self.host.owner(&metadata),
             mode: files::permissions(&metadata),
             bytes: metadata.len(),
             is_writable: kind == Kind::Directory

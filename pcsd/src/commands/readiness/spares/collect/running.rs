@@ -45,7 +45,7 @@ impl Collector<'_> {
         // The uid of a process in a container says nothing about the accounts of this host.
         let uids: BTreeSet<u32> =
             pids().filter(|pid| processes::shares_root(*pid)).filter_map(processes::uid).collect();
-        self.usage.users = uids.into_iter().filter_map(account).collect();
+        self.usage.users = uids.into_iter().filter_map(|uid| account(host, uid)).collect();
         self.add_local_data(
             pids().filter(|pid| processes::shares_root(*pid)).flat_map(processes::written_files),
         );
@@ -215,10 +215,11 @@ fn ports_of(host: &Host, inodes: &BTreeSet<u64>) -> Vec<Port> {
 }
 
 /// Returns the account, unless it is root or one that systemd creates, and so exists on any spare.
-fn account(uid: u32) -> Option<Account> {
-    let name = accounts::name_of(uid).filter(|_| uid != 0 && !DYNAMIC_UIDS.contains(&uid))?;
-    let (_, gid) = accounts::user_ids(&name)?;
-    Some(Account { groups: accounts::groups_of(&name), name, uid, gid })
+fn account(host: &Host, uid: u32) -> Option<Account> {
+    let name =
+        host.look_up(|| accounts::name_of(uid)).filter(|_| uid != 0 && !DYNAMIC_UIDS.contains(&uid))?;
+    let (_, gid) = host.look_up(|| accounts::user_ids(&name))?;
+    Some(Account { groups: host.look_up(|| accounts::groups_of(&name)), name, uid, gid })
 }
 
 #[cfg(test)]

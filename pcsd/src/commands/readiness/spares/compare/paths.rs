@@ -161,7 +161,7 @@ impl Spare<'_> {
             self.result.losses.push(format!("{path} is not executable"));
             return;
         }
-        let (owner, mode) = (files::owner(metadata), files::permissions(metadata));
+        let (owner, mode) = (self.host.owner(metadata), files::permissions(metadata));
         let lacks_permissions = used.mode & !mode != 0;
         let access_matters =
             matches!(used.kind, Kind::File | Kind::Program | Kind::Directory) && need != Need::Doubt;

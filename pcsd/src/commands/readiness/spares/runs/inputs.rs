@@ -224,7 +224,7 @@ fn named_after(reader: &Reader, stems: &BTreeSet<String>) -> Vec<String> {
 /// Returns `None` if the path cannot be examined.
 fn stamp(reader: &Reader, name: &str, old: Option<&Stamp>) -> Option<Stamp> {
     if let Some(user) = name.strip_prefix(USER_PREFIX) {
-        let value = format!("{:?} {:?}", accounts::user_ids(user), accounts::groups_of(user));
+        let value = format!("{:?} {:?}", accounts::user_ids(user).ok()?, accounts::groups_of(user).ok()?);
         return Some(Stamp { value, ..Stamp::default() });
     }
     let Entry { target, metadata, changed_ms, access } = match reader.entry(name) {
