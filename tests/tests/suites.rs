@@ -8,6 +8,7 @@ use std::process::{Command, Stdio};
 
 /// `.config/nextest.toml` has their tiers and timeouts, and names those that run alone.
 const SUITES: &[&str] = &[
+    "accounts",
     "api",
     "clients",
     "conformance",
