@@ -44,14 +44,25 @@ pub async fn check_acls(ctx: &Ctx) -> Done {
         return Ok(());
     }
     let cib = super::cib::whole(ctx).await?;
-    crate::acl_filter::check_action(&ctx.app, &ctx.user, &cib)
+    crate::acl_filter::check_action(&ctx.user, &cib)
         .map_err(|denied| ctx.stop(messages::not_authorized_by_acls(denied)))
+}
+
+/// Gives a node that the user may have written in another case its name in corosync.conf.
+pub fn respell(ctx: &Ctx, node: &mut String) {
+    let names = crate::cluster_files::node_names(&ctx.app);
+    if !names.contains(node)
+        && let Some(name) = names.into_iter().find(|name| name.eq_ignore_ascii_case(node))
+    {
+        *node = name;
+    }
 }
 
 /// `stonith fence`.
 pub async fn fence(ctx: &Ctx, params: Fence) -> Done {
     let action = params.action.unwrap_or(FenceAction::Reboot);
-    let node = params.node;
+    let mut node = params.node;
+    respell(ctx, &mut node);
     check_acls(ctx).await?;
     super::readiness::fencings::fence_and_record(&ctx.app, &node, action)
         .await
@@ -61,7 +72,8 @@ pub async fn fence(ctx: &Ctx, params: Fence) -> Done {
 }
 
 /// The dry run of [`fence`].
-pub async fn preview_fence(ctx: &Ctx, old: &Cib, params: Fence) -> Done<Scenario> {
+pub async fn preview_fence(ctx: &Ctx, old: &Cib, mut params: Fence) -> Done<Scenario> {
+    respell(ctx, &mut params.node);
     old.node_state(&params.node).ok_or_else(|| ctx.stop(messages::node_not_found(&params.node)))?;
     check_acls(ctx).await?;
     let actions = super::readiness::preview::of_fencing(ctx, &params.node).await;
@@ -70,7 +82,8 @@ pub async fn preview_fence(ctx: &Ctx, old: &Cib, params: Fence) -> Done<Scenario
 
 /// `stonith confirm`: records that a node is down, without fencing it.
 pub async fn confirm(ctx: &Ctx, params: Confirm) -> Done {
-    let node = params.node;
+    let mut node = params.node;
+    respell(ctx, &mut node);
     check_acls(ctx).await?;
     ctx.app.engine().confirm_fenced(node.clone()).await.map_err(|error| refused(ctx, &error))?;
     ctx.info(messages::node_confirmed_fenced(&node));

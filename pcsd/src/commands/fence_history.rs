@@ -27,7 +27,8 @@ pub async fn show(ctx: &Ctx, _: Nothing) -> Done<Vec<FenceEvent>> {
 }
 
 /// Removes the entries of one node, or of all.
-pub async fn cleanup(ctx: &Ctx, params: CleanHistory) -> Done {
+pub async fn cleanup(ctx: &Ctx, mut params: CleanHistory) -> Done {
+    params.node.iter_mut().for_each(|node| cluster::respell(ctx, node));
     cluster::check_acls(ctx).await?;
     let cleaned = messages::fence_history_cleaned_up(params.node.as_deref());
     remove_entries(ctx, params.node).await?;

@@ -2,7 +2,7 @@
 
 use super::awaited::Expectation;
 use super::{active_nodes, budget};
-use crate::commands::cluster::{check_acls, refused};
+use crate::commands::cluster::{check_acls, refused, respell};
 use crate::commands::engine::guard;
 use crate::commands::preview::Scenario;
 use crate::commands::{Ctx, Done, cib};
@@ -16,7 +16,8 @@ use rhapsody_procedures::failures::{FailedOperation, covered_primitives, forget_
 use rhapsody_readiness::checks::budgets;
 use rhapsody_rest::resource::{Cleaned, Cleanup, Refresh};
 
-pub async fn cleanup(ctx: &Ctx, params: Cleanup) -> Done<Cleaned> {
+pub async fn cleanup(ctx: &Ctx, mut params: Cleanup) -> Done<Cleaned> {
+    params.node.iter_mut().for_each(|node| respell(ctx, node));
     let interval_ms = interval_ms(ctx, &params)?;
     let Cleanup { resource, node, operation, strict, .. } = params;
     check_acls(ctx).await?;
@@ -41,7 +42,8 @@ pub async fn cleanup(ctx: &Ctx, params: Cleanup) -> Done<Cleaned> {
     Ok(report_success(ctx, message))
 }
 
-pub async fn refresh(ctx: &Ctx, params: Refresh) -> Done<Cleaned> {
+pub async fn refresh(ctx: &Ctx, mut params: Refresh) -> Done<Cleaned> {
+    params.node.iter_mut().for_each(|node| respell(ctx, node));
     check_acls(ctx).await?;
     guard::check_status_change(ctx)?;
     super::adoption::warn(ctx, &params).await;
@@ -102,7 +104,8 @@ async fn affected_nodes(ctx: &Ctx, node: Option<&str>) -> Vec<String> {
 }
 
 /// The dry run of a cleanup.
-pub async fn preview(ctx: &Ctx, old: &Cib, params: Cleanup) -> Done<Scenario> {
+pub async fn preview(ctx: &Ctx, old: &Cib, mut params: Cleanup) -> Done<Scenario> {
+    params.node.iter_mut().for_each(|node| respell(ctx, node));
     let interval_ms = interval_ms(ctx, &params)?;
     if let Some(id) = params.resource.as_deref().filter(|id| !can_be_cleaned(old, id)) {
         return Err(ctx.stop(Kind::Resource.not_found(id)));
@@ -117,7 +120,8 @@ pub async fn preview(ctx: &Ctx, old: &Cib, params: Cleanup) -> Done<Scenario> {
 }
 
 /// Whether a cleanup is sure to find nothing. A failure of an unknown resource may be that of a bundle's container.
-pub async fn has_nothing_to_clean(ctx: &Ctx, params: Cleanup) -> Done<bool> {
+pub async fn has_nothing_to_clean(ctx: &Ctx, mut params: Cleanup) -> Done<bool> {
+    params.node.iter_mut().for_each(|node| respell(ctx, node));
     let cib = cib::whole(ctx).await?;
     let resource = params.resource.as_deref();
     let mut ids = covered_primitives(&cib, resource, params.strict);

@@ -9,6 +9,7 @@ use super::{
 };
 use crate::cluster_files::own_name;
 use crate::commands::cib::current;
+use crate::commands::cluster::respell;
 use crate::commands::preview::Scenario;
 use crate::commands::rolling::advice;
 use crate::commands::{Ctx, Done, Stop, commit, wait};
@@ -28,7 +29,8 @@ use std::collections::BTreeSet;
 /// Stronger than an ordinary preference, and too weak to keep the resource from its target.
 const WAY_BACK_SCORE: &str = "10000";
 
-pub async fn autoclean(ctx: &Ctx, params: Move) -> Done {
+pub async fn autoclean(ctx: &Ctx, mut params: Move) -> Done {
+    params.node.iter_mut().for_each(|node| respell(ctx, node));
     let wait = Wait::seconds(params.wait_timeout);
     let id = &params.resource_id;
     let wish = Wish::Moved { to: params.node.clone(), promoted: params.master };
@@ -101,7 +103,8 @@ pub fn is_on_target(cib: &Cib, params: &Move) -> bool {
 }
 
 /// The CIB with the temporary constraint, if the move would succeed.
-pub async fn preview(ctx: &Ctx, old: &Cib, params: Move) -> Done<Scenario> {
+pub async fn preview(ctx: &Ctx, old: &Cib, mut params: Move) -> Done<Scenario> {
+    params.node.iter_mut().for_each(|node| respell(ctx, node));
     if ctx.reports.may_be_repeated && is_on_target(old, &params) {
         return Ok(Scenario::new(old.clone()));
     }

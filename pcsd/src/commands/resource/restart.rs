@@ -5,6 +5,7 @@ use super::stopping::StopLease;
 use super::undo_log::UndoEntry;
 use super::{Step, Trial, active_nodes, budget, retry, simulate};
 use crate::commands::cib::{self, current};
+use crate::commands::cluster::respell;
 use crate::commands::preview::Scenario;
 use crate::commands::{Ctx, Done, wait};
 use rhapsody_api::messages;
@@ -18,7 +19,8 @@ use rhapsody_rest::wait::Wait;
 use serde_json::Value;
 use std::collections::BTreeSet;
 
-pub async fn run(ctx: &Ctx, params: Restart) -> Done {
+pub async fn run(ctx: &Ctx, mut params: Restart) -> Done {
+    params.node.iter_mut().for_each(|node| respell(ctx, node));
     let cib = current(ctx).await?;
     let wait = parse_timeout(ctx, &params)?;
     let id = check(ctx, &cib, &params).await?;
@@ -41,7 +43,8 @@ pub async fn run(ctx: &Ctx, params: Restart) -> Done {
     Ok(())
 }
 
-pub async fn preview(ctx: &Ctx, old: &Cib, params: Restart) -> Done<Scenario> {
+pub async fn preview(ctx: &Ctx, old: &Cib, mut params: Restart) -> Done<Scenario> {
+    params.node.iter_mut().for_each(|node| respell(ctx, node));
     parse_timeout(ctx, &params)?;
     let id = check(ctx, old, &params).await?;
     Ok(match &params.node {
