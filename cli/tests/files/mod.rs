@@ -1,6 +1,7 @@
 //! Tests input files with unusual encodings, line ends and quotes, and values that are hard to quote.
 
 mod cluster_file;
+mod drbd;
 mod exports;
 
 use super::{CIB, TestDir, rhapsody};

@@ -51,6 +51,7 @@ macro_rules! codes {
 
 // Released codes are stable, and those shared with pcs keep its spelling. `rhapsody explain CODE` describes each.
 codes! {
+    ACCOUNT_LOOKUP_FAILED: Unavailable,
     ACLS_LOCK_OUT: Notice,
     ADD_REMOVE_ADJACENT_ITEM_NOT_IN_THE_CONTAINER: Invalid,
     ADD_REMOVE_CANNOT_ADD_ITEMS_ALREADY_IN_THE_CONTAINER: Conflict,
@@ -218,6 +219,8 @@ codes! {
     DEFAULTS_CAN_BE_OVERRIDDEN: Invalid,
     DEPRECATED_OPTION: Invalid,
     DEPRECATED_OPTION_VALUE: Invalid,
+    DRBD_CONSTRAINT_CHANGED: Invalid,
+    DRBD_CONSTRAINT_IGNORED: Notice,
     DR_CONFIG_ALREADY_EXIST: Conflict,
     DR_CONFIG_DOES_NOT_EXIST: Invalid,
     DR_CONFIG_UNREADABLE: Internal,
@@ -362,6 +365,7 @@ codes! {
     QUORUM_IGNORED: Invalid,
     READ_WITHOUT_QUORUM: Notice,
     REHEARSAL_REFUSED: Conflict,
+    REMOTE_NODES_LEFT_OUT: Notice,
     REPLICA_BEHIND: Notice,
     REPLICA_NOT_COMPARED: Notice,
     REPORT_FAILED: PeerFailed,

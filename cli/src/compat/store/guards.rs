@@ -35,6 +35,10 @@ pub(super) fn warn(old: &Cib, new: &Cib, is_live: bool) {
     } else {
         guards::warnings(old, new, now())
     };
+    // DRBD names its resource to the handlers, whose job these changes are.
+    if std::env::var_os("DRBD_RESOURCE").is_some() {
+        warnings.retain(|warning| warning.message.code != "DRBD_CONSTRAINT_CHANGED");
+    }
     if is_live {
         let engine = Capabilities::of(rhapsody_engine::detect(&Paths::from_env()));
         warnings.extend(migration::newly_unsupported(engine, old, new).into_iter().map(Report::warning));
@@ -49,6 +53,22 @@ pub fn objections(old: &Cib, new: &Cib) -> Vec<Message> {
         objections.extend(ask_pcsd(old, new).into_iter().flatten());
     }
     objections
+}
+
+/// Has pcsd send remote nodes the secrets that they need after this change. A failure does not keep a tool from working.
+pub(super) fn send_secrets(old: &Cib, new: &Cib) {
+    let nodes = rhapsody_readiness::remote::secrets::new_needs(old, new, now());
+    if nodes.is_empty() {
+        return;
+    }
+    let (command, params) = (rhapsody_rest::SECRET_PREPARE.name, serde_json::json!({"json": new.to_xml()}));
+    match Live::local().ok().and_then(|pcsd| pcsd.run_named(command, params, Default::default(), TRIAL_TIMEOUT).ok()) {
+        Some(task) => task.reports.iter().for_each(|report| eprintln!("{}", reports::line(report))),
+        None => {
+            let nodes = Vec::from_iter(nodes.into_keys()).join(", ");
+            eprintln!("Warning: {nodes} may lack a secret after this change, because rhapsody-pcsd does not answer");
+        }
+    }
 }
 
 /// Whether the change sets the watchdog's timeout, or adds or alters a health check. Most do not, and need no pcsd.

@@ -21,6 +21,32 @@ pub fn order_does_not_demote(first: &str, then: &str) -> Message {
     Message::new(code::ORDER_DOES_NOT_DEMOTE, text).with("first", first).with("then", then)
 }
 
+#[doc(hidden)]
+pub fn drbd_constraint_removed(id: &str) -> Message {
+    let text = format!(
+        "this change removes the constraint '{id}', with which DRBD bars a stale copy; unless the resync has ended, \
+         that copy can be promoted and newer data lost"
+    );
+    Message::new(code::DRBD_CONSTRAINT_CHANGED, text).with("id", id)
+}
+
+#[doc(hidden)]
+pub fn drbd_constraint_written(id: &str) -> Message {
+    let text = format!(
+        "this change writes the constraint '{id}', with which DRBD bars a stale copy; if it is from an earlier outage, \
+         it can bar the good copy and allow a stale one"
+    );
+    Message::new(code::DRBD_CONSTRAINT_CHANGED, text).with("id", id)
+}
+
+#[doc(hidden)]
+pub fn drbd_constraint_ignored(id: &str) -> Message {
+    let text = format!(
+        "the constraint '{id}' is not applied, because DRBD's handlers own it; remove it from the file"
+    );
+    Message::new(code::DRBD_CONSTRAINT_IGNORED, text).with("id", id)
+}
+
 pub fn order_does_not_await_clone(id: &str) -> Message {
     let text = format!("with require-all=false, the next set waits only until clone '{id}' begins to start");
     Message::new(code::ORDER_DOES_NOT_AWAIT_CLONE, text).with("resource_id", id)

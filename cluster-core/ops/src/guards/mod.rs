@@ -7,9 +7,13 @@
 //! A guard runs for every change of any size, so it reads the new configuration once, and the old one only if it has
 //! found something. The guards that need the running cluster are in pcsd's `commit`.
 
+mod drbd;
 mod fencing;
 mod properties;
 mod relations;
+
+#[doc(hidden)]
+pub use drbd::changes as drbd_changes;
 
 use rhapsody_api::{Message, Report, messages};
 use rhapsody_cib::{Cib, misread};
@@ -24,6 +28,7 @@ const CODES: &[&str] = &[
     "CHECK_NOT_AWAITED",
     "CLONE_WITHOUT_NOTIFY",
     "COLOCATION_WITH_UNPROMOTABLE_CLONE",
+    "DRBD_CONSTRAINT_CHANGED",
     "NODES_CANNOT_BE_FENCED",
     "NO_STONITH_MEANS_WOULD_BE_LEFT",
     "NO_STONITH_MEANS_WOULD_BE_LEFT_DUE_TO_PROPERTIES",
@@ -77,6 +82,7 @@ pub(crate) fn review(old: &Cib, new: &Cib, now: i64, refusals: &Refusals) -> Vec
     fencing::check(old, new, now, &mut findings);
     properties::check(old, new, now, &mut findings);
     relations::check(old, new, &mut findings);
+    findings.warn(drbd::changes(old, new));
     findings.reports
 }
 

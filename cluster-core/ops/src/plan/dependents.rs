@@ -6,7 +6,7 @@ use super::resources::{self, Collective};
 use crate::configuration::Configuration;
 use crate::dto::nvset::Nvpair;
 use crate::resource::tree;
-use rhapsody_cib::constraints::Constraint;
+use rhapsody_cib::constraints::{self, Constraint};
 use rhapsody_cib::levels::Level;
 use rhapsody_cib::{Cib, Element, boolean};
 
@@ -101,6 +101,7 @@ fn lost_reference(
         for object in cib.children(section) {
             let id = cib.attr(object, "id").unwrap_or_default();
             if (!is_in_file || is_unlisted_ban(id))
+                && !operator::is_drbd_constraint(id)
                 && let Some(resource) = replaced.iter().find(|resource| refers_to(cib, object, resource))
             {
                 return Some(refusal(resource, &format!("'{id}'")));
@@ -108,6 +109,29 @@ fn lost_reference(
         }
     }
     None
+}
+
+/// The id of each constraint of DRBD's handler, with each primitive that it bars.
+pub fn barred_by_drbd(cib: &Cib) -> Vec<(String, String)> {
+    let mut barred = Vec::new();
+    for bar in constraints::locations(cib).filter(|bar| operator::is_drbd_constraint(bar.id())) {
+        let resource = bar.resource().and_then(|id| tree::find(cib, id));
+        let primitives = resource.into_iter().flat_map(|resource| tree::primitives_in(cib, resource));
+        barred.extend(primitives.map(|primitive| (bar.id().to_owned(), tree::id(cib, primitive))));
+    }
+    barred
+}
+
+/// Returns the reason for a refusal if a primitive that was `barred` is still there, and no longer barred. That happens
+/// if the plan replaces it or its clone.
+pub fn lost_bar(barred: &[(String, String)], after: &Cib) -> Option<String> {
+    let still_barred = barred_by_drbd(after);
+    let (id, primitive) =
+        barred.iter().find(|it| !still_barred.contains(it) && tree::find(after, &it.1).is_some())?;
+    Some(format!(
+        "this change of '{primitive}' would delete the constraint with which DRBD bars a stale copy; wait for the end \
+         of the resync, or first run 'rhapsody constraint delete {id}'"
+    ))
 }
 
 fn refusal(resource: &str, lost: &str) -> String {

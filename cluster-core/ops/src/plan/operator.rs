@@ -43,11 +43,23 @@ impl fmt::Display for LeftOut {
 #[doc(hidden)]
 pub const FENCING_BAN_PREFIX: &str = "fencing-ban-";
 
-/// Whether the id is that of a location constraint of a ban, a move or a running command.
+/// Whether the id is that of a location constraint of a ban, a move, a running command or DRBD's handler.
 pub fn is_temporary_constraint(id: &str) -> bool {
     move_constraints::is_ban_or_preference(id)
+        || is_drbd_constraint(id)
         || id.starts_with(FENCING_BAN_PREFIX)
         || rhapsody_cib::ids::for_now_by(id).is_some()
+}
+
+/// Whether the id is that of a constraint with which DRBD's fence handler bars a stale copy from promotion.
+pub fn is_drbd_constraint(id: &str) -> bool {
+    id.starts_with("drbd-fence-by-handler-")
+}
+
+/// Removes and returns DRBD's constraints. No input can know whether a copy is stale now, so no plan compares them.
+pub fn take_drbd_constraints(configuration: &mut Configuration) -> Vec<Location> {
+    let Some(constraints) = &mut configuration.constraints else { return Vec::new() };
+    constraints.location.extract_if(.., |it| is_drbd_constraint(&it.attributes.constraint_id)).collect()
 }
 
 /// Whether the id is that of a property set in which agents record their state, such as `redis_replication`.

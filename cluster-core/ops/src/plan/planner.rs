@@ -8,7 +8,7 @@ use crate::batch::Batch;
 use crate::configuration::{self, Configuration};
 use crate::expressible;
 use crate::work::Env;
-use rhapsody_api::Report;
+use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
 
 /// The most rounds of steps in a plan. A round compares the configurations once, and runs the resulting steps.
@@ -57,7 +57,11 @@ impl<'a> Planner<'a> {
         }
         // Most configurations have nothing to lose, and need no copy.
         let before = (!expressible::missing(self.cib).is_empty()).then(|| self.cib.clone());
+        let barred = dependents::barred_by_drbd(self.cib);
         self.run_rounds(current, &wanted)?;
+        if let Some(reason) = dependents::lost_bar(&barred, self.cib) {
+            return Err(impossible(reason));
+        }
         self.check_losses(before.as_ref(), &wanted)?;
         if let Some(before) = entries_before
             && let Some(reason) = deletions::outside_the_file(&before, self.cib, &absent_sections)
@@ -102,6 +106,10 @@ impl<'a> Planner<'a> {
                 resolved.configuration
             }
         };
+        for ignored in operator::take_drbd_constraints(&mut configuration) {
+            let message = messages::drbd_constraint_ignored(&ignored.attributes.constraint_id);
+            self.plan.reports.push(Report::warning(message));
+        }
         hidden::restore_secrets(current, &mut configuration)
             .map_err(|error| impossible(format!("the configuration cannot be compared: {error}")))?;
         Ok(configuration)
@@ -111,6 +119,7 @@ impl<'a> Planner<'a> {
     fn run_rounds(&mut self, mut current: Configuration, wanted: &Configuration) -> Result<(), Refusal> {
         // The last pass runs no steps. It only checks that the last round has left no difference.
         for round in 0..=ROUNDS_MAX {
+            operator::take_drbd_constraints(&mut current);
             if self.keeps_operator_state() {
                 operator::leave_out(&mut current, wanted);
             }

@@ -4,10 +4,13 @@
 use super::cib_file;
 use crate::backup::{self, Backup};
 use crate::commands::{Ctx, Done, runner};
+use crate::peers;
 use anyhow::anyhow;
 use base64::prelude::{BASE64_STANDARD, Engine};
-use rhapsody_api::messages;
+use rhapsody_api::{Report, messages};
+use rhapsody_cib::Cib;
 use rhapsody_conf::Conf;
+use rhapsody_ops::guards;
 use rhapsody_procedures::files::{Ledger, Plan};
 use rhapsody_rest::files::Restore;
 use rhapsody_rest::{Nothing, declared};
@@ -32,14 +35,34 @@ pub async fn restore(ctx: &Ctx, params: Restore) -> Done {
     };
     let backup = Backup::parse(&bytes).map_err(failed)?;
     if params.local {
+        warn_of_drbd(ctx, &backup, &[]).await;
         return backup.restore(&ctx.app, backup::Scope::Node).map_err(failed);
     }
     let nodes = nodes_of(&backup);
     let seen = runner::nodes::require_stopped(ctx, &nodes).await?;
+    warn_of_drbd(ctx, &backup, &nodes).await;
     // A restore is the last resort, so it goes on even if no node can store its record.
     let command = runner::command(ctx, &declared::CONFIG_RESTORE, &[], true, false)?;
     let admitted = Ledger::read(ctx, command, &nodes).await.admit(ctx).await?;
     admitted.run(ctx, Plan::restore(&nodes, bytes), seen).await
+}
+
+/// Compares the backup with the newest configuration on this node and on `nodes`. The node with the stale copy was away
+/// when DRBD's handler barred it, so its own configuration would not show that.
+async fn warn_of_drbd(ctx: &Ctx, backup: &Backup, nodes: &[String]) {
+    let Ok(restored) = Cib::parse(&backup.cib()) else { return };
+    let mut stored = Vec::from_iter(ctx.app.engine().stored_cib().ok().flatten());
+    let timeout = ctx.request_timeout(peers::REQUEST_TIMEOUT);
+    let call = rhapsody_rest::CONFIG_BACKUP;
+    for (_, response) in peers::call_all(&ctx.app, nodes, call, &Nothing {}, &ctx.user, timeout).await {
+        // A new or damaged disk has no backup to give, and is what a restore is for.
+        let bytes = response.ok().and_then(|tarball| BASE64_STANDARD.decode(tarball).ok());
+        stored.extend(bytes.and_then(|bytes| Backup::parse(&bytes).ok()).map(|theirs| theirs.cib()));
+    }
+    let newest = stored.iter().filter_map(|xml| Cib::parse(xml).ok()).max_by_key(|cib| cib.version().base());
+    for message in guards::drbd_changes(&newest.unwrap_or_else(Cib::empty), &restored) {
+        ctx.report(Report::warning(message));
+    }
 }
 
 /// The nodes in the backup's corosync.conf.
