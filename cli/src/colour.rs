@@ -9,7 +9,7 @@ use anstream::{AutoStream, ColorChoice};
 use anstyle::{AnsiColor, Style};
 use rhapsody_story::Priority;
 use std::fmt::Write as _;
-use std::io::Write as _;
+use std::io::{IsTerminal, Write as _};
 
 const HEALTHY: Style = AnsiColor::Green.on_default();
 const WARNING: Style = AnsiColor::Yellow.on_default();
@@ -20,15 +20,22 @@ pub fn is_enabled() -> bool {
     AutoStream::choice(&std::io::stdout()) != ColorChoice::Never
 }
 
+/// Whether a person reads standard output. Otherwise it must keep the layout that scripts expect.
+pub fn is_for_a_person() -> bool {
+    crate::misspelt::has_own_name() && std::io::stdout().is_terminal()
+}
+
 /// Prints status text, followed by a line end.
 pub fn print_status(context: &mut Context, text: &str) -> Done {
-    if !is_enabled() {
-        context.line(text);
+    let lay_out = if is_for_a_person() { crate::columns::align } else { str::to_owned };
+    if !is_enabled() || context.dry_run.is_some() {
+        context.line(lay_out(text));
         return Ok(());
     }
     context.flush()?;
     // A closed terminal is not an error of the command.
-    let _ = anstream::stdout().write_all(coloured(&rhapsody_text::printable::lines(text)).as_bytes());
+    let _ =
+        anstream::stdout().write_all(lay_out(&coloured(&rhapsody_text::printable::lines(text))).as_bytes());
     Ok(())
 }
 

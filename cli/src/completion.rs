@@ -7,16 +7,19 @@
 mod arguments;
 mod candidates;
 mod line;
-pub mod objects;
+mod objects;
 mod parameters;
 mod synopsis;
 mod tables;
 
-use objects::{Kind, LazyCib};
+use objects::Source;
+use rhapsody_rest::names::{Kind, NamesOf};
 use std::time::Duration;
 
-/// The limit for a request, and for all requests to remote hosts together. The user is waiting at the prompt.
+/// The limit for a request on this machine. The user is waiting at the prompt.
 const TIMEOUT: Duration = Duration::from_millis(800);
+/// The limit for all requests to remote hosts together. The parameters of a resource take six round trips.
+const REMOTE_TIMEOUT: Duration = Duration::from_secs(2);
 
 const BASH: &str = include_str!("completion/rhapsody.bash");
 const ZSH: &str = include_str!("completion/rhapsody.zsh");
@@ -47,9 +50,9 @@ fn bash_script() -> String {
 
 /// Prints the names of one kind of object. Errors are silent, so that they do not disturb the user's command line.
 fn print_names(kind: &str, file: Option<&str>) -> u8 {
-    let lazy_cib = LazyCib::new(file, None);
-    let Some(cib) = lazy_cib.get() else { return 1 };
-    for name in objects::names(cib, Kind::from_argument(kind)).iter().filter(|name| is_safe_to_print(name)) {
+    let request = NamesOf::new(&[Kind::from_argument(kind)], None);
+    let Some(found) = Source::new(file, None).names(&request) else { return 1 };
+    for name in found.names.values().flatten().filter(|name| is_safe_to_print(name)) {
         say!("{name}");
     }
     0

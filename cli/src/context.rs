@@ -42,6 +42,8 @@ pub struct Context {
     pub(crate) origin: Option<LiveTarget>,
     /// Values that are masked in all later output.
     pub(crate) secrets: BTreeSet<String>,
+    /// Collects the result of a dry run that is printed as JSON.
+    pub(crate) dry_run: Option<rhapsody_rest::preview::Outcome>,
     /// The text for stdout, which [`Context::flush`] writes.
     out: String,
 }
@@ -55,6 +57,7 @@ impl Context {
             target: None,
             origin: None,
             secrets: BTreeSet::new(),
+            dry_run: None,
             out: String::new(),
         }
     }

@@ -2,27 +2,91 @@
 //! command that acts on the cluster instead of the CIB cannot run on a copy, so pcsd previews it.
 
 use crate::Done;
-use crate::commands::{Verb, cluster};
+use crate::commands::{Verb, cluster, status};
 use crate::context::Context;
 use crate::failure::Failure;
+use crate::output::reports;
 use crate::target_file::now;
+use crate::version::is_called_pcs;
+use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
 use rhapsody_ops::cib_diff;
 use rhapsody_ops::resource::tree;
+use rhapsody_rest::preview::Outcome;
 use rhapsody_rest::{self as rest, Call};
 use rhapsody_scheduler::simulate::Request;
 use rhapsody_status::preview;
+use rhapsody_text::printable;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-/// Runs `verb` on a copy and shows the difference; nothing is written.
+const AFTER_STOPS: &str = "Then the configuration changes, and what else was stopped may start again";
+
+/// Shows what `verb` would do; nothing is written.
 pub fn run(context: &mut Context, verb: &Verb, words: &[String]) -> Done {
+    // `--simulate` has its own result, and an alias runs inside the dry run that it has begun.
+    if !context.wants_json()
+        || is_called_pcs()
+        || context.options.has("--simulate")
+        || context.dry_run.is_some()
+    {
+        return try_out(context, verb, words);
+    }
+    context.dry_run = Some(Outcome::default());
+    let (printed, mut reports) =
+        reports::collect(|| context.captured(|context| try_out(context, verb, words)));
+    let mut outcome = context.dry_run.take().unwrap_or_default();
+    let printed = printed?;
+    if verb.has_json() && !printed.is_empty() {
+        printed.iter().for_each(|line| context.line(line));
+        return Ok(());
+    }
+    printed.iter().for_each(|line| eprintln!("{line}"));
+    let preview = outcome.preview.get_or_insert_default();
+    outcome.version = context.held().map(|(before, _)| status::objects::version(before));
+    if let Some((before, after)) = context.held().filter(|_| context.has_changed()) {
+        outcome.changed = true;
+        preview.diff = cib_diff::lines(before, after);
+        let with_stops = with_stops(context, before, after);
+        preview.actions = actions(with_stops.as_ref().unwrap_or(after))?;
+        preview.actions.extend(with_stops.map(|_| AFTER_STOPS.to_owned()));
+        let risks = cluster::regressions(context, before, after).into_iter();
+        reports
+            .extend(risks.map(|risk| {
+                Report::warning(messages::service_at_risk(format!("After this change: {risk}")))
+            }));
+    }
+    context.json(&Outcome { reports, ..outcome })
+}
+
+/// Prints one thing that a command would do, or adds it to the JSON.
+pub fn show_action(context: &mut Context, text: String) {
+    let Some(outcome) = &mut context.dry_run else { return context.line(printable::line(&text)) };
+    outcome.changed = true;
+    outcome.preview.get_or_insert_default().actions.push(text);
+}
+
+/// Prints how a file would change, or adds that to the JSON.
+pub fn show_diff(context: &mut Context, file: &str, lines: Vec<String>) {
+    if let Some(outcome) = &mut context.dry_run {
+        outcome.changed = true;
+        return outcome.preview.get_or_insert_default().diff.extend(lines);
+    }
+    context.line(format!("{file} would change:"));
+    lines.iter().for_each(|line| context.line(line));
+}
+
+/// Runs `verb` on a copy of the CIB, and shows the difference.
+fn try_out(context: &mut Context, verb: &Verb, words: &[String]) -> Done {
+    // A command that changes anything else takes no `-f`, and handles `--dry-run` itself.
+    if !verb.options.contains(&"-f") {
+        return (verb.run)(context, words);
+    }
     context.hold()?;
     (verb.run)(context, words)?;
     context.verify_held().map_err(|_| Failure::Reported)?;
     context.review_without_commit()?;
-    if context.options.value("--output-format") == Some("json") {
-        // The command's JSON output already contains the changes and the moves.
+    if context.wants_json() {
         return Ok(());
     }
     for line in consequences(context) {
@@ -43,7 +107,13 @@ pub fn run_or_preview<R: Serialize, T: DeserializeOwned>(
     // A request without fields may serialize as `null`, which becomes an empty map.
     let params = serde_json::from_value(call.params(request)).unwrap_or_default();
     let request = rest::preview::Request { command: call.name.to_owned(), params };
-    let actions = context.run(rest::PREVIEW, &request)?.actions;
+    let preview = context.run(rest::PREVIEW, &request)?;
+    if let Some(outcome) = &mut context.dry_run {
+        // An action may have an effect although the scheduler does nothing, as a cleanup has.
+        (outcome.changed, outcome.preview) = (true, Some(preview));
+        return Ok(());
+    }
+    let actions = preview.actions;
     context.line("Transition Summary:");
     if actions.is_empty() {
         context.line("  * Nothing to do");
@@ -63,17 +133,34 @@ pub fn consequences(context: &Context) -> Vec<String> {
     lines.extend(cib_diff::lines(before, after));
     lines.push(String::new());
     lines.push("Transition Summary:".to_owned());
-    // On a live cluster, removed resources are stopped before the change. In a file they are not.
-    let is_live = context.origin.is_some();
-    if is_live && let Some(with_stops) = preview::with_stopped(before, tree::gone(before, after), now()) {
+    if let Some(with_stops) = with_stops(context, before, after) {
         lines.extend(moves(&with_stops));
-        lines
-            .push("  * Then the configuration changes, and what else was stopped may start again".to_owned());
+        lines.push(format!("  * {AFTER_STOPS}"));
     } else {
         lines.extend(moves(after));
     }
-    lines.extend(cluster::regressions(context, before, after));
+    let risks = cluster::regressions(context, before, after);
+    if !risks.is_empty() {
+        lines.extend([String::new(), "After this change:".to_owned()]);
+        lines.extend(risks.iter().map(|risk| format!("  * {}", printable::line(risk))));
+    }
     lines
+}
+
+/// On a live cluster, removed resources are stopped before the change. In a file they are not.
+fn with_stops(context: &Context, before: &Cib, after: &Cib) -> Option<Cib> {
+    context.origin.as_ref()?;
+    preview::with_stopped(before, tree::gone(before, after), now())
+}
+
+/// The scheduler's moves without their layout.
+fn actions(cib: &Cib) -> Result<Vec<String>, Failure> {
+    let moves = preview::transition_summary(cib, Request { now: now(), ..Request::default() })
+        .map_err(Failure::Message)?;
+    Ok(moves
+        .iter()
+        .map(|line| Vec::from_iter(line.trim_start_matches([' ', '*']).split_whitespace()).join(" "))
+        .collect())
 }
 
 /// The scheduler's moves for a CIB, as `rhapsody simulate` lists them.

@@ -22,6 +22,7 @@ mod agents_dir;
 mod agents_remote;
 mod cib_writer;
 mod colour;
+mod columns;
 mod commands;
 mod compat;
 mod completion;
@@ -32,6 +33,7 @@ mod dry_run;
 mod explain;
 mod failure;
 mod grammar;
+mod habits;
 mod help;
 mod hold;
 mod live;
@@ -122,9 +124,10 @@ fn run_with_hosts(words: Vec<String>, default_hosts: Option<&str>) -> u8 {
 
 /// Runs a command line in the syntax of pcs, and writes its output even if it fails.
 fn run_pcs_command(words: Vec<String>, default_hosts: Option<&str>) -> Done {
-    let (options, words) = Options::parse(dialect::modernize(words)).map_err(|problem| {
-        Failure::Message(format!("{problem}\nHint: 'rhapsody --help' lists the options"))
-    })?;
+    let (options, words) =
+        Options::parse(dialect::modernize(habits::translate(words))).map_err(|problem| {
+            Failure::Message(format!("{problem}\nHint: 'rhapsody --help' lists the options"))
+        })?;
     let remote = Remote::new(options.value("--host"), default_hosts.filter(|_| !options.has("-f")));
     let mut context = Context::new(options);
     context.remote = remote.map(|remote| remote.avoiding(&words));

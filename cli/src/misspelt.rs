@@ -2,14 +2,14 @@
 //!
 //! A hint has its own line, because scripts match those of the errors. It comes first, because they may offer `--force`.
 
-use crate::completion::objects::{self, Kind};
 use crate::context::Context;
 use crate::suggest;
 use crate::target::Target;
 use crate::target_live::LiveTarget;
-use rhapsody_api::{Message, Report};
+use rhapsody_api::{Message, Report, messages};
 use rhapsody_cib::Cib;
 use rhapsody_rest::CLUSTER_CIB;
+use rhapsody_rest::names::{self, Kind};
 use rhapsody_text::printable;
 use serde_json::Value;
 use std::path::Path;
@@ -27,6 +27,8 @@ const MISSING: &[&str] = &[
 ];
 /// A shorter name resembles too many others.
 const LENGTH_MIN: usize = 3;
+/// A longer list of allowed options pushes the hint out of sight.
+const LISTED_MAX: usize = 10;
 
 /// Prints the hints for the errors among `reports`.
 pub fn in_reports(context: &Context, reports: &[Report]) {
@@ -54,6 +56,24 @@ pub fn in_reports(context: &Context, reports: &[Report]) {
     in_errors(context, &others);
 }
 
+/// Returns the error about unknown options without its long list, if each of them has got a hint.
+pub fn without_list(report: &Report) -> Option<Report> {
+    let message = &report.message;
+    let (names, allowed) = (texts(message, "option_names"), texts(message, "allowed"));
+    let applies = report.is_error() && message.code == "INVALID_OPTIONS" && allowed.len() > LISTED_MAX;
+    if !applies || names.iter().any(|name| nearest(name, &allowed).is_none()) {
+        return None;
+    }
+    let kind = texts(message, "option_type").concat();
+    let long = messages::invalid_options(&kind, &names, &allowed).message;
+    let subject = format!("{kind} option{}", if names.len() == 1 { "" } else { "s" });
+    let mut shorter = report.clone();
+    // The planner puts a place in front of the text.
+    let place = message.message.strip_suffix(&long)?;
+    shorter.message.message = format!("{place}invalid {} {}", subject.trim_start(), messages::quoted(&names));
+    Some(shorter)
+}
+
 /// Prints a hint for each argument that one of the errors calls a missing node or resource.
 pub fn in_errors(context: &Context, errors: &[&str]) {
     let names = context.arguments.iter().flat_map(|word| word.split(['=', ',']));
@@ -65,7 +85,7 @@ pub fn in_errors(context: &Context, errors: &[&str]) {
     }
     let Some(cib) = visible_cib(context) else { return };
     for (name, kinds) in missing {
-        let known: Vec<String> = kinds.iter().flat_map(|kind| objects::names(&cib, *kind)).collect();
+        let known: Vec<String> = kinds.iter().flat_map(|kind| names::names(&cib, *kind)).collect();
         among(name, &Vec::from_iter(known.iter().map(String::as_str)));
     }
 }

@@ -61,6 +61,7 @@ pub const OPTIONS: &[(&str, Takes)] = &[
     ("--group", Value),
     ("--hide-inactive", Nothing),
     ("--interactive", Nothing),
+    ("--json", Nothing),
     ("--list", Nothing),
     ("--local", Nothing),
     ("--master", Nothing),
@@ -164,6 +165,12 @@ impl Options {
             (Value, None) => Some(next_value(name, line)?),
             (_, attached_value) => attached_value,
         };
+        if name == "--json" {
+            if self.has("--output-format") {
+                return Err("give only one of --json and --output-format".to_owned());
+            }
+            self.add("--output-format", Some("json".to_owned()))?;
+        }
         self.add(name, value)
     }
 
@@ -176,7 +183,7 @@ impl Options {
         let mut rest = word[1..].chars();
         while let Some(letter) = rest.next() {
             let Some(&(_, name, takes)) = LETTERS.iter().find(|(candidate, ..)| *candidate == letter) else {
-                return Err(format!("option -{letter} not recognized"));
+                return Err(format!("option -{letter} not recognized{}", crate::habits::option_hint(letter)));
             };
             if takes == Value {
                 let attached_value: String = rest.collect();
@@ -226,7 +233,9 @@ impl Options {
 
     /// Returns the given options that are neither in `allowed` nor accepted by every command.
     pub fn unsupported<'a>(&'a self, allowed: &'a [&'a str]) -> impl Iterator<Item = &'static str> + 'a {
-        self.given.keys().copied().filter(|name| !allowed.contains(name) && !ALWAYS_ALLOWED.contains(name))
+        let typed =
+            self.given.keys().copied().filter(|name| *name != "--output-format" || !self.has("--json"));
+        typed.filter(|name| !allowed.contains(name) && !ALWAYS_ALLOWED.contains(name))
     }
 
     /// Returns the timeout, in seconds, for each request to another node.
@@ -275,15 +284,17 @@ fn next_value(name: &str, line: &mut impl Iterator<Item = String>) -> Result<Str
 fn find_long(name: &str) -> Result<(&'static str, Takes), String> {
     const PREFIX_LEN_MIN: usize = "--ab".len();
 
-    if let Some((full_name, takes)) = OPTIONS.iter().find(|(full_name, _)| *full_name == name) {
+    let known =
+        || OPTIONS.iter().filter(|(full_name, _)| *full_name != "--json" || !crate::version::is_called_pcs());
+    if let Some((full_name, takes)) = known().find(|(full_name, _)| *full_name == name) {
         return Ok((full_name, *takes));
     }
     let mut completions =
-        OPTIONS.iter().filter(|(full_name, _)| name.len() >= PREFIX_LEN_MIN && full_name.starts_with(name));
+        known().filter(|(full_name, _)| name.len() >= PREFIX_LEN_MIN && full_name.starts_with(name));
     if let (Some((full_name, takes)), None) = (completions.next(), completions.next()) {
         return Ok((full_name, *takes));
     }
-    Err(match suggest::nearest(name, OPTIONS.iter().map(|(full_name, _)| *full_name)) {
+    Err(match suggest::nearest(name, known().map(|(full_name, _)| *full_name)) {
         Some(nearest) => format!("option {name} not recognized, did you mean {nearest}?"),
         None => format!("option {name} not recognized"),
     })

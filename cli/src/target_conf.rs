@@ -125,10 +125,7 @@ fn show_change(context: &mut Context, before: &str, outcome: &Outcome, conf: &Co
         context.line("Nothing would change.");
         return;
     }
-    context.line("corosync.conf would change:");
-    for line in text_diff::lines(before, &conf.tidy()) {
-        context.line(line);
-    }
+    crate::dry_run::show_diff(context, "corosync.conf", text_diff::lines(before, &conf.tidy()));
 }
 
 /// Runs an operation on `conf` in this process, and prints its reports.

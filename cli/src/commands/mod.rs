@@ -16,6 +16,7 @@ pub mod confirm;
 pub mod constraint;
 pub mod dr;
 pub mod explain;
+mod formats;
 pub mod host;
 pub mod lab;
 pub mod log;
@@ -50,6 +51,7 @@ pub struct Verb {
     pub words: &'static str,
     pub acts: Acts,
     /// The options that this command accepts, besides those that every command accepts.
+    /// [`Verb::accepted`] adds those for JSON.
     pub options: &'static [&'static str],
     /// Runs the command with the arguments that follow its words.
     pub run: fn(&mut Context, &[String]) -> Done,
@@ -122,16 +124,18 @@ pub fn dispatch(context: &mut Context, words: &[String]) -> Done {
     let [name, rest @ ..] = words else {
         return Err(Failure::Usage { problem: None, usage: text::help(&[]) });
     };
-    let noun = find_noun(name).ok_or_else(|| missing::error(words))?;
-    let (verb, arguments) = longest_match(noun, rest).ok_or_else(|| missing::error(words))?;
+    let unknown = || crate::habits::with_hint(missing::error(words), words);
+    let noun = find_noun(name).ok_or_else(unknown)?;
+    let (verb, arguments) = longest_match(noun, rest).ok_or_else(unknown)?;
     let mut files = arguments.iter().map(String::as_str).chain(context.options.value("-f"));
     let forces_own_copy = context.options.force() && files.any(crate::cib_writer::is_own_copy);
     if forces_own_copy {
         crate::cib_writer::force();
     }
     refuse_options(
-        context.options.unsupported(verb.options).filter(|name| !(forces_own_copy && *name == "--force")),
+        context.options.unsupported(&verb.accepted()).filter(|name| !(forces_own_copy && *name == "--force")),
     )?;
+    verb.check_format(context)?;
     let Some(remote) = context.remote.clone() else { return run_verb(context, noun, verb, arguments) };
     verb.acts.check(&verb.command(noun), &remote, &context.options, arguments)?;
     let result = run_verb(context, noun, verb, arguments);
@@ -154,8 +158,7 @@ fn refuse_options<'a>(options: impl Iterator<Item = &'a str>) -> Done {
 /// Runs the verb, on a copy of the CIB for `--dry-run`, and adds its usage to a failure from [`usage`].
 fn run_verb(context: &mut Context, noun: &Noun, verb: &Verb, arguments: &[String]) -> Done {
     context.arguments = arguments.to_vec();
-    // A command that changes corosync.conf takes no `-f`, and handles `--dry-run` itself.
-    let result = if context.options.has("--dry-run") && verb.options.contains(&"-f") {
+    let result = if context.options.has("--dry-run") {
         crate::dry_run::run(context, verb, arguments)
     } else {
         (verb.run)(context, arguments)

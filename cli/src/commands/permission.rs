@@ -10,8 +10,8 @@ use rhapsody_rest::permissions::Entry;
 pub const NOUN: Noun = Noun {
     name: "permission",
     verbs: &[
-        Verb { words: "", acts: Acts::Cluster, options: &[], run: config },
-        Verb { words: "config", acts: Acts::Cluster, options: &[], run: config },
+        Verb { words: "", acts: Acts::Cluster, options: &["--json"], run: config },
+        Verb { words: "config", acts: Acts::Cluster, options: &["--json"], run: config },
         Verb { words: "set", acts: Acts::Cluster, options: &[], run: set },
         Verb { words: "remove", acts: Acts::Cluster, options: &[], run: remove },
     ],
@@ -22,6 +22,9 @@ fn config(context: &mut Context, words: &[String]) -> Done {
         return Err(usage());
     }
     let response = context.run(rest::PERMISSIONS_LIST, &Nothing {})?;
+    if context.wants_json() {
+        return context.json(&response);
+    }
     for Entry { kind, name, allow } in response.permissions {
         context.line(rhapsody_text::printable::line(&format!("{kind} {name}: {}", allow.join(", "))));
     }

@@ -29,9 +29,13 @@ pub fn plain<'a>(words: impl IntoIterator<Item = &'a str>) -> Vec<Candidate> {
 
 /// Turns each value into `name=value`.
 pub fn assigned_to(name: &str, values: Vec<Candidate>) -> Vec<Candidate> {
+    prefixed(&format!("{name}="), values)
+}
+
+pub fn prefixed(prefix: &str, values: Vec<Candidate>) -> Vec<Candidate> {
     values
         .into_iter()
-        .map(|value| Candidate::new(format!("{name}={}", value.word), value.description))
+        .map(|value| Candidate::new(format!("{prefix}{}", value.word), value.description))
         .collect()
 }
 
@@ -41,6 +45,7 @@ pub fn print(words: &[&str]) {
     let line = Line::parse(before);
     let mut position = Position::new(&line);
     let mut candidates = find(&line, &mut position, current);
+    candidates.extend(position.object_names());
     if position.wants_files {
         say!("@files");
     }
@@ -55,10 +60,12 @@ pub fn print(words: &[&str]) {
 
 fn find(line: &Line, position: &mut Position, current: &str) -> Vec<Candidate> {
     if let Some(option) = line.pending_option {
-        return position.option_values(option);
+        return position.option_values(option, "", current);
     }
     match current.split_once('=') {
-        Some((option, _)) if option.starts_with("--") => assigned_to(option, position.option_values(option)),
+        Some((option, typed)) if option.starts_with("--") => {
+            position.option_values(option, &format!("{option}="), typed)
+        }
         _ if current.starts_with('-') => options(line),
         _ => command_words(line).into_iter().chain(position.arguments(current)).collect(),
     }

@@ -2,11 +2,11 @@
 
 use super::candidates::{Candidate, assigned_to, plain};
 use super::line::Line;
-use super::objects::LazyCib;
+use super::objects::Source;
 use super::synopsis::{ORDER_ACTIONS, ROLES, SCORES};
 use rhapsody_agents_catalog::{AgentName, Agents, Described, Metadata, Parameter};
-use rhapsody_cib::Cib;
 use rhapsody_options::{CLONE_META, COROSYNC, OPERATION, PRIMITIVE_META, Setting, Support};
+use rhapsody_rest::names::NamesOf;
 
 const BOOLEANS: &[&str] = &["true", "false"];
 
@@ -22,10 +22,32 @@ const CONSTRAINT_VALUES: &[(&str, &[&str])] = &[
     ("resource-discovery", &["always", "never", "exclusive"]),
 ];
 
+/// The options that all health checks have, with their values if they have few.
+const CHECK_OPTIONS: &[(&str, &[&str])] = &[
+    ("url", &[]),
+    ("status", &[]),
+    ("text", &[]),
+    ("host_header", &[]),
+    ("server_name", &[]),
+    ("ca_file", &[]),
+    ("insecure", BOOLEANS),
+    ("port", &[]),
+    ("host", &[]),
+    ("command", &[]),
+    ("shell", BOOLEANS),
+    ("user", &[]),
+    ("interface", &[]),
+    ("timeout", &[]),
+    ("fall", &[]),
+    ("fail_open", BOOLEANS),
+    ("interval", &[]),
+    ("id", &[]),
+];
+
 /// Returns the candidates for the synopsis word `expected`, or `None` if it has no metadata. `current` is the text
 /// typed so far.
-pub fn from_metadata(expected: &str, line: &Line, current: &str, cib: &LazyCib) -> Option<Vec<Candidate>> {
-    let agents = crate::agents_remote::of(cib.remote.as_ref());
+pub fn from_metadata(expected: &str, line: &Line, current: &str, source: &Source) -> Option<Vec<Candidate>> {
+    let agents = crate::agents_remote::of(source.remote.as_ref());
     let agents = agents.as_ref();
     let typed = line.arguments();
     Some(match (expected, line.words.as_slice()) {
@@ -37,11 +59,12 @@ pub fn from_metadata(expected: &str, line: &Line, current: &str, cib: &LazyCib) 
             let names = agents.installed().into_iter().filter(AgentName::is_stonith);
             names.map(|name| Candidate::new(name.kind, "agent")).collect()
         }
+        ("<check>", _) => check_options(typed, current),
         // The metadata below is that of resources, and does not apply to the settings of alerts.
         (_, ["alert", ..]) => return None,
         ("<parameters>", [_, "create", _, agent, ..]) => agent_parameters(agents, agent, typed, current)?,
         ("<parameters>", [_, "update", id, ..]) => {
-            agent_parameters(agents, &configured_agent(cib.get()?, id)?, typed, current)?
+            agent_parameters(agents, &source.names(&NamesOf::new(&[], Some(id)))?.agent?, typed, current)?
         }
         ("<meta>", _) | ("<name>=<value>", ["resource", "defaults", ..]) => settings(PRIMITIVE_META, current),
         ("<clone meta>", _) => settings(CLONE_META, current),
@@ -58,6 +81,16 @@ pub fn from_metadata(expected: &str, line: &Line, current: &str, cib: &LazyCib) 
         ("<option path>", _) => corosync_options(),
         _ => return None,
     })
+}
+
+fn check_options(typed: &[&str], current: &str) -> Vec<Candidate> {
+    if let Some((name, _)) = current.split_once('=') {
+        let values =
+            CHECK_OPTIONS.iter().filter(|(option, _)| *option == name).flat_map(|(_, values)| *values);
+        return assigned_to(name, plain(values.copied()));
+    }
+    let options = CHECK_OPTIONS.iter().map(|(name, _)| Candidate::new(format!("{name}="), "check"));
+    options.filter(|option| !typed.iter().any(|word| word.starts_with(&option.word))).collect()
 }
 
 /// Returns the candidates for a list of `name=value` pairs whose names are known only from its help text.
@@ -107,18 +140,6 @@ fn settings(table: &[Setting], current: &str) -> Vec<Candidate> {
 fn corosync_options() -> Vec<Candidate> {
     let rows = COROSYNC.iter().filter(|row| row.support == Support::Honoured && !row.name.contains('*'));
     rows.map(|row| Candidate::new(row.name, row.meaning)).collect()
-}
-
-/// Returns the full name of the agent of the primitive `id`.
-fn configured_agent(cib: &Cib, id: &str) -> Option<String> {
-    let mut elements = cib.descendants(cib.resources()?);
-    let primitive = elements.find(|e| cib.name(*e) == "primitive" && cib.attr(*e, "id") == Some(id))?;
-    let name = AgentName::new(
-        cib.attr(primitive, "class")?,
-        cib.attr(primitive, "provider"),
-        cib.attr(primitive, "type")?,
-    );
-    Some(name.to_string())
 }
 
 fn agent_parameters(

@@ -47,7 +47,7 @@ pub fn expected(synopsis: &'static str, typed: &[&str]) -> BTreeSet<&'static str
 
 /// Returns whether `word` is a placeholder for any number of `name=value` pairs.
 pub fn is_list(word: &str) -> bool {
-    word.ends_with(" options>") || matches!(word, "<parameters>" | "<meta>" | "<clone meta>")
+    word.ends_with(" options>") || matches!(word, "<check>" | "<parameters>" | "<meta>" | "<clone meta>")
 }
 
 /// Returns the words that are neither assignments nor inside `<...>`.

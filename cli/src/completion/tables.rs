@@ -31,10 +31,10 @@ impl Tables {
             self.next_words.entry(prefix.join(" ")).or_default().insert(word);
             prefix.push(word.to_owned());
             // A prefix gets the options of the command that the prefix alone would run.
-            let options = commands::find(&prefix).into_iter().flat_map(|verb| verb.options);
-            self.options.insert(prefix.join(" "), options.copied().collect());
+            let options = commands::find(&prefix).into_iter().flat_map(Verb::accepted);
+            self.options.insert(prefix.join(" "), options.collect());
         }
-        self.options.insert(prefix.join(" "), verb.options.iter().copied().collect());
+        self.options.insert(prefix.join(" "), verb.accepted().into_iter().collect());
     }
 }
 

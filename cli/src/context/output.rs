@@ -72,8 +72,11 @@ impl Context {
         std::mem::take(&mut self.out)
     }
 
-    /// Writes the buffered output. A closed pipe is not an error.
+    /// Writes the buffered output. A closed pipe is not an error. A dry run with JSON writes only at its end.
     pub fn flush(&mut self) -> Result<(), Failure> {
+        if self.dry_run.is_some() {
+            return Ok(());
+        }
         let mut stdout = std::io::stdout();
         let written = stdout.write_all(self.out.as_bytes()).and_then(|()| stdout.flush());
         self.out.clear();
@@ -83,6 +86,34 @@ impl Context {
             }
             _ => Ok(()),
         }
+    }
+
+    pub fn wants_json(&self) -> bool {
+        self.options.value("--output-format") == Some("json")
+    }
+
+    /// Adds the command's result to stdout as JSON.
+    pub fn json(&mut self, value: &impl Serialize) -> crate::Done {
+        self.line(crate::output::json::pretty(value));
+        Ok(())
+    }
+
+    /// Adds each text as a line, or all as a JSON array.
+    pub fn list<T: AsRef<str> + Serialize>(&mut self, texts: &[T]) -> crate::Done {
+        if self.wants_json() {
+            return self.json(&texts);
+        }
+        texts.iter().for_each(|text| self.line(text));
+        Ok(())
+    }
+
+    /// Adds a text that has no structure, which JSON has as a string.
+    pub fn text(&mut self, text: &str) -> crate::Done {
+        if self.wants_json() {
+            return self.json(&text);
+        }
+        self.line(text);
+        Ok(())
     }
 
     /// Returns the value of `--output-format`, which must be in `allowed`. The default is `text`.

@@ -38,8 +38,8 @@ impl Topic {
         let file = File::named(noun.name);
         let entry = file.entry(verb.words).cloned().unwrap_or_default();
         match entry.same_as {
-            Some(reference) => Topic::alias(command, noun, reference, verb.options),
-            None => Topic::new(command, &entry, file, verb.options),
+            Some(reference) => Topic::alias(command, noun, reference, &verb.described()),
+            None => Topic::new(command, &entry, file, &verb.described()),
         }
     }
 
@@ -173,6 +173,7 @@ pub fn global_options() -> Vec<Term> {
         "--wait",
         "--follow",
         "--output-format",
+        "--json",
         "--skip-offline",
         "--host",
         "-u",

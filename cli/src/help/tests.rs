@@ -69,7 +69,7 @@ fn every_example_calls_its_command_with_options_that_it_takes() {
             let words = crate::shell::commands(call).unwrap().remove(0).words;
             let (options, words) = Options::parse(words).unwrap();
             let is_same_verb = crate::commands::find(&words).is_some_and(|called| called.words == verb.words);
-            if !is_same_verb || options.unsupported(verb.options).next().is_some() {
+            if !is_same_verb || options.unsupported(&verb.accepted()).next().is_some() {
                 problems.push(format!("{}: {example}", topic.command));
             }
         }

@@ -1,7 +1,7 @@
 //! Makes advice work where it is read. pcsd words its commands for a node, and a reader with `--host` is elsewhere.
 
 use crate::context::Context;
-use rhapsody_api::Report;
+use rhapsody_api::{Report, messages};
 
 fn prefix(hosts: &str) -> String {
     format!("rhapsody --host {hosts} ")
@@ -26,6 +26,12 @@ fn with_hosts(text: &str, hosts: &str) -> String {
 
 /// A start without a node's name acts on one host, so it must name the host that has answered.
 pub fn name_stopped_host(context: &Context, report: &mut Report) {
+    if super::reports::is_for_a_person() && report.message.message == messages::cluster_not_running().message
+    {
+        report.message.message = "the cluster is not running on this node; start all nodes with \
+            'rhapsody cluster start --all', or only this one with 'rhapsody cluster start'"
+            .to_owned();
+    }
     let Some(remote) = context.remote.as_ref().filter(|_| report.message.code == "CLUSTER_NOT_RUNNING")
     else {
         return;

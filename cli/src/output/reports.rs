@@ -6,7 +6,9 @@ use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
 use rhapsody_engine::link_addresses::ServiceAddresses;
 use rhapsody_ops::guards;
+use std::cell::RefCell;
 use std::collections::BTreeSet;
+use std::io::IsTerminal;
 use std::sync::{Mutex, PoisonError};
 
 /// The codes of the reports that meta attributes were not validated.
@@ -22,9 +24,27 @@ pub fn print(reports: &[Report], debug: bool) {
             continue;
         }
         if repetition_key(report).is_none_or(mark_as_printed) {
-            eprintln!("{}", line(report));
+            COLLECTED
+                .with_borrow_mut(|collected| collected.iter_mut().for_each(|all| all.push(report.clone())));
+            let shorter = is_for_a_person().then(|| crate::misspelt::without_list(report)).flatten();
+            eprintln!("{}", line(shorter.as_ref().unwrap_or(report)));
         }
     }
+}
+
+/// Whether a person reads the reports. Otherwise they must keep the words that scripts expect.
+pub fn is_for_a_person() -> bool {
+    crate::misspelt::has_own_name() && std::io::stderr().is_terminal()
+}
+
+thread_local! {
+    static COLLECTED: RefCell<Option<Vec<Report>>> = const { RefCell::new(None) };
+}
+
+/// Runs `work`, and also returns the reports that it has printed.
+pub fn collect<T>(work: impl FnOnce() -> T) -> (T, Vec<Report>) {
+    COLLECTED.set(Some(Vec::new()));
+    (work(), COLLECTED.take().unwrap_or_default())
 }
 
 /// Returns whether the report is true of pcs but not of Rhapsody, where the old role names stay valid and every command

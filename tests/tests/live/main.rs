@@ -1,9 +1,11 @@
 //! Tests of whole clusters of real processes on this machine. They are one program, because each test mostly waits for
 //! its cluster and two can then wait at the same time. Start reading at `three_nodes`.
 
+mod agent_records;
 mod api;
 mod awaited;
 mod bad_input;
+mod command_line;
 mod corosync_conf;
 mod crm;
 mod desk;

@@ -38,7 +38,7 @@ pub fn setup(context: &mut Context, words: &[String]) -> Done {
     if context.options.has("--dry-run") {
         let before = text_file::read_settings(&paths.conf).unwrap_or_default();
         show_change(context, &paths.conf, &before, &conf);
-        context.line(format!("Booth key '{}' would be regenerated.", paths.key));
+        crate::dry_run::show_action(context, format!("Booth key '{}' would be regenerated.", paths.key));
         return Ok(());
     }
     instance::write_key(&paths.key)?;
@@ -116,8 +116,5 @@ fn show_change(context: &mut Context, path: &str, before: &str, conf: &BoothConf
         context.line("Nothing would change.");
         return;
     }
-    context.line(format!("Booth configuration '{path}' would change:"));
-    for line in lines {
-        context.line(line);
-    }
+    crate::dry_run::show_diff(context, &format!("Booth configuration '{path}'"), lines);
 }

@@ -53,7 +53,7 @@ pub const NOUN: Noun = Noun {
         Verb { words: "pull", acts: Acts::Node, options: &["--name"], run: nodes::pull },
         Verb { words: "sync", acts: Acts::Node, options: &["--name", "--skip-offline"], run: nodes::sync },
         Verb { words: "destroy", acts: Acts::Machine, options: &["--name", "--force"], run: destroy::run },
-        Verb { words: "status", acts: Acts::Machine, options: &["--name"], run: service::status },
+        Verb { words: "status", acts: Acts::Machine, options: &["--name", "--json"], run: service::status },
         Verb { words: "ticket grant", acts: Acts::Machine, options: &["--name"], run: service::grant },
         Verb { words: "ticket revoke", acts: Acts::Machine, options: &["--name"], run: service::revoke },
         Verb { words: "ticket standby", acts: Acts::Cluster, options: &[], run: tickets::standby },

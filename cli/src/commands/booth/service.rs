@@ -15,12 +15,17 @@ pub fn status(context: &mut Context, words: &[String]) -> Done {
         return Err(usage());
     }
     let conf = config_path(&instance::name(context)?);
+    let mut outputs = std::collections::BTreeMap::new();
     for (title, subcommand) in [("DAEMON STATUS:", "status"), ("TICKETS:", "list"), ("PEERS:", "peers")] {
         let output = program::run("booth", &[subcommand, "-c", &conf])
             .map_err(|error| Failure::Message(format!("unable to get status of booth daemon: {error}")))?;
-        context.line(format!("{title}\n{}\n", output.trim_end()));
+        if context.wants_json() {
+            outputs.insert(subcommand, output);
+        } else {
+            context.line(format!("{title}\n{}\n", output.trim_end()));
+        }
     }
-    Ok(())
+    if context.wants_json() { context.json(&outputs) } else { Ok(()) }
 }
 
 pub fn grant(context: &mut Context, words: &[String]) -> Done {

@@ -11,7 +11,7 @@ pub const NOUN: Noun = Noun {
     verbs: &[Verb {
         words: "element description",
         acts: Acts::Cluster,
-        options: &["-f", "--dry-run"],
+        options: &["-f", "--dry-run", "--json"],
         run: description,
     }],
 };
@@ -21,9 +21,10 @@ pub fn description(context: &mut Context, words: &[String]) -> Done {
         [id] => {
             let request = GetDescriptionRequest { element_id: id.clone() };
             let text: String = context.run(table::CIB_ELEMENT_DESCRIPTION_GET, &request)?;
-            context.line(text);
+            context.text(&text)?;
         }
         [id, text] => {
+            super::formats::refuse_json_for_change(context)?;
             let request = DescriptionRequest { element_id: id.clone(), description: text.clone() };
             context.change(table::CIB_ELEMENT_DESCRIPTION_SET, &request)?;
         }

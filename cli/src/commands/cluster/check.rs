@@ -103,28 +103,21 @@ fn set_acknowledgement(context: &mut Context, id: &str, reason: &str) -> Done {
     context.change(table::CLUSTER_PROPERTY_SET_PROPERTIES, &request)
 }
 
-/// Returns the section "After this change" of a dry run. It lists each failure, such as the loss of a node, that a
-/// service survives with the CIB `before`, but not with `after`.
+/// Describes each failure that the cluster survives before a change, and not after it.
 ///
-/// The section is empty if there is no such failure, and also if none can be predicted: for a file without the state of
-/// the nodes, or if the request to pcsd fails.
+/// The list is also empty if nothing can be predicted: for a file without the state of the nodes, or if the request to
+/// pcsd fails.
 pub fn regressions(context: &Context, before: &Cib, after: &Cib) -> Vec<String> {
     let has_node_states =
         || before.status().is_some_and(|status| before.child(status, "node_state").is_some());
     // `origin` is set if the dry run works on a copy of the live CIB.
-    let sentences = if context.origin.is_some() {
+    if context.origin.is_some() {
         live_regressions(context, after).unwrap_or_default()
     } else if has_node_states() {
         rhapsody_readiness::regressions(before, after, &Site::new(model::now(), None))
     } else {
         Vec::new()
-    };
-    if sentences.is_empty() {
-        return Vec::new();
     }
-    let mut lines = vec![String::new(), "After this change:".to_owned()];
-    lines.extend(sentences.iter().map(|sentence| format!("  * {}", printable::line(sentence))));
-    lines
 }
 
 /// Has pcsd compare `after` with the live CIB. Errors are ignored: an older pcsd lacks this command, and a user who is

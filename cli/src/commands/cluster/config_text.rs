@@ -15,10 +15,7 @@ const COROSYNC_CONF: Subject = Subject { title: "corosync.conf", stem: "corosync
 pub fn get(context: &mut Context, words: &[String]) -> Done {
     let [path] = words else { return Err(usage()) };
     let conf = parse_conf(&target_conf::text_of(context)?)?;
-    for value in conf.values(path) {
-        context.line(value);
-    }
-    Ok(())
+    context.list(&Vec::from_iter(conf.values(path)))
 }
 
 pub fn set(context: &mut Context, words: &[String]) -> Done {

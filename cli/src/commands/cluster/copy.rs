@@ -28,7 +28,7 @@ fn change(context: &mut Context, paths: &[String], is_undo: bool) -> Done {
     request.delete = context.options.has("--delete");
 
     let plan = context.run(rest::CLUSTER_COPY_PLAN, &request)?;
-    plan.changes.iter().for_each(|change| context.line(printable::line(&describe(change))));
+    plan.changes.iter().for_each(|change| crate::dry_run::show_action(context, describe(change)));
     if !plan.changed {
         context.line("No file needs to change");
     } else if !plan.services.is_empty() {

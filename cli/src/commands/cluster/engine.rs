@@ -21,6 +21,9 @@ pub fn show(context: &mut Context, words: &[String]) -> Done {
             "Warning: A switch is not finished; 'rhapsody cluster engine switch {target}' continues it"
         );
     }
+    if context.wants_json() {
+        return context.json(&info);
+    }
     context.line(info.engine.to_string());
     Ok(())
 }
@@ -34,6 +37,12 @@ pub fn switch(context: &mut Context, words: &[String]) -> Done {
         one_step: true,
         force_flags: context.force_flags(),
     };
+    if context.dry_run.is_some() {
+        let info = context.run(rest::ENGINE, &Nothing {})?;
+        if info.engine != request.engine || info.switching_to.is_some() {
+            crate::dry_run::show_action(context, format!("Switch to the engine {engine}"));
+        }
+    }
     // This flag lets pcsd fence a lost node and continue without it. Only the first step has the flag, so a node that
     // is lost during the command stops the switch, and is fenced only when the administrator repeats the command.
     request.force_flags.0.push("SKIP_OFFLINE_NODES".to_owned());

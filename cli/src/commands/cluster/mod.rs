@@ -23,6 +23,7 @@ mod remote;
 mod rename;
 mod report;
 mod setup;
+mod setup_summary;
 mod sync;
 mod uidgid;
 mod verify;
@@ -71,7 +72,7 @@ pub const NOUN: Noun = Noun {
             options: &["--all", "--force", "--yes"],
             run: destroy::run,
         },
-        Verb { words: "engine", acts: Acts::Cluster, options: &[], run: engine::show },
+        Verb { words: "engine", acts: Acts::Cluster, options: &["--json"], run: engine::show },
         Verb {
             words: "engine switch",
             acts: Acts::Cluster,
@@ -114,7 +115,7 @@ pub const NOUN: Noun = Noun {
         Verb {
             words: "config get",
             acts: Acts::Cluster,
-            options: &["--corosync_conf"],
+            options: &["--corosync_conf", "--json"],
             run: config_text::get,
         },
         Verb { words: "config set", acts: Acts::Cluster, options: CONF_CHANGE, run: config_text::set },
@@ -216,7 +217,7 @@ pub const NOUN: Noun = Noun {
             run: rename::node_in_cib,
         },
         Verb { words: "cib-upgrade", acts: Acts::Cluster, options: &["-f", "--dry-run"], run: cib::upgrade },
-        Verb { words: "verify", acts: Acts::Cluster, options: &["-f", "--full"], run: verify::run },
+        Verb { words: "verify", acts: Acts::Cluster, options: &["-f", "--full", "--json"], run: verify::run },
         Verb {
             words: "check",
             acts: Acts::Cluster,
@@ -302,7 +303,7 @@ pub const NOUN: Noun = Noun {
             options: &["--dry-run", "--exclude", "--force", "--skip-offline", "--to", "--yes"],
             run: copy::undo,
         },
-        Verb { words: "uidgid", acts: Acts::Machine, options: &[], run: uidgid::list },
+        Verb { words: "uidgid", acts: Acts::Machine, options: &["--json"], run: uidgid::list },
         Verb { words: "uidgid add", acts: Acts::Machine, options: &["--dry-run"], run: uidgid::add },
         Verb {
             words: "uidgid delete|remove",
@@ -311,7 +312,7 @@ pub const NOUN: Noun = Noun {
             run: uidgid::remove,
         },
         Verb { words: "corosync", acts: Acts::Cluster, options: &[], run: corosync::run },
-        Verb { words: "status", acts: Acts::Cluster, options: &["-f"], run: status::cluster },
-        Verb { words: "pcsd-status", acts: Acts::Cluster, options: &[], run: pcsd::status },
+        Verb { words: "status", acts: Acts::Cluster, options: &["-f", "--json"], run: status::cluster },
+        Verb { words: "pcsd-status", acts: Acts::Cluster, options: &["--json"], run: pcsd::status },
     ],
 };

@@ -97,7 +97,7 @@ pub fn start(context: &mut Context, words: &[String]) -> Done {
 fn print_plan(context: &mut Context, plan: &[NodeReboot]) -> Done {
     for (step, number) in plan.iter().zip(1..) {
         let moves = if step.moves.is_empty() { "no service moves".to_owned() } else { step.moves.join(", ") };
-        context.line(printable::line(&format!("{number}. {}: {moves}", step.node)));
+        crate::dry_run::show_action(context, format!("{number}. {}: {moves}", step.node));
     }
     context.flush()
 }

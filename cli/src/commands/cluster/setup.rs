@@ -86,10 +86,27 @@ fn set_up_nodes(context: &mut Context, mut request: Setup) -> Done {
         context.remote = Some(Remote::logged_in(nodes.first().ok_or_else(usage)?));
     }
     forward::for_setup(context, &nodes)?;
-    context.run(rest::CLUSTER_SETUP, &request)?;
+    let is_brief = crate::output::reports::is_for_a_person() && !context.options.has("--debug");
+    if is_brief {
+        eprintln!("Setting up the cluster '{}' on {}...", request.cluster_name, nodes.join(", "));
+    }
+    let mut response = context.run_raw(rest::CLUSTER_SETUP, &request)?;
+    if is_brief {
+        response.reports = super::setup_summary::shorten(response.reports);
+    }
+    context.handle_response(response)?;
     let list = nodes.join(",");
     if goes_to_first_node && live::environment::default_hosts().as_ref() != Some(&list) {
         eprintln!("To work on this cluster from here: export RHAPSODY_HOST={list}");
+    }
+    if is_brief {
+        let hosts =
+            context.remote.as_ref().map(|remote| if goes_to_first_node { &list } else { remote.list() });
+        let option = hosts.map(|hosts| format!(" --host {hosts}")).unwrap_or_default();
+        eprintln!(
+            "Next: rhapsody{option} {}",
+            if request.start { "status" } else { "cluster start --all --wait" }
+        );
     }
     Ok(())
 }

@@ -13,7 +13,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// A user, a group or both, by name or number. An absent one is empty.
-#[derive(Debug, Default, PartialEq, Eq)]
+#[derive(Debug, Default, PartialEq, Eq, serde::Serialize)]
 struct Entry {
     uid: String,
     gid: String,
@@ -24,6 +24,9 @@ pub fn list(context: &mut Context, words: &[String]) -> Done {
         return Err(usage());
     }
     let entries = read_entries()?;
+    if context.wants_json() {
+        return context.json(&Vec::from_iter(entries.iter().map(|(_, entry)| entry)));
+    }
     if entries.is_empty() {
         eprintln!("No uidgids configured");
     }
@@ -46,7 +49,7 @@ pub fn add(context: &mut Context, words: &[String]) -> Done {
     let path = directory.join(format!("pcs-uidgid-{}-{}", entry.uid, entry.gid));
     let text = format!("uidgid {{\n  uid: {}\ngid: {}\n}}\n", entry.uid, entry.gid);
     if context.options.has("--dry-run") {
-        context.line(format!("'{}' would be written.", path.display()));
+        crate::dry_run::show_action(context, format!("'{}' would be written.", path.display()));
         return Ok(());
     }
     text_file::replace(&path, &text)
@@ -68,7 +71,7 @@ pub fn remove(context: &mut Context, words: &[String]) -> Done {
     }
     for path in paths {
         if context.options.has("--dry-run") {
-            context.line(format!("'{}' would be removed.", path.display()));
+            crate::dry_run::show_action(context, format!("'{}' would be removed.", path.display()));
             continue;
         }
         rhapsody_host::files::remove(&path)

@@ -8,9 +8,11 @@ use crate::target_file::now;
 use rhapsody_cib::{Cib, constraints};
 use rhapsody_scheduler::Options;
 use rhapsody_status::{NodeKind, Status};
+use serde_json::json;
 use std::fmt;
 
 /// An error or a warning about the configuration.
+#[derive(serde::Serialize)]
 pub struct Problem {
     /// False for a warning.
     pub is_error: bool,
@@ -44,7 +46,13 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     super::deprecated::warnings(&cib).iter().for_each(|warning| eprintln!("Warning: {warning}"));
     let problems = problems(&cib);
     let mut lines = upgrade_warnings(&cib);
-    if problems.is_empty() && lines.is_empty() {
+    let is_valid = problems.is_empty() && lines.is_empty();
+    if context.wants_json() {
+        context.json(
+            &json!({"valid": is_valid, "problems": problems, "upgrade_warnings": cib.upgrade_warnings()}),
+        )?;
+    }
+    if is_valid {
         return Ok(());
     }
     if context.options.has("--full") {

@@ -34,6 +34,9 @@ pub fn list(context: &mut Context, words: &[String]) -> Done {
     }
     let checkpoints = listing.checkpoints;
     let damaged = damaged_numbers(context)?;
+    if context.wants_json() {
+        return context.json(&serde_json::json!({"checkpoints": checkpoints, "damaged": damaged}));
+    }
     let heading = |checkpoint: &Checkpoint| heading(checkpoint, damaged.contains(&checkpoint.number));
     let (older, newest) = checkpoints.split_at(checkpoints.len().saturating_sub(described_count(context)));
     for checkpoint in older {
@@ -135,6 +138,9 @@ fn objects(cib: &Cib) -> BTreeMap<String, String> {
 pub fn view(context: &mut Context, words: &[String]) -> Done {
     let [number] = words else { return Err(usage()) };
     let cib = read_checkpoint(context, number)?;
+    if context.wants_json() {
+        return context.json(&export::get(&mut context_of(&cib)?)?);
+    }
     config_lines(&cib)?.iter().for_each(|line| context.line(line));
     Ok(())
 }
@@ -148,6 +154,11 @@ pub fn diff(context: &mut Context, words: &[String]) -> Done {
     let with_node_attributes = words.iter().any(|word| word.contains('/'));
     let before = Side::read(context, before, with_node_attributes)?;
     let after = Side::read(context, after, with_node_attributes)?;
+    if context.wants_json() {
+        let diff = difference(&before.lines, &after.lines);
+        return context
+            .json(&serde_json::json!({"before": before.title, "after": after.title, "diff": diff}));
+    }
     context.line(format!("Differences between {} (-) and {} (+):", before.title, after.title));
     for line in difference(&before.lines, &after.lines) {
         context.line(line);
@@ -231,10 +242,15 @@ fn parse(text: &str) -> Result<Cib, Failure> {
 
 /// Formats a CIB as `config` shows it.
 fn config_lines(cib: &str) -> Result<Vec<String>, Failure> {
-    let mut context = Context::new(Options::default());
-    context.target = Some(Target::File(Box::new(FileTarget::read_only(parse(cib)?))));
+    let mut context = context_of(cib)?;
     let config = export::get(&mut context)?;
     Ok(show::join_sections(show::cib_sections(&mut context, config)?))
+}
+
+fn context_of(cib: &str) -> Result<Context, Failure> {
+    let mut context = Context::new(Options::default());
+    context.target = Some(Target::File(Box::new(FileTarget::read_only(parse(cib)?))));
+    Ok(context)
 }
 
 /// Returns a diff with full context: each line begins with `+`, `-` or a space.

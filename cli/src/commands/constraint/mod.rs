@@ -49,7 +49,7 @@ pub const NOUN: Noun = Noun {
         Verb { words: "ticket add", acts: Acts::Cluster, options: CHANGE, run: ticket::add },
         Verb { words: "ticket set", acts: Acts::Cluster, options: CHANGE, run: set::ticket },
         Verb { words: "ticket remove|delete", acts: Acts::Cluster, options: CHANGE, run: ticket::remove },
-        Verb { words: "ref", acts: Acts::Cluster, options: &["-f"], run: reference::run },
+        Verb { words: "ref", acts: Acts::Cluster, options: &["-f", "--json"], run: reference::run },
     ],
 };
 

@@ -6,7 +6,7 @@ use crate::context::Context;
 use rhapsody_ops::constraint::config::Request;
 use rhapsody_ops::dto::constraints::{Constraints, Set};
 use rhapsody_ops::table;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     if words.is_empty() {
@@ -14,6 +14,10 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     }
     let constraints: Constraints =
         context.run_for_display(table::CONSTRAINT_GET_CONFIG, &Request { evaluate_rules: false })?;
+    if context.wants_json() {
+        return context
+            .json(&BTreeMap::from_iter(words.iter().map(|id| (id, referring_ids(&constraints, id)))));
+    }
     for id in words {
         context.line(format!("Resource: {id}"));
         let referring = referring_ids(&constraints, id);

@@ -15,8 +15,13 @@ const SITE_UNREACHABLE: u8 = 2;
 pub const NOUN: Noun = Noun {
     name: "dr",
     verbs: &[
-        Verb { words: "config", acts: Acts::Cluster, options: &[], run: config },
-        Verb { words: "status", acts: Acts::Cluster, options: &["--full", "--hide-inactive"], run: status },
+        Verb { words: "config", acts: Acts::Cluster, options: &["--json"], run: config },
+        Verb {
+            words: "status",
+            acts: Acts::Cluster,
+            options: &["--full", "--hide-inactive", "--json"],
+            run: status,
+        },
         Verb { words: "set-recovery-site", acts: Acts::Cluster, options: &[], run: set_recovery_site },
         Verb { words: "destroy", acts: Acts::Cluster, options: &[], run: destroy },
     ],
@@ -32,6 +37,9 @@ fn role_name(role: Role) -> &'static str {
 fn config(context: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
     let sites = context.run(rest::DR_CONFIG, &Nothing {})?;
+    if context.wants_json() {
+        return context.json(&sites);
+    }
     config_lines(&sites).iter().for_each(|line| context.line(line));
     Ok(())
 }
@@ -57,10 +65,14 @@ fn status(context: &mut Context, words: &[String]) -> Done {
         hide_inactive: context.options.has("--hide-inactive"),
     };
     let statuses = context.run(rest::DR_STATUS, &request)?;
-    print_site_status(context, "Local", &statuses.local);
-    for site in &statuses.remote {
-        context.line("\n");
-        print_site_status(context, "Remote", site);
+    if context.wants_json() {
+        context.json(&statuses)?;
+    } else {
+        print_site_status(context, "Local", &statuses.local);
+        for site in &statuses.remote {
+            context.line("\n");
+            print_site_status(context, "Remote", site);
+        }
     }
     let all_reported =
         statuses.local.text.is_some() && statuses.remote.iter().all(|site| site.text.is_some());

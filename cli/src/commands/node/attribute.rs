@@ -78,7 +78,7 @@ fn run(context: &mut Context, words: &[String], kind: NodeValues) -> Done {
     match words {
         [] => show(context, format, None, kind),
         [node] => show(context, format, Some(node.as_str()), kind),
-        _ if format != "text" => Err(usage()),
+        _ if format != "text" && context.dry_run.is_none() => Err(usage()),
         [node, pairs @ ..] => {
             let request = Request {
                 name: node.clone(),

@@ -18,7 +18,7 @@ const NOT_ALL_ONLINE: u8 = 2;
 pub const NOUN: Noun = Noun {
     name: "pcsd",
     verbs: &[
-        Verb { words: "status", acts: Acts::Cluster, options: &[], run: status },
+        Verb { words: "status", acts: Acts::Cluster, options: &["--json"], run: status },
         Verb { words: "certkey", acts: Acts::Node, options: &["--force"], run: certificate::certkey },
         Verb {
             words: "sync-certificates",
@@ -34,10 +34,10 @@ pub const NOUN: Noun = Noun {
 /// Prints the state of pcsd on each node. `status pcsd` and `cluster pcsd-status` run it too.
 pub fn status(context: &mut Context, words: &[String]) -> Done {
     let nodes = context.run(rest::PCSD_STATUS, &PcsdStatus { nodes: words.to_vec() })?;
-    let mut all_online = true;
-    for (node, state) in &nodes {
-        all_online &= state == "Online";
-        context.line(format!("{node}: {state}"));
+    if context.wants_json() {
+        context.json(&nodes)?;
+    } else {
+        nodes.iter().for_each(|(node, state)| context.line(format!("{node}: {state}")));
     }
-    if all_online { Ok(()) } else { Err(Failure::Code(NOT_ALL_ONLINE)) }
+    if nodes.values().all(|state| state == "Online") { Ok(()) } else { Err(Failure::Code(NOT_ALL_ONLINE)) }
 }

@@ -19,6 +19,10 @@ pub fn defaults(context: &mut Context, names: &[String]) -> Done {
     let mut parameters = read_metadata(context)?.properties_metadata;
     parameters.retain(|parameter| parameter.default.is_some());
     let selected = select(context, &parameters, names, "No default value")?;
+    if context.wants_json() {
+        let defaults = selected.iter().map(|parameter| (&parameter.name, &parameter.default));
+        return context.json(&std::collections::BTreeMap::from_iter(defaults));
+    }
     print_defaults(context, selected);
     Ok(())
 }

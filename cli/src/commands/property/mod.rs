@@ -24,7 +24,12 @@ pub const NOUN: Noun = Noun {
             options: &["-f", "--force", "--dry-run"],
             run: set::unset,
         },
-        Verb { words: "defaults", acts: Acts::Cluster, options: &["--full"], run: describe::defaults },
+        Verb {
+            words: "defaults",
+            acts: Acts::Cluster,
+            options: &["--full", "--json"],
+            run: describe::defaults,
+        },
         Verb {
             words: "describe",
             acts: Acts::Cluster,
@@ -34,7 +39,7 @@ pub const NOUN: Noun = Noun {
         Verb {
             words: "get_cluster_properties_definition",
             acts: Acts::Cluster,
-            options: &[],
+            options: &["--json"],
             run: definition::run,
         },
     ],

@@ -18,7 +18,7 @@ pub const NOUN: Noun = Noun {
     verbs: &[
         Verb { words: "setup", acts: Acts::Node, options: &["--enable", "--start"], run: setup },
         Verb { words: "destroy", acts: Acts::Node, options: &["--force"], run: destroy },
-        Verb { words: "status", acts: Acts::Node, options: &["--full"], run: status },
+        Verb { words: "status", acts: Acts::Node, options: &["--full", "--json"], run: status },
         Verb {
             words: "start",
             acts: Acts::Node,
@@ -94,8 +94,7 @@ pub fn status(context: &mut Context, words: &[String]) -> Done {
     check_model(model)?;
     let request = ServerStatus { verbose: context.options.has("--full"), cluster };
     let text = context.run(rest::QDEVICE_STATUS, &request)?;
-    context.line(text.trim_end());
-    Ok(())
+    context.text(text.trim_end())
 }
 
 fn client_setup(context: &mut Context, words: &[String]) -> Done {

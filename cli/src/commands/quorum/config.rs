@@ -11,6 +11,9 @@ use rhapsody_ops::quorum::config::Device;
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
     let config = target_conf::run(context, conf::QUORUM_CONFIG, &Default::default())?;
+    if context.wants_json() {
+        return context.json(&config);
+    }
     if !config.options.is_empty() {
         context.line("Options:");
         print_options(context, 2, &config.options);

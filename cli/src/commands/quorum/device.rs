@@ -60,8 +60,7 @@ pub fn heuristics_remove(context: &mut Context, words: &[String]) -> Done {
 pub fn status(context: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
     let text = context.run(QUORUM_DEVICE_STATUS, &ClientStatus { verbose: context.options.has("--full") })?;
-    context.line(text.trim_end());
-    Ok(())
+    context.text(text.trim_end())
 }
 
 fn split_keywords(words: &[String]) -> Result<Groups, Failure> {

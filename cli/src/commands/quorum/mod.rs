@@ -13,10 +13,20 @@ pub use status::{membership, run as status};
 pub const NOUN: Noun = Noun {
     name: "quorum",
     verbs: &[
-        Verb { words: "", acts: Acts::Cluster, options: &["--corosync_conf"], run: config::run },
-        Verb { words: "config", acts: Acts::Cluster, options: &["--corosync_conf"], run: config::run },
-        Verb { words: "status", acts: Acts::Cluster, options: &[], run: status },
-        Verb { words: "device status", acts: Acts::Cluster, options: &["--full"], run: device::status },
+        Verb { words: "", acts: Acts::Cluster, options: &["--corosync_conf", "--json"], run: config::run },
+        Verb {
+            words: "config",
+            acts: Acts::Cluster,
+            options: &["--corosync_conf", "--json"],
+            run: config::run,
+        },
+        Verb { words: "status", acts: Acts::Cluster, options: &["--json"], run: status },
+        Verb {
+            words: "device status",
+            acts: Acts::Cluster,
+            options: &["--full", "--json"],
+            run: device::status,
+        },
         Verb {
             words: "device add",
             acts: Acts::Cluster,

@@ -9,6 +9,9 @@ use rhapsody_rest::Nothing;
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
     let response = context.run(rest::QUORUM_STATUS, &Nothing {})?;
+    if context.wants_json() {
+        return context.json(&response.quorum);
+    }
     context.line(response.text.trim_end());
     Ok(())
 }
@@ -17,6 +20,9 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
 pub fn membership(context: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
     let response = context.run(rest::QUORUM_STATUS, &Nothing {})?;
+    if context.wants_json() {
+        return context.json(&response.quorum);
+    }
     context.line(format!("\n{}", rhapsody_status::membership_text(&response.quorum).trim_end()));
     Ok(())
 }

@@ -20,6 +20,9 @@ pub fn resource(context: &mut Context, words: &[String]) -> Done {
     let [agent] = words else { return Err(usage()) };
     let metadata: Metadata = context
         .run_local(table::RESOURCE_AGENT_DESCRIBE_AGENT, &DescribeRequest { agent_name: agent.clone() })?;
+    if context.wants_json() {
+        return context.json(&metadata);
+    }
     print_description(context, &metadata, &metadata.name, "Resource options");
     Ok(())
 }
@@ -28,6 +31,9 @@ pub fn stonith(context: &mut Context, words: &[String]) -> Done {
     let [agent] = words else { return Err(usage()) };
     let metadata: Metadata = context
         .run_local(table::STONITH_AGENT_DESCRIBE_AGENT, &DescribeRequest { agent_name: agent.clone() })?;
+    if context.wants_json() {
+        return context.json(&metadata);
+    }
     print_description(context, &metadata, agent, "Stonith options");
     Ok(())
 }
@@ -125,6 +131,9 @@ fn list_agents(context: &mut Context, words: &[String], operation: Call<ListRequ
     let describe = !context.options.has("--nodesc");
     let request = ListRequest { describe, search: words.first().cloned() };
     let agents = context.run_local(operation, &request)?;
+    if context.wants_json() {
+        return context.json(&agents);
+    }
     if agents.is_empty() {
         let matching = words.first().map(|search| format!(" matching '{search}'")).unwrap_or_default();
         return Err(Failure::Message(format!(
@@ -142,10 +151,8 @@ fn list_agents(context: &mut Context, words: &[String], operation: Call<ListRequ
 }
 
 fn print_names(context: &mut Context, operation: Call<Nothing, Vec<String>>) -> Done {
-    for line in context.run_local(operation, &Nothing {})? {
-        context.line(line);
-    }
-    Ok(())
+    let names = context.run_local(operation, &Nothing {})?;
+    context.list(&names)
 }
 
 /// Lists the standards of agents. Any arguments are ignored.
@@ -163,12 +170,9 @@ pub fn agents(context: &mut Context, words: &[String]) -> Done {
     let request = AgentsRequest { standard_provider: words.first().cloned() };
     let names: Vec<String> =
         context.run_local(table::RESOURCE_AGENT_LIST_AGENTS_FOR_STANDARD_AND_PROVIDER, &request)?;
-    if names.is_empty() {
+    if names.is_empty() && !context.wants_json() {
         let scope = words.first().map(|word| format!(" for {word}")).unwrap_or_default();
         return Err(Failure::Message(format!("No agents found{scope}")));
     }
-    for line in names {
-        context.line(line);
-    }
-    Ok(())
+    context.list(&names)
 }

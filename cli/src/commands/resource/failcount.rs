@@ -7,6 +7,7 @@ use crate::failure::Failure;
 use crate::grammar;
 use rhapsody_cib::{Cib, Score};
 use rhapsody_ops::values;
+use serde_json::json;
 use std::collections::BTreeMap;
 use std::fmt;
 
@@ -18,6 +19,9 @@ pub fn show(context: &mut Context, words: &[String]) -> Done {
     let filter = Filter::parse(words)?;
     let cib = status::cib(context)?;
     let counts = read_counts(&cib, &filter);
+    if context.wants_json() {
+        return context.json(&as_json(&counts));
+    }
     if counts.is_empty() {
         context.line(format!("No failcounts{}", filter.describe(filter.resource.as_deref())));
     }
@@ -28,6 +32,20 @@ pub fn show(context: &mut Context, words: &[String]) -> Done {
         }
     }
     Ok(())
+}
+
+fn as_json(counts: &CountsByResource<'_>) -> Vec<serde_json::Value> {
+    let mut rows = Vec::new();
+    for (resource, nodes) in counts {
+        for (node, operations) in nodes {
+            for (Operation { name, interval_ms }, Count(count)) in operations {
+                rows.push(json!({
+                    "resource": resource, "node": node, "operation": name, "interval_ms": interval_ms, "count": count,
+                }));
+            }
+        }
+    }
+    rows
 }
 
 /// Prints the node's total, or with `--full` the count of each operation.

@@ -2,9 +2,11 @@
 
 use super::configured;
 use crate::Done;
+use crate::commands::status::{self, objects};
 use crate::commands::{no_arguments, usage, wait};
 use crate::context::Context;
 use crate::failure::Failure;
+use rhapsody_ops::objects::Kind;
 use rhapsody_ops::resource::group::AddRequest;
 use rhapsody_ops::resource::unclone::UngroupRequest;
 use rhapsody_ops::table;
@@ -64,6 +66,10 @@ pub fn remove(context: &mut Context, words: &[String]) -> Done {
 
 pub fn list(context: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
+    if context.wants_json() {
+        let cib = status::cib(context)?;
+        return context.json(&objects::list(&cib, Kind::Group));
+    }
     for group in configured::resources(context)?.groups {
         let members: Vec<String> = group.member_ids.iter().map(|member| format!(" {member}")).collect();
         context.line(format!("{}:{}", group.id, members.concat()));

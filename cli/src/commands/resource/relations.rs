@@ -9,6 +9,9 @@ use rhapsody_ops::table;
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     let [id] = words else { return Err(usage()) };
     let root: Node = context.run(table::RESOURCE_RELATIONS, &Request { resource_id: id.clone() })?;
+    if context.wants_json() {
+        return context.json(&root);
+    }
     print_subtree(context, &root, "", "");
     Ok(())
 }

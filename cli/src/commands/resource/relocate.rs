@@ -9,11 +9,15 @@ use rhapsody_rest as rest;
 use rhapsody_rest::Nothing;
 use rhapsody_rest::resource::Relocate;
 use rhapsody_status::{effects, relocation};
+use serde_json::json;
 use std::collections::BTreeSet;
 
 /// Prints what the cluster would do if no resource had stickiness.
 pub fn show(context: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
+    if context.wants_json() {
+        return dry_run(context, words);
+    }
     let cib = status::cib(context)?;
     let without_stickiness = effects::without_stickiness(cib.document());
     let simulation = effects::of(&without_stickiness, status::now()).map_err(Failure::Message)?;
@@ -26,6 +30,11 @@ pub fn dry_run(context: &mut Context, words: &[String]) -> Done {
     check_ids(context, words)?;
     let cib = status::cib(context)?;
     let plan = relocation::plan(&cib, status::now(), words).map_err(Failure::Message)?;
+    if context.wants_json() {
+        let steps =
+            plan.iter().map(|step| json!({"resource": step.resource, "from": step.from, "to": step.to}));
+        return context.json(&Vec::from_iter(steps));
+    }
     for step in plan {
         context.line(format!("{}: {} -> {}", step.resource, node_list(&step.from), node_list(&step.to)));
     }

@@ -8,9 +8,11 @@ use crate::commands::{status, usage};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::grammar;
+use rhapsody_ops::objects::Kind;
 use rhapsody_ops::table;
 use rhapsody_ops::tag::{ConfigRequest, Tags};
 use rhapsody_status::{Entry, Status};
+use std::collections::BTreeSet;
 
 const NO_ACTIVE_RESOURCES: &str = "No active resources";
 const NO_RESOURCES: &str = "NO resources configured";
@@ -22,7 +24,7 @@ pub fn resources(context: &mut Context, words: &[String]) -> Done {
 
 pub fn stonith(context: &mut Context, words: &[String]) -> Done {
     print_status(context, words, ResourceKind::FenceDevice)?;
-    if words.is_empty() {
+    if words.is_empty() && !context.wants_json() {
         level::print_section(context)?;
     }
     Ok(())
@@ -30,6 +32,9 @@ pub fn stonith(context: &mut Context, words: &[String]) -> Done {
 
 fn print_status(context: &mut Context, words: &[String], kind: ResourceKind) -> Done {
     let filter = Filter::parse(context, words)?;
+    if context.wants_json() {
+        return print_json(context, kind, &filter);
+    }
     let model = status::model(context)?;
     let text = match &filter.id {
         Some(id) => resource_or_tag_text(context, &model, id, &filter)?
@@ -37,6 +42,31 @@ fn print_status(context: &mut Context, words: &[String], kind: ResourceKind) -> 
         None => overview_text(model, kind, &filter),
     };
     colour::print_status(context, text.trim_end())
+}
+
+/// Prints the primitives that the filter selects, as `/v1/resources` and `/v1/fence-devices` have them.
+fn print_json(context: &mut Context, kind: ResourceKind, filter: &Filter) -> Done {
+    let cib = status::cib(context)?;
+    let model = Status::new(&cib, status::now());
+    if let Some(id) =
+        filter.id.as_ref().filter(|id| model.find(id).is_empty() && !model.tags.contains_key(*id))
+    {
+        return Err(Failure::Message(format!("resource or tag id '{id}' not found")));
+    }
+    let part = model.part(filter.node.as_deref(), filter.id.as_deref());
+    let only_active = filter.hide_inactive || filter.node.is_some();
+    let instances = part.resources.iter().flat_map(Entry::primitives).filter(|it| it.active || !only_active);
+    let ids: BTreeSet<&str> = instances.filter_map(|instance| instance.id.split(':').next()).collect();
+    let kinds: &[Kind] = match kind {
+        _ if filter.id.is_some() => &[Kind::Resource, Kind::FenceDevice],
+        ResourceKind::Ordinary => &[Kind::Resource],
+        ResourceKind::FenceDevice => &[Kind::FenceDevice],
+    };
+    let mut objects = Vec::from_iter(kinds.iter().flat_map(|kind| status::objects::list(&cib, *kind)));
+    if only_active || filter.id.is_some() {
+        objects.retain(|object| ids.contains(object["id"].as_str().unwrap_or_default()));
+    }
+    context.json(&objects)
 }
 
 /// The arguments and options that limit the output.

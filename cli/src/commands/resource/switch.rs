@@ -112,6 +112,9 @@ fn disable_safely(context: &mut Context, ids: &[String]) -> Done {
 fn simulate_disable(context: &mut Context, ids: &[String]) -> Done {
     let request = disable_request(context, ids);
     let simulation = context.run(rest::RESOURCE_DISABLE_SIMULATE, &request)?;
+    if context.wants_json() {
+        return context.json(&simulation);
+    }
     if context.options.has("--brief") {
         simulation.other_affected_resource_list.iter().for_each(|id| context.line(id));
     } else {

@@ -22,6 +22,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
 }
 
 fn set(context: &mut Context, id: &str, pairs: &[String]) -> Done {
+    crate::commands::formats::refuse_json_for_change(context)?;
     let request =
         Request { name: id.to_owned(), attributes: grammar::pairs(pairs)?, force: context.options.force() };
     context.change(table::RESOURCE_UTILIZATION, &request)?;
@@ -38,6 +39,10 @@ fn show(context: &mut Context, id: Option<&str>) -> Done {
         }
     } else {
         primitives.retain(|primitive| !primitive.utilization.is_empty());
+    }
+    if context.wants_json() {
+        let sets = primitives.iter().map(|primitive| (&primitive.id, &primitive.utilization));
+        return context.json(&std::collections::BTreeMap::from_iter(sets));
     }
     context.line("Resource Utilization:");
     for primitive in &primitives {

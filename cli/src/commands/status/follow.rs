@@ -44,7 +44,8 @@ fn print_status(context: &mut Context, shown: &Shown<Value>, format: &str) -> Do
         if std::io::stdout().is_terminal() {
             let _ = std::io::stdout().write_all(CLEAR_SCREEN);
         }
-        colour::print_status(context, &shown.text)?;
+        let text = super::repeats::for_reader(context, shown);
+        colour::print_status(context, &text)?;
     }
     context.flush()
 }

@@ -1,6 +1,6 @@
 //! `status` and `status xml`: print the full status, from pcsd or computed from files.
 
-use super::{follow, from_files, model};
+use super::{exit_code, follow, from_files, model, repeats};
 use crate::Done;
 use crate::colour;
 use crate::commands::no_arguments;
@@ -19,6 +19,7 @@ use serde_json::Value;
 const XML_REQUEST: &str = "crm_mon --one-shot --inactive --output-as xml";
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
+    exit_code::check_options(context)?;
     no_arguments(words)?;
     let format = context.format(&["json", "text"])?;
     require_both_files_or_none(context)?;
@@ -34,14 +35,15 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     let shown = fetch(context)?;
     if format == "json" {
         context.line(json::pretty(&shown.status));
-        return Ok(());
+        return exit_code::of(context, shown.status);
     }
-    let mut lines = vec![advice::for_reader(context, shown.text.trim_end())];
+    let mut lines = vec![advice::for_reader(context, repeats::for_reader(context, &shown).trim_end())];
     let has_failures = shown.status["failures"].as_array().is_some_and(|failures| !failures.is_empty());
     if context.options.has("--full") && has_failures && !is_called_pcs() {
         lines.extend(unit_failures::lines(context, None));
     }
-    colour::print_status(context, &lines.join("\n"))
+    colour::print_status(context, &lines.join("\n"))?;
+    exit_code::of(context, shown.status)
 }
 
 fn require_both_files_or_none(context: &Context) -> Done {

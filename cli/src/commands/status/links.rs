@@ -6,7 +6,7 @@ use crate::context::Context;
 use crate::failure::Failure;
 use rhapsody_rest as rest;
 use rhapsody_rest::Nothing;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 /// The engine's statistics, as far as this command shows them.
@@ -17,7 +17,7 @@ struct Statistics {
 }
 
 /// Every field is optional, because the engines do not measure the same things.
-#[derive(Default, Deserialize)]
+#[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
 struct Links {
     peers: BTreeMap<String, Peer>,
@@ -28,7 +28,7 @@ struct Links {
     dropped: BTreeMap<String, u64>,
 }
 
-#[derive(Default, Deserialize)]
+#[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
 struct Peer {
     /// Whether each link is up, by link number.
@@ -46,6 +46,9 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     let Statistics { links } = serde_json::from_value(response)
         .map_err(|error| Failure::Message(format!("unable to read the link statistics: {error}")))?;
 
+    if context.wants_json() {
+        return context.json(&links);
+    }
     context.line("Links:");
     for (name, peer) in &links.peers {
         context.line(format!("  {name}: {}", link_states(peer)));

@@ -1,16 +1,18 @@
 //! `status nodes` and `status cluster`: print single sections of the status.
 
-use super::model;
+use super::{model, objects};
 use crate::Done;
 use crate::commands::cluster::upgrade_warnings;
 use crate::commands::{no_arguments, refuse_options, usage};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::target_conf;
+use rhapsody_ops::objects::Kind;
 use rhapsody_rest as rest;
 use rhapsody_rest::Nothing;
 use rhapsody_rest::hosts::PcsdStatus;
 use rhapsody_status::{Status, Surroundings};
+use serde_json::json;
 use std::fmt::Display;
 
 pub fn nodes(context: &mut Context, words: &[String]) -> Done {
@@ -18,17 +20,30 @@ pub fn nodes(context: &mut Context, words: &[String]) -> Done {
     let text = match words.as_slice() {
         [] => {
             refuse_if_given(context, &["--corosync_conf"])?;
+            if context.wants_json() {
+                let nodes = objects::list(&model::cib(context)?, Kind::Node);
+                return context.json(&nodes);
+            }
             model::get(context)?.pcs_nodes_text()
         }
         ["corosync"] => {
             refuse_if_given(context, &["--corosync_conf", "-f"])?;
+            if context.wants_json() {
+                let members = context.run(rest::CORE_MEMBERS, &Nothing {})?.members;
+                return context.json(&members);
+            }
             corosync_nodes_text(context)?
         }
         ["both"] => {
             refuse_if_given(context, &["--corosync_conf", "-f"])?;
+            if context.wants_json() {
+                let members = context.run(rest::CORE_MEMBERS, &Nothing {})?.members;
+                let nodes = objects::list(&model::cib(context)?, Kind::Node);
+                return context.json(&json!({"corosync": members, "pacemaker": nodes}));
+            }
             corosync_nodes_text(context)? + &model::get(context)?.pcs_nodes_text()
         }
-        ["config"] => configured_nodes_text(context)?,
+        ["config"] => return configured_nodes(context),
         _ => return Err(usage()),
     };
     context.line(text.trim_end());
@@ -41,7 +56,7 @@ fn refuse_if_given(context: &Context, options: &[&str]) -> Done {
 }
 
 /// Lists the nodes that corosync.conf names, and the cluster nodes that the CIB names.
-fn configured_nodes_text(context: &mut Context) -> Result<String, Failure> {
+fn configured_nodes(context: &mut Context) -> Done {
     let corosync_nodes: Vec<String> = if context.options.has("-f") || context.options.has("--corosync_conf") {
         target_conf::membership(context)?.map(|membership| membership.nodes).unwrap_or_default()
     } else {
@@ -50,11 +65,16 @@ fn configured_nodes_text(context: &mut Context) -> Result<String, Failure> {
     };
     let status = model::get(context)?;
     let pacemaker_nodes = status.nodes.iter().filter(|node| !node.is_remote()).map(|node| &node.name);
-    Ok(format!(
+    if context.wants_json() {
+        let pacemaker_nodes = Vec::from_iter(pacemaker_nodes);
+        return context.json(&json!({"corosync": corosync_nodes, "pacemaker": pacemaker_nodes}));
+    }
+    let text = format!(
         "Corosync Nodes:\n{}\nPacemaker Nodes:\n{}",
         name_list(&corosync_nodes),
         name_list(pacemaker_nodes)
-    ))
+    );
+    context.text(text.trim_end())
 }
 
 /// Lists the online and the offline members, sorted by name.
@@ -75,6 +95,10 @@ fn name_list(names: impl IntoIterator<Item = impl Display>) -> String {
 pub fn cluster(context: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
     let cib = model::cib(context)?;
+    if context.wants_json() {
+        let cluster = objects::cluster(context, &cib)?;
+        return context.json(&cluster);
+    }
     let mut status = Status::new(&cib, model::now());
     if crate::version::is_called_pcs() {
         status.hide_names_in_warnings();

@@ -17,6 +17,9 @@ pub fn show(context: &mut Context, words: &[String]) -> Done {
         .iter()
         .filter(|event| node.is_none_or(|node| node.eq_ignore_ascii_case(&event.target)))
         .collect();
+    if context.wants_json() {
+        return context.json(&selected);
+    }
     for event in &selected {
         let mut line = FenceWords { technical: true, last: false }.tell(event, &history);
         // Scripts read the output of pcs, which has no reason.

@@ -22,13 +22,13 @@ pub const NOUN: Noun = Noun {
         Verb {
             words: "",
             acts: Acts::Cluster,
-            options: &["-f", "--hide-inactive"],
+            options: &["-f", "--hide-inactive", "--json"],
             run: resource::status::stonith,
         },
         Verb {
             words: "status",
             acts: Acts::Cluster,
-            options: &["-f", "--hide-inactive"],
+            options: &["-f", "--hide-inactive", "--json"],
             run: resource::status::stonith,
         },
         Verb {
@@ -101,20 +101,20 @@ pub const NOUN: Noun = Noun {
             run: test::run,
         },
         Verb { words: "confirm", acts: Acts::Node, options: &["--force", "--yes"], run: fence::confirm },
-        Verb { words: "history", acts: Acts::Cluster, options: &[], run: history::show },
-        Verb { words: "history show", acts: Acts::Cluster, options: &[], run: history::show },
+        Verb { words: "history", acts: Acts::Cluster, options: &["--json"], run: history::show },
+        Verb { words: "history show", acts: Acts::Cluster, options: &["--json"], run: history::show },
         Verb { words: "history cleanup", acts: Acts::Cluster, options: &[], run: history::cleanup },
         Verb { words: "history update", acts: Acts::Cluster, options: &[], run: history::update },
         Verb {
             words: "failcount",
             acts: Acts::Cluster,
-            options: &["-f", "--full"],
+            options: &["-f", "--full", "--json"],
             run: resource::failcount::show,
         },
         Verb {
             words: "failcount show",
             acts: Acts::Cluster,
-            options: &["-f", "--full"],
+            options: &["-f", "--full", "--json"],
             run: resource::failcount::show,
         },
         Verb {
@@ -132,19 +132,19 @@ pub const NOUN: Noun = Noun {
         Verb {
             words: "list",
             acts: Acts::Cluster,
-            options: &["--nodesc"],
+            options: &["--nodesc", "--json"],
             run: resource::describe::stonith_list,
         },
         Verb {
             words: "describe",
             acts: Acts::Cluster,
-            options: &["--full"],
+            options: &["--full", "--json"],
             run: resource::describe::stonith,
         },
         Verb {
             words: "description",
             acts: Acts::Cluster,
-            options: &["-f", "--dry-run"],
+            options: &["-f", "--dry-run", "--json"],
             run: |context, words| resource::description::run(context, words, ResourceKind::FenceDevice),
         },
         Verb { words: "level", acts: Acts::Cluster, options: &["-f", "--output-format"], run: level::config },
@@ -185,12 +185,17 @@ pub const NOUN: Noun = Noun {
             options: &["--force", "--skip-offline"],
             run: sbd::nodes::disable,
         },
-        Verb { words: "sbd status", acts: Acts::Cluster, options: &["--full"], run: sbd::nodes::status },
-        Verb { words: "sbd config", acts: Acts::Cluster, options: &[], run: sbd::nodes::config },
+        Verb {
+            words: "sbd status",
+            acts: Acts::Cluster,
+            options: &["--full", "--json"],
+            run: sbd::nodes::status,
+        },
+        Verb { words: "sbd config", acts: Acts::Cluster, options: &["--json"], run: sbd::nodes::config },
         Verb {
             words: "sbd local_config_in_json",
             acts: Acts::Node,
-            options: &[],
+            options: &["--json"],
             run: sbd::nodes::local_config,
         },
         Verb {
@@ -200,7 +205,12 @@ pub const NOUN: Noun = Noun {
             run: sbd::device::setup,
         },
         Verb { words: "sbd device message", acts: Acts::Machine, options: &[], run: sbd::device::message },
-        Verb { words: "sbd watchdog list", acts: Acts::Machine, options: &[], run: sbd::watchdog::list },
+        Verb {
+            words: "sbd watchdog list",
+            acts: Acts::Machine,
+            options: &["--json"],
+            run: sbd::watchdog::list,
+        },
         Verb {
             words: "sbd watchdog test",
             acts: Acts::Machine,

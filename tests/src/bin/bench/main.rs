@@ -18,7 +18,9 @@ mod clusters;
 mod commands;
 mod console;
 mod crm;
+mod delay;
 mod detection;
+mod distance;
 mod dummy_service;
 mod empty_cib;
 mod engines;
@@ -185,6 +187,9 @@ fn measure_live(table: &mut Table, options: &Options) {
     }
     if options.selects(Part::Api) {
         api::measure(table, runs);
+    }
+    if options.selects(Part::Distance) {
+        distance::measure(table, runs);
     }
     if options.selects(Part::Console) {
         console::measure(table, runs);

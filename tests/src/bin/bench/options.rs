@@ -30,12 +30,13 @@ pub enum Part {
     Idle,
     Rolling,
     Api,
+    Distance,
     Console,
     Machines,
     Reboots,
 }
 
-const PART_NAMES: [(&str, Part); 24] = [
+const PART_NAMES: [(&str, Part); 25] = [
     ("files", Part::Files),
     ("probed", Part::Probed),
     ("input", Part::Input),
@@ -57,6 +58,7 @@ const PART_NAMES: [(&str, Part); 24] = [
     ("idle", Part::Idle),
     ("rolling", Part::Rolling),
     ("api", Part::Api),
+    ("distance", Part::Distance),
     ("console", Part::Console),
     ("machines", Part::Machines),
     ("reboots", Part::Reboots),

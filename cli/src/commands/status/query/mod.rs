@@ -15,6 +15,7 @@ use rhapsody_cib::Cib;
 use rhapsody_ops::resource::tree;
 use rhapsody_status::{Entry, Status};
 use rhapsody_xml::Element;
+use serde_json::json;
 use state::StateQuery;
 use std::collections::BTreeSet;
 
@@ -53,25 +54,31 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         }
     };
     if !context.options.has("--quiet") {
-        result.lines.iter().for_each(|line| context.line(line));
+        if context.wants_json() {
+            context.json(&json!({"holds": result.holds, "values": result.lines}))?;
+        } else {
+            if let Some(holds) = result.holds {
+                context.line(if holds { "True" } else { "False" });
+            }
+            result.lines.iter().for_each(|line| context.line(line));
+        }
     }
-    if result.is_false { Err(Failure::Code(EXIT_FALSE)) } else { Ok(()) }
+    if result.holds == Some(false) { Err(Failure::Code(EXIT_FALSE)) } else { Ok(()) }
 }
 
 struct QueryResult {
     lines: Vec<String>,
-    /// Whether the query was a condition that does not hold.
-    is_false: bool,
+    /// The answer, if the query is a condition.
+    holds: Option<bool>,
 }
 
 impl QueryResult {
     fn from_bool(holds: bool) -> QueryResult {
-        let word = if holds { "True" } else { "False" };
-        QueryResult { lines: vec![word.to_owned()], is_false: !holds }
+        QueryResult { lines: Vec::new(), holds: Some(holds) }
     }
 
     fn from_lines(lines: Vec<String>) -> QueryResult {
-        QueryResult { lines, is_false: false }
+        QueryResult { lines, holds: None }
     }
 }
 

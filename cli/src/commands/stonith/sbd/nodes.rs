@@ -25,6 +25,9 @@ pub fn config(context: &mut Context, words: &[String]) -> Done {
     let files = context.run(rest::SBD_CONFIG, &Nothing {})?;
     let nodes: SettingsByNode =
         files.into_iter().filter_map(|(node, text)| Some((node, sbd_settings(&text?)))).collect();
+    if context.wants_json() {
+        return context.json(&nodes);
+    }
     if nodes.is_empty() {
         eprintln!("No node has a configuration of sbd");
         return Ok(());
@@ -71,6 +74,9 @@ pub fn status(context: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
     let mut states = context.run(rest::SBD_STATUS, &Nothing {})?;
     states.sort_keys();
+    if context.wants_json() {
+        return context.json(&states);
+    }
     context.line("SBD STATUS\n<node name>: <installed> | <enabled> | <running>");
     for (node, SbdState { installed, enabled, running }) in &states {
         let columns = [*installed, *enabled, *running].map(state_column);

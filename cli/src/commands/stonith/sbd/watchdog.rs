@@ -17,6 +17,7 @@ const SYSFS_WATCHDOGS: &str = "/sys/class/watchdog";
 /// The device that exists even if the driver has no entry in sysfs.
 const DEFAULT_WATCHDOG: &str = "/dev/watchdog";
 
+#[derive(serde::Serialize)]
 struct Watchdog {
     path: String,
     /// The name that the driver reports, or empty if it is unknown.
@@ -49,6 +50,9 @@ fn available_watchdogs() -> Vec<Watchdog> {
 pub fn list(context: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
     let watchdogs = available_watchdogs();
+    if context.wants_json() {
+        return context.json(&watchdogs);
+    }
     if watchdogs.is_empty() {
         context.line("No available watchdog");
         return Ok(());

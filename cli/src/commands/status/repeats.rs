@@ -1,0 +1,65 @@
+//! Leaves out the failed actions that the list of problems has already shown.
+//!
+//! The text may come from the pcsd of another version, so it stays whole unless its layout matches the data.
+
+use crate::context::Context;
+use rhapsody_readiness::problems::{self, Problem};
+use rhapsody_rest::state::Shown;
+use serde::Deserialize;
+use serde_json::Value;
+
+const TITLE: &str = "\nFailed Resource Actions:\n";
+
+/// The text of the status for its reader.
+pub fn for_reader(context: &Context, shown: &Shown<Value>) -> String {
+    let is_brief = crate::colour::is_for_a_person() && !context.options.has("--full");
+    is_brief.then(|| without_repeats(shown)).flatten().unwrap_or_else(|| shown.text.clone())
+}
+
+fn without_repeats(shown: &Shown<Value>) -> Option<String> {
+    let (before, rest) = shown.text.split_once(TITLE)?;
+    let (items, after) = rest.split_at(rest.find("\n\n").map_or(rest.len(), |end| end + 1));
+    let failures = shown.status["failures"].as_array().filter(|all| all.len() == items.lines().count())?;
+    let mut listed = Vec::<Problem>::deserialize(&shown.status["problems"]).ok()?;
+    listed.retain(|problem| ["RESOURCE_FAILS", "RESOURCE_BLOCKED"].contains(&problem.code.as_str()));
+    // Of many problems, only the first are printed.
+    listed
+        .retain(|problem| problems::lines([problem], true).first().is_some_and(|line| before.contains(line)));
+    let is_listed = |failure| {
+        listed.iter().flat_map(|problem| &problem.resources).any(|id| Some(id.as_str()) == resource(failure))
+    };
+    let kept = items.split_inclusive('\n').zip(failures).filter(|(_, failure)| !is_listed(*failure));
+    let kept: String = kept.map(|(line, _)| line).collect();
+    Some([before, if kept.is_empty() { "" } else { TITLE }, &kept, after].concat())
+}
+
+/// The resource in the key of an operation, which is `RESOURCE[:INSTANCE]_TASK_INTERVAL`.
+fn resource(failure: &Value) -> Option<&str> {
+    let suffix = format!("_{}_{}", failure["task"].as_str()?, failure["interval_ms"]);
+    failure["op_key"].as_str()?.strip_suffix(&suffix)?.split(':').next()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use rhapsody_status::Status;
+
+    #[test]
+    fn a_failure_is_shown_once() {
+        let cib =
+            rhapsody_cib::Cib::parse(include_str!("../../../tests/sessions/cibs/why_failed.xml")).unwrap();
+        let status = Status::new(&cib, 0);
+        let problems = problems::of_cib(&cib, &status, None);
+        let mut data = serde_json::json!(status);
+        data["problems"] = serde_json::json!(problems);
+        let text = |status: &Status, lines: &[String]| {
+            status.pcs_text_with(&Default::default(), Default::default(), lines)
+        };
+        let brief = |lines: &[String]| {
+            without_repeats(&Shown { text: text(&status, lines), status: data.clone() }).unwrap()
+        };
+        let lines = problems::lines(&problems, true);
+        assert_eq!(brief(&lines), text(&Status { failures: Vec::new(), ..status.clone() }, &lines));
+        assert_eq!(brief(&[]), text(&status, &[]));
+    }
+}
