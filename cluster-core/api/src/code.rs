@@ -163,6 +163,7 @@ codes! {
     COMMAND_FAILED: PeerFailed,
     COMMAND_INVALID_PAYLOAD: Invalid,
     COMMAND_UNKNOWN: Invalid,
+    CONFIGURATION_NOT_STORED: Conflict,
     CONFIG_APPLY_FAILED: Invalid,
     CONFIG_APPLY_WARNING: Invalid,
     CONFIG_BACKUP_FAILED: PeerFailed,

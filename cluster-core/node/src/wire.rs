@@ -209,7 +209,7 @@ pub struct Install {
 pub enum Submission {
     /// An entry to be sequenced.
     Entry(Entry),
-    /// A client's request (the JSON of a [`rhapsody_protocol::Request`]).
+    /// A client's request (the JSON of a [`rhapsody_protocol::Request`], or since version 4 of an agent's records).
     Request {
         /// The sender's id for the request, which [`Message::Answer`] repeats.
         request: u64,

@@ -263,6 +263,7 @@ fn verbatim_priority(data: &EventData) -> Option<Priority> {
         | EventData::PowerDevice { trusted: None | Some(false), .. }
         | EventData::Stalled { .. }
         | EventData::WrongAuthkey {} => Some(Priority::Warning),
+        EventData::Other { code, .. } if code == "agent_record" => Some(Priority::Warning),
         // A new version is logged by its `Change` event, a trusted device needs no attention, and a failed view is
         // retried at once.
         EventData::ConfigVersion { .. } | EventData::PowerDevice { .. } | EventData::ViewFailed {} => None,

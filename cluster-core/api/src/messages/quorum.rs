@@ -63,6 +63,13 @@ pub fn changed_before_quorum() -> Message {
     Message::new(code::CHANGED_WITHOUT_QUORUM, text)
 }
 
+#[doc(hidden)]
+pub fn stop_loses_records() -> Message {
+    let text = "the configuration is not stored, so this stop can lose attributes that agents have written; \
+                'rhapsody log' names them. Before the next start, check which node has a database's newest data";
+    Message::new(code::CONFIGURATION_NOT_STORED, text)
+}
+
 pub fn read_without_quorum() -> Message {
     Message::new(
         code::READ_WITHOUT_QUORUM,

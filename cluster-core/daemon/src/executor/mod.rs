@@ -5,6 +5,7 @@
 //! acknowledged. If the executor dies, the node process starts a successor, which adopts the node process and all
 //! operations.
 
+pub mod callers;
 mod follow;
 mod link;
 pub mod lock;

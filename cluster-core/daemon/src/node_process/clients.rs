@@ -30,6 +30,8 @@ pub struct Requester {
     pub client: ClientId,
     /// The id that the client has given its request.
     pub id: u64,
+    /// The request is a change from a process of a running operation.
+    pub is_operation: bool,
 }
 
 /// A message for a client.

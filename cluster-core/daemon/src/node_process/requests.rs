@@ -142,6 +142,9 @@ impl Shell {
             _ => None,
         };
         let id = self.requests.insert(PendingRequest { requester, wants_statistics, change });
+        if requester.is_operation {
+            self.driver.expect_from_operation(id);
+        }
         self.handle(Input::Request { id, request })
     }
 

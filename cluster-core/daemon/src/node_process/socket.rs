@@ -5,17 +5,19 @@
 
 use super::LoopEvent;
 use super::clients::{CLIENTS_OF_PROCESS_MAX, Client, ClientId, Clients, Outgoing, Requester};
+use crate::executor::callers;
 use crate::store::journal::RecentEvents;
 use crate::{log, threads};
 use anyhow::{Context, anyhow, bail};
 use rhapsody_client::frame;
+use rhapsody_host::Paths;
 use rhapsody_protocol::{CoreError, Hello, PROTOCOL, Request, RequestFrame, Response, ResponseFrame};
 use std::fs;
 use std::io::{BufWriter, Write};
 use std::net::Shutdown;
 use std::os::unix::fs::PermissionsExt;
 use std::os::unix::net::{UnixListener, UnixStream};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::time::Duration;
@@ -46,6 +48,8 @@ pub struct RequestSlot {
 struct Shared {
     /// `None` if the account does not exist, or does not own the socket.
     hacluster_uid: Option<u32>,
+    /// The directory of the executor's operations.
+    operations: PathBuf,
     hello: Hello,
     clients: Clients,
     recent_events: Arc<RecentEvents>,
@@ -54,11 +58,12 @@ struct Shared {
 
 /// Binds the socket, and starts the thread that accepts clients.
 pub fn listen(
-    path: &Path,
+    paths: &Paths,
     node_name: &str,
     recent_events: Arc<RecentEvents>,
     to_loop: SyncSender<LoopEvent>,
 ) -> anyhow::Result<Clients> {
+    let path = &paths.core_socket();
     let listener = bind_private(path)?;
     // boothd runs as hacluster, and must be able to revoke a ticket while pcsd is down.
     let hacluster_uid =
@@ -69,7 +74,14 @@ pub fn listen(
         name: node_name.to_owned(),
     };
     let clients = Clients::default();
-    let shared = Shared { hacluster_uid, hello, clients: clients.clone(), recent_events, to_loop };
+    let shared = Shared {
+        hacluster_uid,
+        operations: paths.executor(),
+        hello,
+        clients: clients.clone(),
+        recent_events,
+        to_loop,
+    };
     threads::spawn("clients", STACK_BYTES, move || accept_clients(&listener, &shared))?;
     Ok(clients)
 }
@@ -125,7 +137,7 @@ fn admit(stream: UnixStream, client: ClientId, shared: &Shared) -> anyhow::Resul
     }
     let (queue, outgoing) = sync_channel(OUTGOING_MAX);
     shared.clients.insert(client, Client { queue: queue.clone(), stream: stream.try_clone()?, pid });
-    let connection = Connection { client, queue, shared: shared.clone() };
+    let connection = Connection { client, pid, queue, shared: shared.clone() };
     let started = threads::spawn("client", STACK_BYTES, move || {
         let _ = connection.serve(stream, outgoing);
         connection.close();
@@ -140,6 +152,7 @@ fn admit(stream: UnixStream, client: ClientId, shared: &Shared) -> anyhow::Resul
 #[derive(Clone)]
 struct Connection {
     client: ClientId,
+    pid: i32,
     queue: SyncSender<Outgoing>,
     shared: Shared,
 }
@@ -187,7 +200,10 @@ impl Connection {
     /// Returns when the loop has handled the request, which may be before its response.
     fn pass_to_loop(&self, id: u64, request: Request) -> anyhow::Result<()> {
         let (sender, released) = sync_channel(0);
-        let (requester, slot) = (Requester { client: self.client, id }, RequestSlot { _sender: sender });
+        let is_operation = matches!(request, Request::Apply { .. })
+            && callers::belongs_to_operation(&self.shared.operations, self.pid);
+        let requester = Requester { client: self.client, id, is_operation };
+        let slot = RequestSlot { _sender: sender };
         self.shared.to_loop.send(LoopEvent::Request { requester, request, slot })?;
         // Nothing is ever sent: this returns when the loop drops the slot.
         let _ = released.recv();
@@ -220,7 +236,7 @@ impl Connection {
 
     /// Removes the client, which ends its other threads, and notifies the loop.
     fn close(self) {
-        let Connection { client, queue, shared } = self;
+        let Connection { client, queue, shared, .. } = self;
         drop(queue);
         shared.clients.remove(client);
         let _ = shared.to_loop.send(LoopEvent::ClientGone { client });

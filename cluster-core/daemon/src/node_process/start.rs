@@ -166,8 +166,7 @@ impl Shell {
         let links = start_links(&setup, stand_in, addresses.clone(), &config, feeder.as_ref(), &to_loop)?;
         let witness = witness_link(&paths, to_loop.clone());
         let recent_events = Arc::new(RecentEvents::open(&paths.journal()));
-        let clients =
-            socket::listen(&paths.core_socket(), &setup.name, recent_events.clone(), to_loop.clone())?;
+        let clients = socket::listen(&paths, &setup.name, recent_events.clone(), to_loop.clone())?;
         permits::listen(&paths.permit_socket(), to_loop.clone())?;
         let snapshots = Snapshots::start(clients.clone(), to_loop.clone())?;
         let workers = Workers::start(&paths, &setup.name, store, cib_file, conf_store, locations, &to_loop)?;

@@ -3,12 +3,15 @@
 //! If the DC is lost before it responds, a request is sent to the next one, provided that it cannot take effect twice.
 //! Otherwise the client receives [`CoreError::Uncertain`].
 
+use super::records::refusal_text;
 use super::{Clients, Context, Effect, Reads};
 use crate::coverage::cover;
 use crate::membership::view::{View, ViewId};
 use crate::replica::config::Stamp;
 use crate::replica::disk::STALL_MS;
 use crate::replica::entry::Origin;
+use crate::replica::records::edit::Edit;
+use crate::replica::records::{self, RECORDS_VERSION};
 use crate::wire::{Message, Submission};
 use crate::{Incarnation, NodeId, Output};
 use rhapsody_protocol::{CoreError, FenceAction, Request, Response};
@@ -28,6 +31,10 @@ const CHANGE_TIMEOUT_MS: u64 = STALL_MS + 5_000;
 /// A request that waits for a DC, or for its response.
 pub(super) struct Pending {
     request: Request,
+    /// If the request is an agent's: its records.
+    records: Vec<Edit>,
+    /// The records are sent in place of the request. That ends with the first view that has an older member.
+    sends_records: bool,
     /// In monotonic milliseconds.
     pub deadline: u64,
     /// The DC that the request was sent to.
@@ -45,9 +52,11 @@ pub(super) struct Pending {
 }
 
 impl Pending {
-    fn new(request: Request, deadline: u64) -> Pending {
+    fn new(request: Request, records: Vec<Edit>, deadline: u64) -> Pending {
         Pending {
             request,
+            sends_records: !records.is_empty(),
+            records,
             deadline,
             sent_to: None,
             sent_in: ViewId::default(),
@@ -77,6 +86,7 @@ impl Pending {
         let Request::Apply { base, force: false, .. } = &self.request else { return false };
         let is_base_current = (base.admin_epoch, base.epoch) == committed.version();
         match error {
+            _ if self.sends_records => false,
             CoreError::Uncertain { .. } => is_base_current || self.prepared.is_some(),
             CoreError::NotReady { .. } => is_base_current && self.uncertain_error.is_none(),
             _ => false,
@@ -87,6 +97,10 @@ impl Pending {
 impl Clients {
     /// Sends a request to the DC, now or when a view is installed.
     pub fn forward(&mut self, cx: &mut Context, id: u64, request: Request) {
+        let records = match self.from_operations.take(&id).map(|_| cx.records_in(&request)).transpose() {
+            Ok(records) => records.unwrap_or_default(),
+            Err(error) => return cx.output(Output::Reply { id, response: Response::Error(error) }),
+        };
         if self.pending.len() >= PENDING_MAX {
             let text = "too many requests are waiting; try again".to_owned();
             cx.output(Output::Reply { id, response: Response::Error(CoreError::NotReady { text }) });
@@ -98,7 +112,7 @@ impl Clients {
             Request::Apply { .. } if cx.last_view().is_some() => CHANGE_TIMEOUT_MS,
             _ => TIMEOUT_MS,
         };
-        self.pending.insert(id, Pending::new(request, cx.now.mono_ms + timeout_ms));
+        self.pending.insert(id, Pending::new(request, records, cx.now.mono_ms + timeout_ms));
         self.send_to_dc(cx, id);
     }
 
@@ -110,11 +124,17 @@ impl Clients {
         pending.overtaken_by = None;
         pending.record_if_overtaken(&cx.replica.newest().stamp);
         let (request, prepared) = (pending.request.clone(), pending.prepared.clone());
-        if view.dc == cx.me() {
-            cx.emit(Effect::Request(Origin { node: view.dc, request: id }, request, prepared));
-        } else {
-            let submission = Submission::Request { request: id, json: request.to_json(), made: prepared };
+        pending.sends_records &= view.version >= RECORDS_VERSION;
+        let origin = Origin { node: cx.me(), request: id };
+        if view.dc != cx.me() {
+            let json =
+                if pending.sends_records { records::to_json(&pending.records) } else { request.to_json() };
+            let submission = Submission::Request { request: id, json, made: prepared };
             cx.send(view.dc, Message::Submit { view: view.id, submission });
+        } else if pending.sends_records {
+            cx.emit(Effect::Records(origin, pending.records.clone()));
+        } else {
+            cx.emit(Effect::Request(origin, request, prepared));
         }
     }
 
@@ -151,13 +171,16 @@ impl Clients {
         let dc = dc_of(view);
         for id in self.pending_ids(|pending| pending.sent_to != Some(dc)) {
             let Some(pending) = self.pending.get_mut(&id) else { continue };
+            let text =
+                "the DC was lost while it handled this request; check whether it took effect".to_owned();
             if cx.fences_its_dc(pending) {
                 pending.deadline = pending.deadline.min(cx.now.mono_ms + FENCING_REPORT_MS);
+            } else if pending.sends_records && pending.sent_to.is_some() {
+                pending.uncertain_error = Some(CoreError::Uncertain { text });
+                self.send_to_dc(cx, id);
             } else if cx.is_repeatable(pending) || pending.sent_to.is_none() {
                 self.send_to_dc(cx, id);
             } else {
-                let text =
-                    "the DC was lost while it handled this request; check whether it took effect".to_owned();
                 self.reply_or_retry(cx, id, Response::Error(CoreError::Uncertain { text }));
             }
         }
@@ -237,7 +260,13 @@ impl Clients {
     fn reply(&mut self, cx: &mut Context, id: u64, response: Response) {
         let Some(pending) = self.pending.remove(&id) else { return };
         let uncertain_error = pending.uncertain_error.filter(|_| matches!(response, Response::Error(_)));
-        cx.output(Output::Reply { id, response: uncertain_error.map_or(response, Response::Error) });
+        let response = uncertain_error.map_or(response, Response::Error);
+        if let Response::Error(error) = &response {
+            for text in pending.records.iter().filter_map(|edit| refusal_text(edit, error)) {
+                cx.event(text, records::event_data());
+            }
+        }
+        cx.output(Output::Reply { id, response });
     }
 }
 

@@ -6,6 +6,7 @@
 mod detach;
 mod forwarding;
 mod queries;
+mod records;
 mod reload;
 
 use crate::context::{ComponentContext, extends};
@@ -15,6 +16,7 @@ use crate::local::LocalOperations;
 use crate::membership::Cluster;
 use crate::replica::config::Stamp;
 use crate::replica::entry::{Entry, Origin};
+use crate::replica::records::edit::Edit;
 use crate::watchdog::Watchdog;
 use crate::wire::Message;
 use crate::{Exit, NodeId, Output};
@@ -22,12 +24,14 @@ use detach::Detaching;
 use forwarding::{PENDING_MAX, Pending};
 use reload::Reload;
 use rhapsody_protocol::{FenceState, Request};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Default)]
 pub(crate) struct Clients {
     /// The requests that are forwarded to the DC, by id.
     pending: BTreeMap<u64, Pending>,
+    /// The ids of coming requests that are from running operations.
+    from_operations: BTreeSet<u64>,
     /// The requests to reload corosync.conf, by id.
     reloads: BTreeMap<u64, Reload>,
     detaching: Option<Detaching>,
@@ -45,6 +49,8 @@ extends!(Reads, cluster: Cluster<'a>);
 pub(crate) enum Effect {
     /// A request for this node's controller, with the configuration that an earlier DC prepared for it.
     Request(Origin, Request, Option<Stamp>),
+    /// An agent's records, for this node's controller.
+    Records(Origin, Vec<Edit>),
     /// The DC was asked to let this node detach.
     DetachRequested,
     /// The next process must obey `wait_for_all`.
@@ -85,6 +91,10 @@ impl Clients {
             cx.send(peer, Message::Leave);
         }
         cx.output(Output::Exit(Exit::Left));
+    }
+
+    pub fn expect_from_operation(&mut self, id: u64) {
+        self.from_operations.insert(id);
     }
 
     /// Forgets a forwarded request whose client has disconnected.

@@ -17,7 +17,7 @@ use rhapsody_protocol::{ConfigVersion, CoreError, EventData, Response};
 use std::collections::{BTreeSet, VecDeque};
 
 /// The maximum number of changes that wait for their turn.
-const QUEUE_MAX: usize = 1000;
+pub(super) const QUEUE_MAX: usize = 1000;
 
 #[derive(Default)]
 pub(super) struct Changes {
@@ -75,6 +75,12 @@ pub(super) struct Preparing {
 impl Changes {
     pub fn is_idle(&self) -> bool {
         self.queue.is_empty() && self.preparing().is_none()
+    }
+
+    /// Whether a client waits for one of the changes.
+    pub fn has_clients(&self) -> bool {
+        self.queue.iter().any(|request| request.origin.is_some())
+            || self.preparing().is_some_and(|change| change.origin.is_some())
     }
 
     pub fn preparing(&self) -> Option<&Preparing> {
@@ -136,6 +142,8 @@ impl Controller {
         let is_from_client = self.changes.queue.front().is_some_and(|request| request.origin.is_some());
         if self.worked_in_step
             || self.changes.preparing().is_some()
+            // The change must include every record that is sequenced before it.
+            || (self.records.has_calls() && !cx.log.is_applied())
             || cx.awaits_vote()
             || cx.now.mono_ms < cx.durability_deadline()
             || (is_from_client && cx.now.mono_ms < cx.fence_race_until())
@@ -166,7 +174,15 @@ impl Controller {
         let Some(view) = cx.view() else {
             return Err(CoreError::NotReady { text: "no view is installed; try again".to_owned() });
         };
-        let has_nothing_to_write = request.patch.is_empty() && !cx.needs_empty_change();
+        let has_records = cx.replica.has_unstored_records();
+        // The DC's own empty change only stores records. Like a client's, it is not made during a fence race.
+        if request.origin.is_none()
+            && request.patch.is_empty()
+            && (!has_records || cx.decision_refusal().is_some())
+        {
+            return Ok(());
+        }
+        let has_nothing_to_write = request.patch.is_empty() && !has_records && !cx.needs_empty_change();
         if has_nothing_to_write && let Some(origin) = request.origin {
             if let Some(text) = cx.fence_race_refusal(&current.cib) {
                 return Err(CoreError::Refused { text });
@@ -238,7 +254,7 @@ impl Controller {
     }
 }
 
-fn config_version(stamp: &Stamp) -> ConfigVersion {
+pub(super) fn config_version(stamp: &Stamp) -> ConfigVersion {
     ConfigVersion { admin_epoch: stamp.admin_epoch, epoch: stamp.epoch }
 }
 
@@ -357,14 +373,14 @@ impl Reads<'_> {
 
     /// A patch from the committed configuration to `next`, or the whole document if no patch reproduces it.
     fn encode_change(&self, next: &Configuration) -> Change {
-        match patch::diff(self.cib(), &next.cib) {
+        match patch::diff(&self.replica.committed().cib, &next.cib) {
             Some(text) if self.patch_reproduces(&text, &next.stamp) => Change::Patch(text),
             _ => Change::Whole(next.cib.to_xml()),
         }
     }
 
     fn patch_reproduces(&self, text: &str, stamp: &Stamp) -> bool {
-        let mut cib = self.cib().clone();
+        let mut cib = self.replica.committed().cib.clone();
         if patch::apply(&mut cib, text).is_err() {
             return false;
         }

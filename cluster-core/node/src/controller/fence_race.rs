@@ -53,7 +53,7 @@ impl Reads<'_> {
 }
 
 /// The configuration's fencing settings: devices, their constraints, levels and cluster properties.
-fn fencing_settings(cib: &Cib) -> Vec<String> {
+pub(crate) fn fencing_settings(cib: &Cib) -> Vec<String> {
     let ids = ids_with_devices(cib);
     let is_or_refers_to_device = |element: Element| {
         let mut values = ["id", "rsc", "template"].into_iter().filter_map(|name| cib.attr(element, name));

@@ -17,6 +17,7 @@ mod no_quorum;
 mod node_list;
 mod outcome;
 mod receipts;
+mod records;
 mod related;
 mod removal;
 mod requests;
@@ -25,6 +26,8 @@ mod standing;
 mod tickets;
 mod unplanned;
 mod unresolved;
+
+pub(crate) use fence_race::fencing_settings;
 
 use crate::capacity::Capacities;
 use crate::context::{ComponentContext, extends};
@@ -52,6 +55,7 @@ pub(crate) struct Controller {
     phase: Phase,
     term: Term,
     changes: Changes,
+    records: records::Records,
     stop_leases: StopLeases,
     /// `start-failure-is-fatal`, as the scheduler evaluated it for the last transition.
     start_failure_is_fatal: Option<bool>,
@@ -172,6 +176,7 @@ pub(crate) enum Effect {
 #[derive(Debug)]
 pub(crate) enum Awaiting {
     Ticket(Origin),
+    Records(Origin),
     Standing,
 }
 
@@ -208,6 +213,7 @@ impl Controller {
         self.adopt_operations(cx, installed);
         cx.probe_after_maintenance();
         self.adopt_dampened(cx);
+        self.records.on_view();
         self.resume_change(cx, installed);
     }
 
@@ -248,6 +254,7 @@ impl Controller {
         self.tick_standing(cx);
         self.tick_detached(cx);
         self.tick_incompatible_peers(cx);
+        self.tick_records(cx);
     }
 
     /// Does the work that waits for the cluster to be idle, and responds to the clients that wait for that.
@@ -267,7 +274,9 @@ impl Controller {
         matches!(self.phase, Phase::Idle)
             && self.term.dirty_since.is_none()
             && self.term.in_flight.is_empty()
-            && self.changes.is_idle()
+            // No client's wait depends on the disks that agents have stopped waiting for.
+&& (self.changes.is_idle() || (cx.replica.has_overdue_records() && !self.changes.has_clients()))
+&& !self.records.has_calls()
             && cx.log.is_applied()
             && cx.fencer.is_idle()
     }
@@ -294,6 +303,7 @@ impl Controller {
             self.standing_deadline(cx),
             self.changes_deadline(cx),
             self.tickets_deadline(cx),
+            self.records_deadline(cx),
         ]
         .into_iter()
         .flatten()

@@ -21,6 +21,7 @@ impl Controller {
         let until = cx.now.mono_ms + LOSS_DETECTION_TOKENS * cx.token_ms() + cx.net().consensus_ms;
         match awaiting {
             Awaiting::Ticket(origin) => self.tickets.push(PendingTicket { origin, entry, number, until }),
+            Awaiting::Records(origin) => self.records.on_sequenced(origin, (view, number)),
             Awaiting::Standing => self.term.standing = Some(number),
         }
     }

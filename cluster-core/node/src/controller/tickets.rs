@@ -28,7 +28,7 @@ impl Controller {
             Entry::TicketRestricted { ticket, values } => Entry::Ticket { ticket, values: Some(values) },
             entry => entry,
         };
-        let Some(refusal) = cx.ticket_refusal() else {
+        let Some(refusal) = cx.decision_refusal() else {
             return cx.emit(Effect::SequenceConfirmed(entry, Awaiting::Ticket(origin)));
         };
         let can_restrict = cx.view().is_some_and(|view| view.version >= RESTRICTION_VERSION);
@@ -83,9 +83,9 @@ impl Context<'_> {
 }
 
 impl Reads<'_> {
-    /// Why this partition cannot change a ticket for the whole cluster. A minority must not grant one that the majority
-    /// revokes.
-    fn ticket_refusal(&self) -> Option<CoreError> {
+    /// Why this partition cannot change a ticket or an agent's record for the whole cluster. A minority must not
+    /// grant a ticket that the majority revokes.
+    pub(super) fn decision_refusal(&self) -> Option<CoreError> {
         if self.view().is_none() || !self.may_decide() {
             return Some(CoreError::NoQuorum);
         }

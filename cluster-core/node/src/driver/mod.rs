@@ -139,6 +139,13 @@ impl Driver {
         self.inputs.push_back(input);
     }
 
+    /// Announces that the [`Request::Apply`] with this id will come from a process of a running operation. If it only
+    /// sets attributes and the disks are slow, its response is [`Response::Done`]: it is in force, but not stored.
+    #[doc(hidden)]
+    pub fn expect_from_operation(&mut self, id: u64) {
+        self.node.expect_from_operation(id);
+    }
+
     /// Begins a round: the inputs that are waiting already. Their messages and acknowledgements share datagrams. The
     /// caller must [end](Self::end_round) the round before it waits for anything, so a lone input is not delayed.
     pub fn begin_round(&mut self, now: Now) {

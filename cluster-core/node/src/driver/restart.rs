@@ -2,6 +2,7 @@
 
 use super::{Driver, Effect, OWN_KEYS, OWN_REQUEST, agents};
 use crate::coverage::cover;
+use crate::replica::records;
 use crate::{Config, Exit, Incarnation, Input, NodeId, Now, OperationId, Start, journal};
 use rhapsody_protocol::{EventData, Request};
 
@@ -94,7 +95,11 @@ impl Driver {
 
     pub(super) fn exit(&mut self, exit: Exit) {
         let effect = match exit {
-            Exit::Left => Effect::Leave,
+            Exit::Left => {
+                let event = |text| journal::event_at(self.now, text, records::event_data());
+                self.effects.extend(self.node.warnings_at_shutdown().map(event).map(Effect::Warning));
+                Effect::Leave
+            }
             Exit::Detached => Effect::Detach(self.prepare_stand_in()),
             Exit::Restart { reason } => Effect::Restart(reason),
             Exit::Outlive(known_to_others) => {

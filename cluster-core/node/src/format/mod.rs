@@ -21,8 +21,8 @@ use std::fmt;
 use tree::Tree;
 
 /// The protocol versions that this build supports: at least its own and the one before. Version 2 added the quorum
-/// device, and version 3 the power check.
-pub const SPEAKS: Versions = Versions(1, 3);
+/// device, version 3 the power check, and version 4 the agents' records.
+pub const SPEAKS: Versions = Versions(1, 4);
 
 /// The protocol before versions were negotiated. It is recognised, but not supported.
 pub(crate) const VERSION_0: Versions = Versions(0, 0);

@@ -12,6 +12,7 @@ use crate::coverage::cover;
 use crate::quorum::{self, DeviceVote, Memory, Verdict, standing};
 use crate::replica::config::{Configuration, PersistentState};
 use crate::replica::merge::{self, Rule, Winner};
+use crate::replica::records;
 use crate::wire::{FlushState, Install};
 use crate::{Config, NodeId, QuorumConfig};
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,6 +21,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(super) struct Agreement {
     /// The configuration that has won the merge.
     pub winner: Winner,
+    pub records: records::Table,
     /// The members' joint quorum memory from before this view.
     pub memory: Memory,
     /// The members whose disks may have lost acknowledged changes.
@@ -50,7 +52,14 @@ pub(super) fn agree(
     if verdict.quorate && winner.since == ViewId::default() && lineage.origin().is_none() {
         lineage.set_origin((config.id, config.incarnation));
     }
-    Ok(Agreement { winner, memory, doubtful, verdict, witness })
+    Ok(Agreement {
+        winner,
+        records: records::merge::tables(rule, flushes),
+        memory,
+        doubtful,
+        verdict,
+        witness,
+    })
 }
 
 /// Chooses how the members' configurations are ranked.

@@ -73,7 +73,7 @@ impl Membership {
         flushes: &BTreeMap<NodeId, FlushState>,
         agreed: Agreement,
     ) -> (Install, Configuration) {
-        let Agreement { winner, memory, doubtful, verdict, witness } = agreed;
+        let Agreement { mut winner, mut records, memory, doubtful, verdict, witness } = agreed;
         let mut status = merge::status(view, flushes);
         status.nodes.retain(|id, _| cx.is_known(*id));
         let relies_on_vote =
@@ -89,6 +89,8 @@ impl Membership {
             cannot_persist: members_with(flushes, |flush| flush.cannot_persist),
             witness,
         };
+        records.enter(&view, &mut winner.held);
+        status.tickets.records = records;
         let awaits_disks = cx.new_view_awaits_disks(&view, flushes);
         let install = Install {
             view,

@@ -170,6 +170,7 @@ impl Node {
             Effect::Request(origin, request, prepared) => {
                 self.controller(|c, cx| c.handle_request(cx, origin, request, prepared))
             }
+            Effect::Records(origin, edits) => self.controller(|c, cx| c.handle_records(cx, origin, edits)),
             Effect::DetachRequested => {
                 self.tick_fencer();
                 self.tick_controller();

@@ -115,9 +115,19 @@ impl Node {
             && listed.iter().all(|id| view.members.contains_key(id) || self.env.config.peer(*id).is_none())
     }
 
-    /// The committed configuration.
+    /// The configuration in force.
     pub fn configuration(&self) -> &Cib {
-        &self.replica.committed().cib
+        self.replica.cib()
+    }
+
+    /// Whether the configuration in force has agents' records that no change has stored.
+    #[doc(hidden)]
+    pub fn has_unstored_records(&self) -> bool {
+        self.replica.has_unstored_records()
+    }
+
+    pub(crate) fn warnings_at_shutdown(&self) -> impl Iterator<Item = String> {
+        self.replica.warnings_at_shutdown()
     }
 
     /// The CIB as tools see it, not rendered yet.

@@ -41,6 +41,7 @@ use crate::replica::Replica;
 use crate::replica::entry::{Entry, Origin};
 use crate::replica::facts::Mark;
 use crate::replica::log::Log;
+use crate::replica::records;
 use crate::transition::runner::Runner;
 use crate::transport::Transport;
 use crate::watchdog::Watchdog;
@@ -146,6 +147,10 @@ impl Node {
     /// Takes effect with the next input.
     pub(crate) fn set_unresolved_peers(&mut self, peers: BTreeMap<NodeId, String>) {
         self.fencer.set_unresolved_peers(peers);
+    }
+
+    pub(crate) fn expect_from_operation(&mut self, id: u64) {
+        self.clients.expect_from_operation(id);
     }
 
     fn route_input(&mut self, input: Input) {
@@ -304,11 +309,13 @@ impl Node {
             }
             Submission::Entry(_) => {}
             Submission::Request { request, json, made: prepared } if is_from_member_to_dc => {
-                match Request::from_json(&json) {
-                    Ok(parsed) => self.controller(|c, cx| {
-                        c.handle_request(cx, Origin { node: from, request }, parsed, prepared)
-                    }),
-                    Err(_) => self.counters.unreadable += 1,
+                let origin = Origin { node: from, request };
+                if let Ok(parsed) = Request::from_json(&json) {
+                    self.controller(|c, cx| c.handle_request(cx, origin, parsed, prepared));
+                } else if let Some(edits) = records::from_json(&json) {
+                    self.controller(|c, cx| c.handle_records(cx, origin, edits));
+                } else {
+                    self.counters.unreadable += 1;
                 }
             }
             Submission::Request { request, .. } => self.send(from, &Message::NotTaken { view, request }),

@@ -8,6 +8,7 @@ use crate::heartbeat::Beacon;
 use crate::local::LocalOperations;
 use crate::membership::Membership;
 use crate::replica::Replica;
+use crate::replica::records::UNSTORED_ATTRIBUTE;
 use crate::watchdog::Watchdog;
 use crate::{Now, Output};
 
@@ -56,6 +57,10 @@ impl Node {
             self.membership(Membership::tick);
             self.local(LocalOperations::tick);
             self.replica(Replica::tick);
+            self.publish_if_changed(
+                UNSTORED_ATTRIBUTE,
+                self.replica.holds_records_in_memory().then_some("true"),
+            );
             self.watchdog(Watchdog::tick);
             self.tick_unresolved_peers();
             self.tick_fencer();

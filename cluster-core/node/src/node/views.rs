@@ -10,6 +10,7 @@ use crate::membership::{EarlyEntry, EarlyMessages, EarlyStored, Membership, View
 use crate::replica::Replica;
 use crate::replica::config::Configuration;
 use crate::replica::entry::Entry;
+use crate::replica::records;
 use crate::watchdog::Watchdog;
 use crate::wire::Install;
 
@@ -24,6 +25,11 @@ impl Node {
             // unique.
             let dc_without_quorum = installed.members.get(&dc).copied().filter(|_| !installed.quorum.quorate);
             self.counters.entries += 1;
+            if let Some(edits) = records::of_entry(&entry) {
+                self.replica(|r, cx| r.on_records(cx, (view, number), edits));
+                self.controller(Controller::on_records);
+                continue;
+            }
             if let Some(event) = self.env.peer_event(view.counter, &entry) {
                 self.output(event);
             }

@@ -56,7 +56,9 @@ impl Replica {
                 self.apply_detach(cx, *node, *incarnation, *detached, position)
             }
             Entry::Left { node, incarnation } => self.apply_left(*node, *incarnation, position),
-            Entry::Prepare { stamp, change, .. } => self.prepare(cx, stamp, change),
+            Entry::Prepare { stamp, change, origin } => {
+                self.prepare(cx, stamp, change, origin.map(|_| position))
+            }
             Entry::Commit { stamp } => self.commit(cx, stamp),
             Entry::Withdraw { stamp } => self.roll_back(cx, stamp),
             Entry::StopWaiting => self.apply_stop_waiting(cx.me()),
@@ -165,8 +167,8 @@ impl Replica {
         persistent.standing_changed_in = Default::default();
     }
 
-    /// Stages a change, and writes it to disk.
-    fn prepare(&mut self, cx: &mut Context, stamp: &Stamp, change: &Change) {
+    /// Stages a change, and writes it to disk. `requested_at` is its position, if it is a client's.
+    fn prepare(&mut self, cx: &mut Context, stamp: &Stamp, change: &Change, requested_at: Option<Mark>) {
         // The DC has built the configuration, so it is already staged there.
         if self.staged.as_ref().is_none_or(|staged| staged.stamp != *stamp) {
             let Some(next) = self.changed_configuration(stamp, change) else {
@@ -174,6 +176,7 @@ impl Replica {
             };
             self.staged = Some(next);
         }
+        self.include_records(requested_at);
         self.persist_newest(cx);
         self.report_slow_disk(cx);
     }
@@ -196,6 +199,7 @@ impl Replica {
     fn commit(&mut self, cx: &mut Context, stamp: &Stamp) {
         let Some(staged) = self.staged.take_if(|staged| staged.stamp == *stamp) else { return };
         self.replace_committed(cx, staged);
+        self.rebase_records(cx);
         self.updates = 0;
         self.save_unstored(cx);
         cx.emit(Effect::Committed);

@@ -175,6 +175,7 @@ impl Replica {
 
     pub fn tick(&mut self, cx: &mut Context) {
         let now = cx.now.mono_ms;
+        self.tick_records(cx);
         if self.is_disk_slow(cx) && !self.disk.is_failing {
             self.disk.is_failing = true;
             self.report_slow_disk(cx);
@@ -192,7 +193,7 @@ impl Replica {
         let disk = &self.disk;
         let slow_at =
             disk.writing.as_ref().filter(|_| !disk.is_failing).map(|writing| writing.began_at + SLOW_MS);
-        [slow_at, disk.retry_at].into_iter().flatten().min()
+        [slow_at, disk.retry_at, self.records_deadline()].into_iter().flatten().min()
     }
 
     /// Runs once the DC has reacted to the result of a write, which may have committed or rolled back a change.
@@ -201,6 +202,7 @@ impl Replica {
             cx.emit(Effect::CannotPersist);
         } else {
             self.finish_recovery(cx);
+            self.prune_records(cx);
             // The change may have been rolled back while it was being written.
             self.persist_newest(cx);
         }

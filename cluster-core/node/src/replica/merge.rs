@@ -142,7 +142,7 @@ fn was_used_by_quorum(flush: &FlushState) -> bool {
 
 /// Whether both copies come from the same first quorum, or neither from any. Only then do their view numbers show which
 /// is later.
-fn has_same_history(one: &FlushState, other: &FlushState) -> bool {
+pub(super) fn has_same_history(one: &FlushState, other: &FlushState) -> bool {
     planted!(ComparesViewsOfAnyHistory)
         || match (one.lineage.origin(), other.lineage.origin()) {
             (Some(one), Some(other)) => one == other,

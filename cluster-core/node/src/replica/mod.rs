@@ -20,6 +20,7 @@ pub(crate) mod migration;
 mod migration_halves;
 pub(crate) mod node_removal;
 pub(crate) mod provisional;
+pub(crate) mod records;
 pub mod render;
 pub mod shared;
 pub mod snapshot;
@@ -43,6 +44,7 @@ use config::{Configuration, Stamp};
 use disk::Disk;
 use disk_lag::DiskLag;
 use former::Deleted;
+use records::Records;
 use rhapsody_cib::ClusterOptions;
 use spent::Spent;
 use status::{NodeState, Status};
@@ -50,8 +52,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 pub(crate) struct Replica {
-    /// The configuration in force.
+    /// The configuration in force, without the agents' later `records`.
     committed: Configuration,
+    records: Records,
     /// The next configuration, prepared but not committed.
     staged: Option<Configuration>,
     status: Status,
@@ -104,6 +107,7 @@ impl Replica {
     pub fn empty() -> Replica {
         Replica {
             committed: Configuration::new(Cib::empty(), Default::default(), None),
+            records: Records::default(),
             staged: None,
             status: Status::default(),
             spent: Spent::default(),
@@ -122,6 +126,7 @@ impl Replica {
         let promised = self.load_stored(cx, start);
         self.load_rollbacks(start);
         self.load_unstored(start);
+        self.restore_records(cx, start);
         self.restore_deleted(start);
         self.status.fencings.import(&start.fence_history);
         self.restore_tickets(&start.remembered);
@@ -162,8 +167,8 @@ impl Replica {
 
     /// Puts a configuration in force, and keeps what is still needed of the previous one.
     fn replace_committed(&mut self, cx: &mut Context, next: Configuration) {
+        self.formerly_unmanaged = Unmanaged::of(self.cib(), cx.wall_s());
         let previous = std::mem::replace(&mut self.committed, next).cib;
-        self.formerly_unmanaged = Unmanaged::of(&previous, cx.wall_s());
         self.update_deleted(cx, &previous);
     }
 
@@ -202,9 +207,9 @@ pub(crate) struct Replicated<'a> {
 extends!(Replicated, env: Env);
 
 impl<'a> Replicated<'a> {
-    /// The committed configuration.
+    /// The configuration in force.
     pub fn cib(&self) -> &'a Cib {
-        &self.replica.committed().cib
+        self.replica.cib()
     }
 
     pub fn status(&self) -> &'a Status {

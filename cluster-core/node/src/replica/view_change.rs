@@ -29,6 +29,7 @@ impl Replica {
         // A prepared change that the view does not have is rolled back.
         let dropped =
             self.staged.as_ref().map(|staged| staged.stamp.clone()).filter(|staged| staged != stamp);
+        let held_records: Vec<_> = self.unstored_records().cloned().collect();
         // `None` if the committed configuration stays in force.
         let next = if offered == stamp {
             self.staged.take().filter(|staged| staged.stamp == *stamp)
@@ -45,6 +46,8 @@ impl Replica {
         if let Some(origin) = install.lineage.origin() {
             self.committed.lineage.set_origin(origin);
         }
+        self.committed.lineage.set_horizon(install.lineage.horizon());
+        self.adopt_records(cx, install.status.tickets.records.clone(), &held_records);
         if let Some(dropped) = dropped {
             cover!(DroppedChangeRemembered);
             self.save_rollback(cx, &dropped);
@@ -68,7 +71,8 @@ impl Replica {
     }
 
     /// Replaces the status with that of the view, and saves the parts that the next process needs.
-    pub fn adopt_status(&mut self, cx: &mut Context, status: Status, updates: u64) {
+    pub fn adopt_status(&mut self, cx: &mut Context, mut status: Status, updates: u64) {
+        status.tickets.records = Default::default();
         let before = std::mem::replace(&mut self.status, status);
         self.spent.defer(before, &self.status);
         self.updates = updates;
@@ -77,6 +81,7 @@ impl Replica {
         self.save_peer_down(cx);
         self.save_unstored(cx);
         self.save_tickets(cx);
+        self.prune_records(cx);
     }
 }
 

@@ -142,8 +142,14 @@ pub fn decide(step: &Step, seen: &Observed) -> Decision {
     let problem = step.known.as_ref().and_then(|known| known.new_problem(view, &answers.site, step));
     let problem = problem.map(|text| format!("the cluster is less ready than before: {text}"));
     let inhibitor = step.leaving.as_ref().and_then(|node| describe_inhibitors(node, &answers.inhibitors));
-    objections
-        .extend(problem.into_iter().chain(inhibitor).map(|reason| Objection { reason, may_pass: true }));
+    let unstored = rhapsody_status::has_unstored_records(&view.cluster)
+        .then(|| "the configuration is not stored; check the disks of /var/lib/rhapsody".to_owned());
+    objections.extend(
+        [unstored, problem, inhibitor]
+            .into_iter()
+            .flatten()
+            .map(|reason| Objection { reason, may_pass: true }),
+    );
     objections.extend(lost_node.map(|reason| Objection { reason, may_pass: false }));
 
     // Even a forced step waits, so that a replica that is only a little behind loses nothing.

@@ -48,6 +48,18 @@ fn judge(step: &Step, view: &View) -> Decision {
 }
 
 #[test]
+fn a_step_waits_while_no_member_has_stored_the_agents_records() {
+    let decision = |nodes: &[&str]| {
+        let view = edited(&cluster(DB, ""), |cib| {
+            nodes.iter().for_each(|node| set_transient(cib, node, "#unstored-records", "true"));
+        });
+        decide(&switchover("n1", UNFORCED), &view, Comparison::CaughtUp, AT_ONCE)
+    };
+    assert!(matches!(decision(&["n1", "n2", "n3"]), Decision::Wait(why) if why.contains("not stored")));
+    assert_eq!(decision(&["n3"]), Decision::Proceed(Vec::new()));
+}
+
+#[test]
 fn a_lagging_successor_is_awaited_and_then_refused_until_forced() {
     let (view, behind) = (cluster(DB, ""), || Comparison::Behind("is 5 bytes behind".to_owned()));
     let loss = "the replica of db on n2 is 5 bytes behind, so its promotion would lose data".to_owned();

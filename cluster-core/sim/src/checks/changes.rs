@@ -69,6 +69,7 @@ impl Checks {
     pub fn changes_survive(world: &mut World) {
         let Some(node) = world.machines[0].node() else { return };
         let configuration = node.configuration().to_xml();
+        Self::records_are_stored(world, &configuration);
         for marker in world.checks.must_stay_refused.clone() {
             if has_marker(&configuration, &marker) {
                 Self::fail(world, format!("S3: {marker} was refused and came back"));
@@ -90,11 +91,15 @@ fn disks_with(machines: &[Machine], marker: &str) -> Vec<usize> {
 /// Whether the loss of an acknowledged change is acceptable. The settings of the run must have allowed two partitions
 /// to accept changes, and a node must have saved the configuration with the change when it lost the merge.
 fn has_lost_allowed_merge(world: &World, marker: &str) -> bool {
-    let checks = &world.checks;
-    // Both halves of a two-node cluster may have accepted changes, unless one of them was fenced in time.
-    let had_two_quorums = (checks.two_node || checks.ignores_quorum) && !is_fenced_in_time(world);
-    let may_have_diverged = had_two_quorums || checks.votes_overridden || checks.unrecorded.contains(marker);
+    let may_have_diverged = allows_two_quorums(world) || world.checks.unrecorded.contains(marker);
     may_have_diverged && world.lost_documents.iter().any(|document| has_marker(document, marker))
+}
+
+/// Whether two partitions may have accepted changes at once. Both halves of a two-node cluster may, unless one of them
+/// was fenced in time.
+pub(super) fn allows_two_quorums(world: &World) -> bool {
+    let checks = &world.checks;
+    ((checks.two_node || checks.ignores_quorum) && !is_fenced_in_time(world)) || checks.votes_overridden
 }
 
 /// Whether this is a two-node cluster in which fencing must have prevented both halves from acknowledging changes.

@@ -8,6 +8,7 @@ mod fencings;
 mod history;
 mod idle;
 mod quorum;
+pub(crate) mod records;
 mod retries;
 mod settled;
 mod timeouts;
@@ -68,6 +69,7 @@ pub struct Checks {
     digests: BTreeMap<(ViewId, Version), String>,
     /// Versions that may be reused, and so may have a second digest.
     reusable_versions: BTreeSet<Version>,
+    pub(crate) records: records::Records,
 
     // Views and quorum.
     /// The last view that had all nodes, or a node that had seen all, with its members. It is kept because that node
@@ -153,6 +155,7 @@ impl Checks {
             must_stay_refused: Vec::new(),
             digests: BTreeMap::new(),
             reusable_versions: BTreeSet::new(),
+            records: Default::default(),
             seen_all_in: None,
             split_since: None,
             view_before: 0,

@@ -80,6 +80,9 @@ fn check_no_work_is_left(machine: &Machine, node: &Node, belief: &Belief) -> Res
     if !unsent.is_empty() {
         return Err(format!("{name} has unsent status: {unsent:?}"));
     }
+    if node.has_unstored_records() {
+        return Err(format!("{name} has records that are not stored"));
+    }
     let cib = node.configuration();
     let mut entries = cib.nodes().into_iter().flat_map(|nodes| cib.children(nodes));
     if !entries.any(|entry| cib.attr(entry, "uname") == Some(name)) {

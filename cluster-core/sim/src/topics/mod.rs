@@ -24,6 +24,7 @@ pub mod parameters;
 mod partial_effects;
 mod power_checks;
 mod racks;
+mod records;
 mod recoveries;
 pub mod repairs;
 pub mod resources;
@@ -99,6 +100,7 @@ const ALL: &[(&str, Topic)] = &[
     ("impaired links", links::IMPAIRED),
     ("lagging status", power_checks::LAGGING),
     ("names", names::TOPIC),
+    ("records", records::TOPIC),
 ];
 
 /// Applies the first `topics` topics to a plan.

@@ -66,6 +66,30 @@ impl World {
         Some(marker)
     }
 
+    /// An agent on node `m` records a marker property. Returns its name, or `None` if no change was sent.
+    #[doc(hidden)]
+    pub fn record(&mut self, m: usize) -> Option<String> {
+        let process =
+            self.machines[m].process.as_mut().filter(|process| !process.node().awaits_first_quorum())?;
+        process.driver.expect_from_operation(self.next_request);
+        self.change(m, |_| {})
+    }
+
+    /// An administrator on node `m` deletes the record with this marker, if it is in force there.
+    #[doc(hidden)]
+    pub fn delete_record(&mut self, m: usize, marker: &str) {
+        let find = |cib: &Cib| cib.descendants(cib.root()).find(|e| cib.attr(*e, "name") == Some(marker));
+        // A call that is still open may take effect after the deletion.
+        let is_open = self.pending_changes.values().any(|pending| pending == marker);
+        if !is_open
+            && self.machines[m].node().is_some_and(|node| find(node.configuration()).is_some())
+            && let Some(deletion) =
+                self.change(m, |cib| find(cib).into_iter().for_each(|pair| cib.remove(pair)))
+        {
+            Checks::record_is_deleted(self, marker, deletion);
+        }
+    }
+
     /// Adds a resource on a node that knows of no quorum. No quorum has acknowledged it, so it may be lost.
     pub fn change_alone(&mut self, m: usize) {
         let Some(node) = self.machines[m].node().filter(|node| node.awaits_first_quorum()) else { return };
@@ -109,6 +133,10 @@ impl World {
                 Checks::acknowledge(self, m, marker);
                 let highest = &mut self.checks.highest_acknowledged;
                 *highest = (admin_epoch, epoch).max(*highest);
+            }
+            Response::Done => {
+                self.log_line(m, || format!("IN FORCE {marker}"));
+                Checks::record_is_in_force(self, m, marker);
             }
             Response::Error(CoreError::NotDurable { text }) => {
                 self.log_line(m, || format!("{marker} was refused: {text}"));

@@ -135,6 +135,7 @@ impl World {
         // The cluster settles only with all nodes, so a node must not stay away after the end of the faults.
         machine.enabled = self.faults_have_ended;
         self.checks.left(m);
+        self.checks.records.forget_holder(m);
         if self.faults_have_ended {
             self.start_process_after(m, REJOIN_MS);
         }

@@ -9,6 +9,7 @@ mod links;
 mod migrations;
 mod names;
 mod power_checks;
+mod records;
 mod requests;
 mod restarts;
 mod slowness;

@@ -5,7 +5,7 @@ mod attributes;
 mod bans;
 mod clone_summary;
 mod history;
-mod node_warnings;
+pub(crate) mod node_warnings;
 mod nodes;
 mod resources;
 mod summary;

@@ -32,6 +32,8 @@ const STARTS_AWAIT: &str = "#starts-await";
 const ADDRESSES_DIFFER: &str = "#addresses-differ";
 /// The node's disk cannot store configuration changes.
 const DISK_REFUSES: &str = "#disk-refuses";
+/// The node holds agents' records that are in force, but not stored.
+const UNSTORED_RECORDS: &str = "#unstored-records";
 /// The node's core is detached, and its resources are unmanaged.
 const DETACHED: &str = "#away";
 
@@ -47,6 +49,7 @@ pub fn node_warnings(cluster: &Cluster) -> Vec<Warning> {
     warnings.extend(lossy_links(cluster));
     warnings.extend(unresolved_peers(cluster));
     warnings.extend(differing_addresses(cluster));
+    warnings.extend(unstored_configuration(cluster));
     warnings.extend(failing_disks(cluster));
     warnings.extend(detached_cores(cluster));
     warnings.extend(differing_versions(cluster));
@@ -176,6 +179,20 @@ fn lossy_links(cluster: &Cluster) -> impl Iterator<Item = Warning> {
     reported_links(cluster, LINKS_LOSSY).into_iter().map(|(link, names)| {
         Warning::new("LINK_LOSSY", format!("Link {link} has recently lost packets of {names}"))
     })
+}
+
+/// Whether agents have written attributes that the members hold only in memory.
+#[doc(hidden)]
+pub fn has_unstored_records(cluster: &Cluster) -> bool {
+    let is_member = |state: &&NodeState| state.online && state.attr(DETACHED).is_none();
+    let mut members = cluster.observed.nodes.iter().filter(is_member).peekable();
+    members.peek().is_some() && members.all(|state| state.attr(UNSTORED_RECORDS).is_some())
+}
+
+fn unstored_configuration(cluster: &Cluster) -> Option<Warning> {
+    let text = "The configuration is not stored: attributes that agents have written are in force, but a \
+                stop or a power cut of all nodes can lose them. Check the disks of /var/lib/rhapsody";
+    has_unstored_records(cluster).then(|| Warning::new("CONFIGURATION_NOT_STORED", text))
 }
 
 fn failing_disks(cluster: &Cluster) -> Option<Warning> {

@@ -2,6 +2,7 @@
 
 use super::Stamp;
 use crate::membership::view::ViewId;
+use crate::replica::facts::Mark;
 use crate::{Incarnation, NodeId};
 use rhapsody_witness::Revision;
 use serde::{Deserialize, Serialize};
@@ -18,13 +19,22 @@ const LINEAGE_MAX: usize = 100;
 pub struct Lineage(Vec<Ancestor>);
 
 /// A [`Stamp`] in short form.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Eq, Serialize, Deserialize)]
 pub(super) struct Ancestor {
     made_in: ViewId,
     /// The `admin_epoch` and the `epoch`.
     version: (u64, u64),
     /// The first 64 bits of the digest. The origin has its incarnation here.
     digest: u64,
+    /// Only the newest has one; see [`Lineage::horizon`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    horizon: Option<Mark>,
+}
+
+impl PartialEq for Ancestor {
+    fn eq(&self, other: &Ancestor) -> bool {
+        (self.made_in, self.version, self.digest) == (other.made_in, other.version, other.digest)
+    }
 }
 
 /// The node that proposed a cluster's first quorate view, and its incarnation.
@@ -32,7 +42,12 @@ pub(crate) type Origin = (NodeId, Incarnation);
 
 impl Ancestor {
     pub(super) fn new(stamp: &Stamp) -> Ancestor {
-        Ancestor { made_in: stamp.made_in, version: stamp.version(), digest: digest_prefix(&stamp.digest) }
+        Ancestor {
+            made_in: stamp.made_in,
+            version: stamp.version(),
+            digest: digest_prefix(&stamp.digest),
+            horizon: None,
+        }
     }
 
     pub(super) fn revision(&self) -> Revision {
@@ -56,13 +71,28 @@ impl Lineage {
         if self.contains(stamp) {
             return;
         }
-        let next = Ancestor::new(stamp);
+        let next = Ancestor { horizon: Some(self.horizon()), ..Ancestor::new(stamp) };
+        if let Some(last) = self.0.last_mut() {
+            last.horizon = None;
+        }
         if self.0.last().is_some_and(|last| last.shares_view(&next)) {
             self.0.pop();
         }
         self.0.push(next);
         if self.0.len() > LINEAGE_MAX {
             self.0.remove(self.oldest_index());
+        }
+    }
+
+    /// The position up to which the configuration includes or supersedes all [records](crate::replica::records). A
+    /// node of an older version drops it, and the last change then counts as the end of its view.
+    pub(crate) fn horizon(&self) -> Mark {
+        self.0.last().map(|last| last.horizon.unwrap_or((last.made_in, u64::MAX))).unwrap_or_default()
+    }
+
+    pub(crate) fn set_horizon(&mut self, horizon: Mark) {
+        if let Some(last) = self.0.last_mut() {
+            last.horizon = Some(horizon);
         }
     }
 
@@ -78,8 +108,12 @@ impl Lineage {
 
     /// Sets or replaces the origin. In a full lineage it takes the place of the oldest ancestor.
     pub(crate) fn set_origin(&mut self, (proposer, incarnation): Origin) {
-        let origin =
-            Ancestor { made_in: ViewId { counter: 0, proposer }, version: (0, 0), digest: incarnation };
+        let origin = Ancestor {
+            made_in: ViewId { counter: 0, proposer },
+            version: (0, 0),
+            digest: incarnation,
+            horizon: None,
+        };
         if self.origin().is_some() || self.0.len() == LINEAGE_MAX {
             self.0[0] = origin;
         } else {

@@ -91,7 +91,7 @@ impl Cluster {
         let flushes = members.iter().map(|id| (*id, self.machines[id].flush(ballot.clone()))).collect();
         let offered = &self.machines[&proposer.id].copy.held;
         let all_ignore_quorum = || false;
-        let Agreement { winner, memory, doubtful, verdict, witness } =
+        let Agreement { winner, memory, doubtful, verdict, witness, .. } =
             agreement::agree(proposer, id, offered, &flushes, all_ignore_quorum).unwrap();
         let view = View {
             id,

@@ -1,0 +1,57 @@
+//! Decides whether the change of a running operation consists of [records](crate::replica::records).
+
+use super::Reads;
+use crate::controller::fencing_settings;
+use crate::replica::records::edit::{self, Edit};
+use rhapsody_cib::{patch, unsupported};
+use rhapsody_protocol::{ConfigVersion, CoreError, Request};
+
+impl Reads<'_> {
+    /// The request's records. There are none if it has to take the way of any other change.
+    pub(super) fn records_in(&self, request: &Request) -> Result<Vec<Edit>, CoreError> {
+        let Request::Apply { patch, base, force: false, .. } = request else { return Ok(Vec::new()) };
+        let (admin_epoch, epoch) = self.replica.committed().stamp.version();
+        let now = ConfigVersion { admin_epoch, epoch };
+        if *base != now {
+            return Err(CoreError::Stale { now });
+        }
+        let (before, mut after) = (self.cib(), self.cib().clone());
+        if patch::apply(&mut after, patch).is_err() || !after.errors_since(before).is_empty() {
+            // Records have no version, so only this shows that the client has not seen the latest.
+            return if self.replica.has_unstored_records() {
+                Err(CoreError::Stale { now })
+            } else {
+                Ok(Vec::new())
+            };
+        }
+        // Absent nodes must be able to rely on the stored rules of fencing and quorum.
+        if fencing_settings(&after) != fencing_settings(before)
+            || unsupported::unsafe_since(&after, before).is_some()
+        {
+            return Ok(Vec::new());
+        }
+        let is_rule = |edit: &Edit| matches!(edit.key.name.as_str(), "no-quorum-policy" | "have-watchdog");
+        // A patch also names the version that it would result in.
+        if after.version().admin_epoch == admin_epoch {
+            after.set_version(before.version());
+        }
+        Ok(edit::between(before.clone(), after)
+            .filter(|edits| !edits.iter().any(is_rule))
+            .unwrap_or_default())
+    }
+}
+
+/// The line for the log if the response refuses this record.
+pub(super) fn refusal_text(edit: &Edit, error: &CoreError) -> Option<String> {
+    let outcome = match error {
+        // The tool makes the change again.
+        CoreError::Stale { .. } => return None,
+        CoreError::NoQuorum => "was refused: this partition has no quorum".to_owned(),
+        CoreError::Refused { text } | CoreError::Invalid { text } | CoreError::NotDurable { text } => {
+            format!("was refused: {text}")
+        }
+        CoreError::NotReady { text } | CoreError::Uncertain { text } => format!("was not confirmed: {text}"),
+        _ => "was not confirmed by the DC".to_owned(),
+    };
+    Some(format!("the agent's record {edit} {outcome}"))
+}

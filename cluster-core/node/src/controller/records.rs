@@ -1,0 +1,143 @@
+//! Sequences [agents' records](crate::replica::records), acknowledges them, and has them stored by ordinary changes.
+
+use super::changes::{ChangeRequest, QUEUE_MAX, Stage, config_version};
+use super::{Awaiting, Context, Controller, Effect, Reads};
+use crate::coverage::cover;
+use crate::replica::entry::Origin;
+use crate::replica::facts::Mark;
+use crate::replica::records::edit::Edit;
+use crate::replica::records::{self, RECORDS_VERSION};
+use rhapsody_protocol::{CoreError, Response};
+
+/// The pause after a change that was to store records has failed.
+const RETRY_MS: u64 = 3000;
+/// The pause after a slow one. It lets a client repeat a change that it has made stale.
+const PAUSE_MS: u64 = 1000;
+
+#[derive(Default)]
+pub(super) struct Records {
+    /// The calls that have no response yet, in the order of their arrival.
+    calls: Vec<Call>,
+    /// While a change is to store records: the configuration's horizon before it.
+    storing_from: Option<Mark>,
+    /// The earliest time for the next such change.
+    store_at: u64,
+}
+
+struct Call {
+    origin: Origin,
+    edits: Vec<Edit>,
+    /// Where the records were sequenced last. An entry of an earlier view may have been lost with it.
+    position: Option<Mark>,
+}
+
+impl Records {
+    pub fn has_calls(&self) -> bool {
+        !self.calls.is_empty()
+    }
+
+    /// The new view may have better disks, so the next attempt does not wait.
+    pub fn on_view(&mut self) {
+        (self.storing_from, self.store_at) = (None, 0);
+    }
+
+    pub fn on_sequenced(&mut self, origin: Origin, position: Mark) {
+        for call in self.calls.iter_mut().filter(|call| call.origin == origin) {
+            call.position = Some(position);
+        }
+    }
+}
+
+impl Controller {
+    pub fn handle_records(&mut self, cx: &mut Context, origin: Origin, edits: Vec<Edit>) {
+        if self.records.calls.len() >= QUEUE_MAX {
+            let text = "too many changes are waiting; try again".to_owned();
+            return cx.respond(origin, Response::Error(CoreError::NotReady { text }));
+        }
+        self.records.calls.push(Call { origin, edits, position: None });
+    }
+
+    /// Called when an entry with records has been applied.
+    pub fn on_records(&mut self, cx: &mut Context) {
+        // The next change must include them.
+        if matches!(self.changes.stage, Stage::Validated(_)) {
+            self.changes.stage = Stage::Idle;
+        }
+        self.abort_transition(cx, "the configuration was changed");
+        cx.probe_after_maintenance();
+    }
+
+    pub(super) fn tick_records(&mut self, cx: &mut Context) {
+        if !cx.log.is_applied() {
+            return;
+        }
+        self.store_records(cx);
+        if self.records.has_calls() && cx.now.mono_ms >= cx.fence_race_until() && cx.view_uses_current_conf()
+        {
+            for call in std::mem::take(&mut self.records.calls) {
+                match self.advance_call(cx, &call) {
+                    Some(response) => cx.respond(call.origin, response),
+                    None => self.records.calls.push(call),
+                }
+            }
+        }
+    }
+
+    /// Sequences the call's records, or returns its response if that is due.
+    fn advance_call(&self, cx: &mut Context, call: &Call) -> Option<Response> {
+        let committed = cx.replica.committed();
+        if let Some(position @ (_, number)) = call.position.filter(|(view, _)| cx.view_id() == Some(*view)) {
+            if position <= committed.lineage.horizon() {
+                return Some(Response::Applied { version: config_version(&committed.stamp) });
+            }
+            let goes_on = cx.replica.has_overdue_records() && self.all_have(cx, number);
+            cover!(RecordAcknowledgedUnstored, goes_on);
+            return goes_on.then_some(Response::Done);
+        }
+        let error = if cx.view()?.version < RECORDS_VERSION {
+            // The tool makes the change again, and it then takes the ordinary way.
+            CoreError::Stale { now: config_version(&committed.stamp) }
+        } else if let Some(refusal) = cx.decision_refusal() {
+            let text = "the view changed while the change was made; check whether it took effect".to_owned();
+            if call.position.is_some() { CoreError::Uncertain { text } } else { refusal }
+        } else {
+            cx.emit(Effect::SequenceConfirmed(
+                records::to_entry(&call.edits),
+                Awaiting::Records(call.origin),
+            ));
+            return None;
+        };
+        Some(Response::Error(error))
+    }
+
+    /// Queues an empty change, which like any other includes the records.
+    fn store_records(&mut self, cx: &mut Context) {
+        if !cx.replica.has_unstored_records() {
+            (self.records.storing_from, self.records.store_at) = (None, 0);
+            return;
+        }
+        if !self.changes.is_idle() {
+            return;
+        }
+        let (now, horizon) = (cx.now.mono_ms, cx.replica.committed().lineage.horizon());
+        match self.records.storing_from.take() {
+            Some(before) if before == horizon => self.records.store_at = now + RETRY_MS,
+            Some(_) if cx.replica.has_overdue_records() => self.records.store_at = now + PAUSE_MS,
+            _ => {}
+        }
+        if now >= self.records.store_at && cx.decision_refusal().is_none() {
+            self.records.storing_from = Some(horizon);
+            // The change begins with the next input, so that this timer sees its end.
+            self.worked_in_step = true;
+            let patch = String::new();
+            let request =
+                ChangeRequest { origin: None, patch, base: None, force: false, user: None, prepared: None };
+            self.queue_change(cx, request);
+        }
+    }
+
+    pub(super) fn records_deadline(&self, cx: &Reads) -> Option<u64> {
+        let race_until = if self.records.has_calls() { cx.fence_race_until() } else { 0 };
+        [race_until, self.records.store_at].into_iter().filter(|at| *at > cx.now.mono_ms).min()
+    }
+}

@@ -1,0 +1,265 @@
+//! Agents' records: the attributes and properties that running operations write (invariant S15).
+//!
+//! A record is in force once it is sequenced. It lies over the committed configuration, and has no version of its own,
+//! so a power cut cannot make a version ambiguous. Each later change includes it, and so ends it; see
+//! [`Lineage::horizon`](super::config::Lineage::horizon).
+
+pub(crate) mod edit;
+pub(crate) mod merge;
+
+use super::config::Configuration;
+use super::entry::Entry;
+use super::facts::Mark;
+use super::{Context, Replica};
+use crate::bugs::planted;
+use crate::coverage::cover;
+use crate::membership::view::ViewId;
+use crate::resources::settings::Unmanaged;
+use crate::{Cib, Start, kept};
+use edit::Edit;
+use rhapsody_protocol::EventData;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// The first protocol version with records.
+pub(crate) const RECORDS_VERSION: u16 = 4;
+/// An attribute that is set while the node [holds records only in memory](Replica::holds_records_in_memory).
+pub(crate) const UNSTORED_ATTRIBUTE: &str = "#unstored-records";
+/// How long the disks get to store a record, before its agent goes on without them.
+const OVERDUE_MS: u64 = 800;
+/// The key that saves the [`Table`] for the next node process.
+const TABLE_KEY: &str = "records";
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+struct Record {
+    edit: Edit,
+    /// The position of its entry.
+    made_at: Mark,
+}
+
+/// The latest record of each attribute.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Table {
+    records: Vec<Record>,
+    /// The latest quorate view that has had this table.
+    quorate_view: ViewId,
+    /// The configuration's `since`, which a failing disk does not keep for the next process.
+    since: ViewId,
+}
+
+impl Table {
+    fn insert(&mut self, new: Record) {
+        self.records.retain(|old| old.edit.key != new.edit.key || old.made_at > new.made_at);
+        if self.records.iter().all(|old| old.edit.key != new.edit.key) {
+            self.records.push(new);
+        }
+    }
+
+    /// The edits that are later than the configuration.
+    fn after(&self, configuration: &Configuration) -> impl Iterator<Item = &Edit> + use<'_> {
+        let horizon = configuration.lineage.horizon();
+        self.records.iter().filter(move |record| record.made_at > horizon).map(|record| &record.edit)
+    }
+
+    /// The configuration with the later records; `None` if there are none.
+    fn laid_over(&self, configuration: &Configuration) -> Option<Cib> {
+        self.after(configuration).next()?;
+        let mut cib = configuration.cib.clone();
+        self.after(configuration).for_each(|edit| edit.apply(&mut cib));
+        Some(cib)
+    }
+
+    fn latest(&self) -> Mark {
+        self.records.iter().map(|record| record.made_at).max().unwrap_or_default()
+    }
+}
+
+/// The replica's records.
+#[derive(Default)]
+pub(super) struct Records {
+    table: Table,
+    /// The configuration in force, if records make it differ from the committed one.
+    overlaid: Option<Cib>,
+    /// When this node got the oldest record that is not committed, on the monotonic clock.
+    waiting_since: Option<u64>,
+    /// The same, for the records that the staged change lacks too.
+    unprepared_since: Option<u64>,
+    is_overdue: bool,
+    /// The executor has a table.
+    is_saved: bool,
+}
+
+/// `Entry` cannot get a variant, so records travel as a restriction without values, which no client can cause.
+pub(crate) fn to_entry(edits: &[Edit]) -> Entry {
+    Entry::TicketRestricted { ticket: to_json(edits), values: BTreeMap::new() }
+}
+
+/// The inverse of [`to_entry`].
+pub(crate) fn of_entry(entry: &Entry) -> Option<Vec<Edit>> {
+    match entry {
+        Entry::TicketRestricted { ticket, values } if values.is_empty() => from_json(ticket),
+        _ => None,
+    }
+}
+
+pub(crate) fn to_json(edits: &[Edit]) -> String {
+    String::from_utf8_lossy(&kept::write(&edits)).into_owned()
+}
+
+pub(crate) fn from_json(json: &str) -> Option<Vec<Edit>> {
+    kept::read(json.as_bytes())
+}
+
+/// The data of an event about a record that is refused, lost or not stored.
+pub(crate) fn event_data() -> EventData {
+    EventData::Other { code: "agent_record".to_owned(), fields: serde_json::json!({}) }
+}
+
+impl Replica {
+    /// The configuration in force: the committed one with the later records.
+    pub fn cib(&self) -> &Cib {
+        self.records.overlaid.as_ref().unwrap_or(&self.committed.cib)
+    }
+
+    pub fn unstored_records(&self) -> impl Iterator<Item = &Edit> {
+        self.records.table.after(&self.committed)
+    }
+
+    pub fn has_unstored_records(&self) -> bool {
+        self.records.overlaid.is_some()
+    }
+
+    /// Whether a record has waited for longer than sound disks take.
+    pub fn has_overdue_records(&self) -> bool {
+        self.records.is_overdue
+    }
+
+    /// Whether records are overdue, or are in a committed configuration that this disk fails to store.
+    pub fn holds_records_in_memory(&self) -> bool {
+        self.has_overdue_records() || (self.disk_is_failing() && self.records_not_on_disk().next().is_some())
+    }
+
+    fn records_not_on_disk(&self) -> impl Iterator<Item = &Edit> {
+        let is_on_disk =
+            |made_at| made_at <= self.committed.lineage.horizon() && self.is_stored(&self.committed.stamp);
+        self.records
+            .table
+            .records
+            .iter()
+            .filter(move |record| !is_on_disk(record.made_at))
+            .map(|record| &record.edit)
+    }
+
+    /// The lines for the log of a node that shuts down.
+    pub fn warnings_at_shutdown(&self) -> impl Iterator<Item = String> {
+        self.records_not_on_disk().map(|edit| {
+            format!("this node stops without having stored the agent's record {edit}; it is lost unless another node keeps it")
+        })
+    }
+
+    pub fn record_table(&self) -> &Table {
+        &self.records.table
+    }
+
+    /// Applies the entry of an agent's records.
+    pub fn on_records(&mut self, cx: &mut Context, made_at: Mark, edits: Vec<Edit>) {
+        self.updates += 1;
+        self.formerly_unmanaged = Unmanaged::of(self.cib(), cx.wall_s());
+        for edit in edits {
+            if self.records.is_overdue {
+                log_unstored(cx, &edit);
+            }
+            self.records.table.insert(Record { edit, made_at });
+        }
+        self.records.unprepared_since.get_or_insert(cx.now.mono_ms);
+        self.lay_records_over(cx);
+        self.save_records(cx);
+    }
+
+    /// Marks the staged change as including all records so far. `requested_at` is its position, if it is a client's.
+    /// The DC's own change supersedes no record that it does not have, because the loser of a fence race can make one.
+    pub(super) fn include_records(&mut self, requested_at: Option<Mark>) {
+        self.records.unprepared_since = None;
+        if let Some(staged) = &mut self.staged {
+            let horizon = requested_at.unwrap_or_else(|| self.records.table.latest());
+            staged.lineage.set_horizon(horizon.max(self.committed.lineage.horizon()));
+        }
+    }
+
+    /// Keeps the records in force that are later than the change which was just committed.
+    pub(super) fn rebase_records(&mut self, cx: &mut Context) {
+        self.records.waiting_since = self.records.unprepared_since;
+        self.lay_records_over(cx);
+        for edit in self.unstored_records().filter(|edit| !edit.is_in(self.cib())) {
+            cx.event(format!("the agent's record {edit} was deleted with its owner"), event_data());
+        }
+        self.prune_records(cx);
+    }
+
+    /// Takes over the table of a new view. `held` are the records that were in force here.
+    pub(super) fn adopt_records(&mut self, cx: &mut Context, table: Table, held: &[Edit]) {
+        self.records.table = table;
+        self.lay_records_over(cx);
+        self.save_records(cx);
+        for edit in held.iter().filter(|edit| !edit.is_in(self.cib())) {
+            cover!(RecordLostMerge);
+            let text =
+                format!("the agent's record {edit} was not stored, and lost against the other nodes' state");
+            cx.event(text, event_data());
+        }
+    }
+
+    /// Forgets the records that this disk has. Until then, the next process would begin from a configuration without
+    /// them.
+    pub(super) fn prune_records(&mut self, cx: &mut Context) {
+        if cx.quorate && self.is_stored(&self.committed.stamp) {
+            let horizon = self.committed.lineage.horizon();
+            self.records.table.records.retain(|record| record.made_at > horizon);
+            self.save_records(cx);
+        }
+    }
+
+    pub(super) fn restore_records(&mut self, cx: &mut Context, start: &Start) {
+        if let Some(bytes) = start.remembered.get(TABLE_KEY).filter(|_| !planted!(ForgetsRecordsInCrash)) {
+            cover!(RecordsRestored);
+            self.records.is_saved = true;
+            self.records.table = kept::read(bytes).unwrap_or_else(|| {
+                cx.event("the agents' records of the last process are unreadable", event_data());
+                Table::default()
+            });
+            self.lay_records_over(cx);
+        }
+    }
+
+    fn save_records(&mut self, cx: &mut Context) {
+        let Records { table, is_saved, .. } = &mut self.records;
+        let has_records = !table.records.is_empty();
+        table.since = table.since.max(self.disk.persistent.since);
+        if std::mem::replace(is_saved, has_records) || has_records {
+            cx.remember(TABLE_KEY, has_records.then(|| kept::write(table)));
+        }
+    }
+
+    fn lay_records_over(&mut self, cx: &Context) {
+        let records = &mut self.records;
+        records.overlaid = records.table.laid_over(&self.committed);
+        records.waiting_since =
+            records.overlaid.as_ref().map(|_| records.waiting_since.unwrap_or(cx.now.mono_ms));
+    }
+
+    pub(super) fn tick_records(&mut self, cx: &mut Context) {
+        let is_overdue = self.records.waiting_since.is_some_and(|since| cx.now.mono_ms >= since + OVERDUE_MS);
+        if !std::mem::replace(&mut self.records.is_overdue, is_overdue) && is_overdue {
+            self.unstored_records().for_each(|edit| log_unstored(cx, edit));
+        }
+    }
+
+    pub(super) fn records_deadline(&self) -> Option<u64> {
+        self.records.waiting_since.filter(|_| !self.records.is_overdue).map(|since| since + OVERDUE_MS)
+    }
+}
+
+fn log_unstored(cx: &mut Context, edit: &Edit) {
+    cx.event(format!("the agent's record {edit} is in force, but not stored yet"), event_data());
+}

@@ -1,0 +1,142 @@
+//! Agents' records on disks that stall or are full (S15).
+
+use super::*;
+use rhapsody_node::format::Versions;
+
+/// Disks stall in odd seeds, and are full in even ones.
+fn fail_disks(plan: &mut Plan, seed: u64, machines: std::ops::Range<usize>, until: u64) {
+    plan.inject(7000, "disks fail", move |world| {
+        for m in machines.clone() {
+            let disk = &mut world.machines[m].disk;
+            *(if seed % 2 == 1 { &mut disk.stalled_until } else { &mut disk.refuses_until }) = until;
+        }
+    });
+}
+
+fn on_failing_disks(seed: u64, nodes: usize, until: u64) -> Plan {
+    let mut plan = quiet(seed, nodes, Rack::default());
+    fail_disks(&mut plan, seed, 0..nodes, until);
+    plan
+}
+
+fn record(plan: &mut Plan, at: u64, m: usize) {
+    plan.inject(at, "record", move |world| drop(world.record(m)));
+}
+
+/// Whether the agent that wrote at this second went on within the next one.
+fn goes_on(report: &Report, second: f64) -> bool {
+    after(report, second, "IN FORCE").first().is_some_and(|at| *at < second + 1.0)
+}
+
+fn old_primary_returns(seed: u64, speaks: Versions) -> Result<(), String> {
+    let mut plan = quiet(seed, 2, Rack::default());
+    fail_disks(&mut plan, seed, 1..2, 29_000);
+    // Its disk gets a higher version than the survivor has, which is never acknowledged.
+    plan.inject(8000, "change", |world| drop(world.change(0, |_| {})));
+    plan.inject(8100, "power cut", move |world| {
+        world.power_off(0, "power cut");
+        world.machines[0].speaks = speaks;
+        world.machines[0].starts_at_boot = false;
+    });
+    record(&mut plan, 18_000, 1);
+    plan.inject(22_000, "return", |world| {
+        world.boot(0);
+        rhapsody_sim::faults::start_again(world, 0);
+    });
+    let report = run(seed, plan, true);
+    must(&report, goes_on(&report, 18.0), "the agent goes on within a second")
+}
+
+fn equal_primary_returns(seed: u64) -> Result<(), String> {
+    old_primary_returns(seed, rhapsody_node::format::SPEAKS)
+}
+
+fn all_cores_crash(seed: u64) -> Result<(), String> {
+    let mut plan = on_failing_disks(seed, 3, 25_000);
+    record(&mut plan, 8000, 1);
+    plan.inject(10_000, "crash", |world| (0..3).for_each(|m| restart(world, m)));
+    let report = run(seed, plan, true);
+    must(&report, goes_on(&report, 8.0), "the agent goes on within a second")
+}
+
+/// The deletion restores the configuration over which the record lay.
+fn holder_misses_the_deletion(seed: u64) -> Result<(), String> {
+    let mut plan = Plan { fencing: false, policy: "stop", ..on_failing_disks(seed, 3, 13_000) };
+    plan.inject(8000, "record", |world| {
+        let marker = world.record(0).unwrap();
+        world.later(12_000, move |world: &mut World| world.delete_record(0, &marker));
+    });
+    cut_off(&mut plan, 10_000, 14_000);
+    let report = run(seed, plan, true);
+    must(&report, seen(&report, "lost against the other").len() == 1, "the log names the record")
+}
+
+#[test]
+fn a_returning_node_does_not_replace_a_record() {
+    check(equal_primary_returns, "RecordsMerged");
+}
+
+#[test]
+fn a_returning_node_of_the_last_release_gets_the_record() {
+    check(|seed| old_primary_returns(seed, Versions(1, 3)), "RecordsIncludedForOlderMember");
+}
+
+#[test]
+fn a_record_outlives_a_crash_of_all_cores() {
+    check(all_cores_crash, "RecordsRestored");
+}
+
+#[test]
+fn a_record_does_not_outrank_an_acknowledged_change() {
+    check(holder_misses_the_deletion, "RecordLostMerge");
+}
+
+#[test]
+fn a_change_that_is_withdrawn_neither_delays_a_record_nor_takes_it_along() {
+    let scenario = |seed| {
+        let mut plan = quiet(seed, 3, Rack::default());
+        fail_disks(&mut plan, 1, 0..3, 65_000);
+        plan.inject(8000, "change", |world| drop(world.change(0, |_| {})));
+        record(&mut plan, 9000, 2);
+        let report = run(seed, plan, true);
+        must(&report, goes_on(&report, 9.0) && report.acknowledged == 0, "only the record is acknowledged")
+    };
+    check(scenario, "RecordAcknowledgedUnstored");
+}
+
+#[test]
+fn sound_disks_store_a_record_first_and_a_minority_refuses_one() {
+    for seed in seeds() {
+        let mut plan = Plan { fencing: false, policy: "stop", ..quiet(seed, 3, Rack::default()) };
+        record(&mut plan, 8000, 2);
+        cut_off(&mut plan, 10_000, 10_000);
+        record(&mut plan, 16_000, 2);
+        let report = run(seed, plan, true);
+        let is_logged = seen(&report, "was refused: this partition has no quorum").len() == 1;
+        must(&report, report.acknowledged == 1 && is_logged, "one is stored, and one is refused").unwrap();
+    }
+}
+
+#[test]
+fn beside_an_older_member_a_record_waits_for_the_disks() {
+    for seed in seeds() {
+        let mut plan = on_failing_disks(seed, 3, 15_000);
+        plan.power_on[2] = 10;
+        plan.inject(1, "older", |world| world.machines[2].speaks = Versions(1, 3));
+        record(&mut plan, 8000, 1);
+        let report = run(seed, plan, true);
+        let is_decided = report.acknowledged + seen(&report, "agent's record").len() == 1;
+        must(&report, is_decided && seen(&report, "IN FORCE").is_empty(), "it is stored or refused").unwrap();
+    }
+}
+
+#[test]
+#[cfg(debug_assertions)]
+fn the_checker_finds_the_planted_bugs() {
+    let violation = |bug, scenario: fn(u64) -> Result<(), String>| {
+        rhapsody_node::with_bug(bug, || scenario(2)).expect_err(bug)
+    };
+    assert!(violation("DropsRecordsInMerge", equal_primary_returns).contains("S15: view"));
+    assert!(violation("ForgetsRecordsInCrash", all_cores_crash).contains("S15: view"));
+    assert!(violation("RevivesRecords", holder_misses_the_deletion).contains("has outranked"));
+}
