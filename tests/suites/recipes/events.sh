@@ -5,6 +5,7 @@
 
 all_events() {
   echo switchover kill power_cut split reboot site lagging site_lagging raise_limit
+  [ "$recipe" = patroni ] || echo state_stalls state_read_only
   case $recipe in
     patroni) echo lower_limit two_lost wal_gone "${patroni_events[@]}" ;;
     paf) echo lower_limit wal_gone two_lost ;;
