@@ -51,7 +51,7 @@ impl Site {
 fn a_read_prints_one_document() {
     let site = Site::new();
     for (words, pointer, expected) in [
-        ("-f cib.xml status resources", "/0/id", json!("web")),
+        ("-f cib.xml status resources", "/0/id", json!("files")),
         ("-f cib.xml status resources mail", "/0/status/parent", json!("mail")),
         ("-f cib.xml status resources ping-clone", "/0/id", json!("ping")),
         ("-f cib.xml status nodes", "/0/status/name", json!("n1")),

@@ -36,7 +36,8 @@ _rhapsody() {
             compopt -o filenames 2>/dev/null
         elif [[ $word == "$typed"?* ]]; then
             printf -v word %q "${word#"$typed"}"
-            COMPREPLY+=("$word")
+            # A comma is special only within braces, which stay quoted.
+            COMPREPLY+=("${word//\\,/,}")
         fi
     done < <(rhapsody completion words -- "${words[@]:1}" 2>/dev/null)
     if [[ ${#COMPREPLY[@]} == 1 && ${COMPREPLY[0]} == *= ]]; then
