@@ -42,6 +42,7 @@ mod request_cost;
 mod secrets;
 mod serve;
 mod settings;
+mod site;
 mod stamps;
 mod state_files;
 mod status;
@@ -64,6 +65,7 @@ const HELP: &str = "\
 Usage: rhapsody-pcsd            serve in the foreground until SIGTERM
        rhapsody-pcsd passwd USER          set USER's password, read from stdin
        rhapsody-pcsd passwd --lock USER   refuse USER from now on
+       rhapsody-pcsd site-settings        list the site's settings for the originals, and their effect
        rhapsody-pcsd --stdio              serve one rhapsody command that has started it
        rhapsody-pcsd --version [--full] | --help
 
@@ -72,6 +74,7 @@ RHAPSODY_ROOT=DIR moves all files below DIR.
 ";
 
 fn main() -> ExitCode {
+    rhapsody_host::files::reset_umask();
     if let Err(error) = rhapsody_host::default_host::restart_without() {
         eprintln!("Error: {error}");
         return ExitCode::FAILURE;
@@ -92,6 +95,10 @@ fn main() -> ExitCode {
         }
         ["--version", "--full"] | ["--full", "--version"] => {
             println!("{}\n{}", rhapsody_rest::capabilities::PCS_VERSION, host_info::CAPABILITIES.join(" "));
+            Ok(())
+        }
+        ["site-settings"] => {
+            print!("{}", site::text(&Paths::from_env()));
             Ok(())
         }
         ["passwd", "--lock", user] => passwd::lock(user),

@@ -1,76 +1,106 @@
-//! The port and addresses that pcs's pcsd was given in `/etc/default/pcsd`, `/etc/sysconfig/pcsd` or a drop-in for its
-//! unit. They still apply after a takeover, so that a daemon that was bound to one network does not open up to all.
+//! What pcs's pcsd was given in `/etc/default/pcsd`, `/etc/sysconfig/pcsd` or a drop-in for its unit. Its port and its
+//! limits still apply after a takeover, so that a daemon that was bound to one network does not open up to all.
 
+use crate::site::clients::{self, Clients};
+use crate::site::{self, read};
 use anyhow::Context;
+use rhapsody_agents_run::environment_file;
 use rhapsody_engine::unit_files;
-use rhapsody_host::Paths;
-use rhapsody_text::input::{self, Kind};
+use rhapsody_host::{Paths, system};
+use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv6Addr, ToSocketAddrs};
 use std::path::Path;
 
-#[derive(Debug, Default, PartialEq)]
+#[derive(Debug, Default)]
 pub struct PcsDefaults {
-    /// `PCSD_PORT`.
-    port: Option<String>,
-    /// `PCSD_BIND_ADDR`: addresses or host names, separated by commas.
-    addresses: Option<String>,
+    pub variables: BTreeMap<String, Variable>,
+    /// The limits that wait for [`site::LIMITS_APPLY`].
+    pub held_back: BTreeMap<String, Variable>,
+    pub clients: Clients,
+    limits_apply: bool,
+}
+
+#[derive(Debug)]
+pub struct Variable {
+    pub value: String,
+    pub file: String,
 }
 
 impl PcsDefaults {
     /// As in systemd, files override `Environment=`, and an empty setting resets the earlier ones.
     pub fn load(paths: &Paths) -> anyhow::Result<PcsDefaults> {
-        let mut defaults = PcsDefaults::default();
-        let mut files = paths.pcsd_defaults().to_vec();
+        let limits_apply = paths.at(site::LIMITS_APPLY).exists();
+        let mut defaults = PcsDefaults { limits_apply, ..PcsDefaults::default() };
+        let mut files = site::variable_files("pcsd").map(|file| (file, true)).to_vec();
         for drop_in in unit_files::drop_ins(paths, "pcsd") {
-            let path = paths.at(&drop_in);
-            // It may be masked by a link to /dev/null.
-            let text = if path.is_file() { read(&path)? } else { continue };
+            let text = if paths.at(&drop_in).is_file() { read(paths, &drop_in)? } else { continue };
+            let was_read = [system::ADMIN_UNITS, system::RUNTIME_UNITS]
+                .iter()
+                .any(|it| Path::new(&drop_in).starts_with(it));
             for setting in unit_files::parse(&text).iter().filter(|setting| setting.section == "[Service]") {
                 match (setting.key, setting.value.as_str()) {
-                    ("Environment", "") => defaults = PcsDefaults::default(),
+                    ("Environment", "") => {
+                        defaults.variables.clear();
+                        defaults.held_back.clear();
+                    }
                     ("Environment", words) => {
-                        shlex::Shlex::new(words).for_each(|word| defaults.assign(&word, &path))
+                        for word in shlex::Shlex::new(words) {
+                            let Some((name, value)) = word.split_once('=') else { continue };
+                            defaults.assign(name, value, &drop_in, was_read);
+                        }
                     }
                     ("EnvironmentFile", "") => files.clear(),
-                    ("EnvironmentFile", file) => files.push(paths.at(file.trim_start_matches('-'))),
+                    ("EnvironmentFile", file) => {
+                        files.push((file.trim_start_matches('-').to_owned(), was_read))
+                    }
+                    (clients::ALLOW | clients::DENY, value) if limits_apply => {
+                        defaults.clients.set(setting.key, value)
+                    }
                     _ => {}
                 }
             }
         }
-        for path in files {
-            read(&path)?.lines().for_each(|line| defaults.assign(line, &path));
+        for (file, was_read) in files {
+            let text = read(paths, &file)?;
+            for (name, value) in environment_file::parse(&text) {
+                let was_read = was_read && (value.is_empty() || has_plain_line(&text, &name));
+                defaults.assign(&name, &value, &file, was_read);
+            }
         }
         Ok(defaults)
     }
 
-    /// Applies a `NAME=value` from the file `source`.
-    fn assign(&mut self, assignment: &str, source: &Path) {
-        let Some((name, value)) = assignment.split_once('=') else { return };
-        let value = value.trim().trim_matches(['"', '\'']);
-        let value = (!value.is_empty()).then(|| value.to_owned());
-        match name.trim() {
-            "PCSD_PORT" => self.port = value,
-            "PCSD_BIND_ADDR" => self.addresses = value,
-            name @ ("PCSD_SSL_CIPHERS" | "PCSD_SSL_OPTIONS") => tracing::warn!(
-                "{name} in {} is ignored: only TLS 1.2 and 1.3 with AEAD ciphers are offered",
-                source.display()
-            ),
-            _ => {}
-        }
+    /// `was_read` says whether 0.6.0 has found this assignment too.
+    fn assign(&mut self, name: &str, value: &str, file: &str, was_read: bool) {
+        let is_new_limit =
+            name == "PCSD_DISABLE_GUI" || (!was_read && ["PCSD_PORT", "PCSD_BIND_ADDR"].contains(&name));
+        self.held_back.remove(name);
+        let variables =
+            if is_new_limit && !self.limits_apply { &mut self.held_back } else { &mut self.variables };
+        variables
+            .insert(name.to_owned(), Variable { value: unquoted(value).to_owned(), file: file.to_owned() });
+    }
+
+    fn get(&self, name: &str) -> Option<&str> {
+        self.variables.get(name).map(|variable| variable.value.as_str()).filter(|value| !value.is_empty())
+    }
+
+    pub fn disables_console(&self) -> bool {
+        self.get("PCSD_DISABLE_GUI").is_some_and(|value| value.eq_ignore_ascii_case("true"))
     }
 
     pub fn port(&self) -> anyhow::Result<Option<u16>> {
-        let parse = |text: &String| {
+        let parse = |text: &str| {
             let port = text.parse().ok().filter(|port| *port > 0);
             port.with_context(|| format!("PCSD_PORT '{text}' is not a port from 1 to 65535"))
         };
-        self.port.as_ref().map(parse).transpose()
+        self.get("PCSD_PORT").map(parse).transpose()
     }
 
     /// Returns the addresses to listen on. An empty list means all.
     pub fn addresses(&self) -> anyhow::Result<Vec<IpAddr>> {
         let mut addresses = Vec::new();
-        let names = self.addresses.iter().flat_map(|list| list.split(',')).map(str::trim);
+        let names = self.get("PCSD_BIND_ADDR").unwrap_or_default().split(',').map(str::trim);
         for name in names.filter(|name| !name.is_empty()) {
             let resolved = (name, 0).to_socket_addrs();
             let resolved = resolved.with_context(|| format!("PCSD_BIND_ADDR '{name}' is not an address"))?;
@@ -86,10 +116,14 @@ impl PcsDefaults {
     }
 }
 
-/// A missing file counts as empty.
-fn read(path: &Path) -> anyhow::Result<String> {
-    let text = input::optional_file(path, Kind::Settings);
-    Ok(text.with_context(|| format!("cannot read {}", path.display()))?.unwrap_or_default())
+fn unquoted(value: &str) -> &str {
+    value.trim().trim_matches(['"', '\''])
+}
+
+/// Whether a line has both the bare name and the start of its value.
+fn has_plain_line(text: &str, name: &str) -> bool {
+    let mut assignments = text.lines().filter_map(|line| line.split_once('='));
+    assignments.any(|(left, value)| left.trim() == name && !unquoted(value).is_empty())
 }
 
 #[cfg(test)]

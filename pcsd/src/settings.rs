@@ -2,6 +2,7 @@
 //! [`PcsDefaults`] apply.
 
 use crate::pcs_defaults::PcsDefaults;
+use crate::site::clients::Clients;
 use anyhow::{Context, bail};
 use rhapsody_host::Paths;
 use rhapsody_host::known_hosts::DEFAULT_PORT;
@@ -18,6 +19,15 @@ pub struct Settings {
     pub limits: Limits,
     pub setup: Setup,
     pub tokens: Tokens,
+    #[serde(skip)]
+    pub site: SiteLimits,
+}
+
+/// The limits that only [`PcsDefaults`] can set.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct SiteLimits {
+    pub clients: Clients,
+    pub disables_console: bool,
 }
 
 /// The lifetimes of tokens.
@@ -76,6 +86,7 @@ impl Default for Settings {
             limits: Limits::default(),
             setup: Setup::default(),
             tokens: Tokens::default(),
+            site: SiteLimits::default(),
         }
     }
 }
@@ -110,6 +121,8 @@ impl Settings {
         if !given.contains_key("addresses") {
             settings.addresses = defaults.addresses().context(context)?;
         }
+        settings.site =
+            SiteLimits { disables_console: defaults.disables_console(), clients: defaults.clients };
         Ok(settings)
     }
 
@@ -179,6 +192,7 @@ mod tests {
         assert_eq!(Settings::parse(&lines.join("\n")).unwrap(), Settings::default());
         // In this output each setting has a line `name: value,`, and each section a line `name: Type {`.
         let debug = format!("{:#?}", Settings::default());
+        let (debug, _) = debug.split_once("site: ").unwrap();
         let field_count = debug.lines().filter(|line| line.contains(": ") && !line.ends_with('{')).count();
         assert_eq!(lines.len(), field_count);
     }

@@ -5,7 +5,7 @@ use std::str::Chars;
 
 /// The names and values that the text assigns, in order. Other lines are skipped, and so are values with a NUL, which
 /// no process could be given.
-pub(crate) fn parse(text: &str) -> Vec<(String, String)> {
+pub fn parse(text: &str) -> Vec<(String, String)> {
     let text = text.replace("\r\n", "\n");
     let mut rest = text.trim_start_matches('\u{feff}');
     let mut variables = Vec::new();

@@ -4,6 +4,16 @@ use crate::files::names_in;
 use rhapsody_host::{Paths, system};
 use std::collections::BTreeMap;
 
+/// A file hides those of its name in the earlier directories. `systemctl set-property` writes to the last two.
+const UNIT_DIRECTORIES: [&str; 6] = [
+    "/usr/lib/systemd/system",
+    "/usr/local/lib/systemd/system",
+    system::RUNTIME_UNITS,
+    system::ADMIN_UNITS,
+    "/run/systemd/system.control",
+    "/etc/systemd/system.control",
+];
+
 /// A `Key=value` line of a unit file.
 #[derive(Debug, PartialEq)]
 #[non_exhaustive]
@@ -17,8 +27,7 @@ pub struct Setting<'a> {
 /// The paths of the drop-ins for a daemon's unit, as the administrator sees them, in the order in which they apply.
 pub fn drop_ins(paths: &Paths, daemon: &str) -> Vec<String> {
     let mut files = BTreeMap::new();
-    // A file in /etc hides one of the same name in /run.
-    for unit_directory in [system::RUNTIME_UNITS, system::ADMIN_UNITS] {
+    for unit_directory in UNIT_DIRECTORIES {
         let directory = format!("{unit_directory}/{daemon}.service.d");
         let names = names_in(&paths.at(&directory)).into_iter().filter(|name| name.ends_with(".conf"));
         files.extend(names.map(|name| (name.clone(), format!("{directory}/{name}"))));

@@ -10,7 +10,7 @@ pub mod cookies;
 pub mod expired;
 pub mod limit;
 pub mod local;
-mod pam;
+pub mod pam;
 pub mod pcs_users;
 pub mod refusals;
 pub mod standing;
@@ -18,6 +18,7 @@ pub mod throttle;
 pub mod token_sync;
 pub mod tokens;
 
+use accounts::{Lookup, Queue};
 use limit::Limit;
 use rhapsody_host::Paths;
 use rhapsody_rest::tokens::Scope;
@@ -38,13 +39,21 @@ const CREDENTIAL_BYTES_MAX: usize = 512;
 const REFUSAL_STEP: Duration = Duration::from_millis(1000);
 /// The most password checks at a time. They are slow on purpose, and more at once would only take memory.
 const CONCURRENT_CHECKS_MAX: usize = 2;
+/// A second factor may wait for the user's telephone.
+const CHECK_TIMEOUT: Duration = Duration::from_secs(180);
+
+static CHECKS: Queue = Queue::new(CONCURRENT_CHECKS_MAX, CHECK_TIMEOUT);
+/// The checks of other users may hang with the directory.
+static SUPERUSER_CHECKS: Queue = Queue::new(CONCURRENT_CHECKS_MAX, CHECK_TIMEOUT);
 
 /// The identity under which a request runs.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct User {
     pub name: String,
-    /// The groups that a superuser sent when it acted for this user. If `None`, they are looked up on demand.
-    pub groups: Option<Vec<String>>,
+    /// The groups that permissions and ACLs may name. A superuser needs none.
+    pub groups: Vec<String>,
+    /// The groups are this host's, and not those of a token or those that a superuser has sent.
+    is_looked_up: bool,
     /// True only for this machine's root on the local socket. A remote account named root is an ordinary user.
     is_root: bool,
     pub origin: Origin,
@@ -57,6 +66,8 @@ pub struct Origin {
     pub address: Option<Arc<str>>,
     /// Another node has sent the request as a part of a command, which has its audit record there.
     pub is_relayed: bool,
+    /// See [`tokens::Tokens::expiry`].
+    pub login_expires: Option<u64>,
 }
 
 impl PartialEq for Origin {
@@ -71,12 +82,59 @@ impl Eq for Origin {}
 const LIMITED: &str = "scope:limited";
 
 impl User {
+    /// A user without groups. The caller of a request comes from [`User::look_up`] instead.
     pub fn named(name: &str) -> Self {
-        Self::in_groups(name, None)
+        Self::in_groups(name, Vec::new())
     }
 
-    pub fn in_groups(name: &str, groups: Option<Vec<String>>) -> Self {
-        User { name: name.to_owned(), groups, is_root: false, origin: Origin::default() }
+    pub fn in_groups(name: &str, groups: Vec<String>) -> Self {
+        User { name: name.to_owned(), groups, is_looked_up: false, is_root: false, origin: Origin::default() }
+    }
+
+    /// An account of this host, with its present groups.
+    pub async fn look_up(paths: &Paths, name: &str) -> Lookup<Self> {
+        if name == SUPERUSER {
+            return Ok(Self::superuser());
+        }
+        let (subject, account) = (format!("the groups of {}", refusals::short(name)), name.to_owned());
+        let mut groups = accounts::CALLERS.run(&subject, move || accounts::groups_of(&account)).await?;
+        // Root created the local account in order to let it log in, so it counts as a member of the group.
+        if !uses_pam(paths) && local::exists(paths, name) && !groups.iter().any(|group| group == GROUP) {
+            groups.push(GROUP.to_owned());
+        }
+        Ok(User { is_looked_up: true, ..Self::in_groups(name, groups) })
+    }
+
+    /// The user of the local socket, unless the id has no name.
+    pub async fn of_uid(paths: &Paths, uid: u32) -> Lookup<Option<Self>> {
+        if paths.is_administrator(uid) {
+            return Ok(Some(Self::root()));
+        }
+        if accounts::own_uid(SUPERUSER) == Some(uid) {
+            return Ok(Some(Self::superuser()));
+        }
+        let subject = format!("the user with the id {uid}");
+        let Some(name) = accounts::CALLERS.run(&subject, move || accounts::name_of(uid)).await? else {
+            return Ok(None);
+        };
+        Self::look_up(paths, &name).await.map(Some)
+    }
+
+    /// The owner of a password or of a login's token, if that account may log in.
+    pub async fn of_login(paths: &Paths, name: &str) -> Lookup<Option<Self>> {
+        Ok(Some(Self::look_up(paths, name).await?).filter(Self::may_log_in))
+    }
+
+    pub fn may_log_in(&self) -> bool {
+        self.name == SUPERUSER || self.groups.iter().any(|group| group == GROUP)
+    }
+
+    /// Looks the groups up again, for a request that has no end.
+    pub async fn refresh(&mut self, paths: &Paths) -> Lookup<()> {
+        if self.is_looked_up {
+            self.groups = Self::look_up(paths, &self.name).await?.groups;
+        }
+        Ok(())
     }
 
     /// Local root. It has the permissions of hacluster, but logs and audit records show its own name.
@@ -91,20 +149,20 @@ impl User {
     /// The holder of an API token. The colons keep it distinct from every account and group. As a name and a group,
     /// this identity reaches other nodes and the ACLs like that of any user.
     pub fn of_token(name: &str, scope: Scope) -> Self {
-        Self::in_groups(&format!("token:{name}"), Some(vec![format!("scope:{}", scope.as_str())]))
+        Self::in_groups(&format!("token:{name}"), vec![format!("scope:{}", scope.as_str())])
     }
 
     /// The holder of a token for some resources. Its groups carry them to other nodes.
     pub fn of_limited_token(name: &str, resources: &[String]) -> Self {
         let groups =
             [LIMITED.to_owned()].into_iter().chain(resources.iter().map(|id| format!("resource:{id}")));
-        Self::in_groups(&format!("token:{name}"), Some(groups.collect()))
+        Self::in_groups(&format!("token:{name}"), groups.collect())
     }
 
     /// The limit, if this user holds a token for some resources. Such a user has no permission, and no ACL applies.
     pub fn limit(&self) -> Option<Limit> {
         self.name.strip_prefix("token:")?;
-        let (_, resources) = self.groups.as_ref()?.split_first().filter(|(first, _)| *first == LIMITED)?;
+        let (_, resources) = self.groups.split_first().filter(|(first, _)| *first == LIMITED)?;
         Some(Limit(
             resources.iter().filter_map(|group| group.strip_prefix("resource:")).map(str::to_owned).collect(),
         ))
@@ -113,7 +171,7 @@ impl User {
     /// The scope, if this user holds an API token. It replaces the permission list.
     pub fn scope(&self) -> Option<Scope> {
         self.name.strip_prefix("token:")?;
-        Scope::parse(self.groups.as_ref()?.first()?.strip_prefix("scope:")?)
+        Scope::parse(self.groups.first()?.strip_prefix("scope:")?)
     }
 
     pub fn is_superuser(&self) -> bool {
@@ -121,29 +179,18 @@ impl User {
     }
 
     /// Switches to the named user if this one is a superuser. For other users the name is ignored.
-    pub fn acting_as(self, name: Option<&str>, groups: Option<Vec<String>>) -> Self {
-        match name {
-            Some(name) if self.is_superuser() && !name.is_empty() => {
-                User { origin: self.origin, ..User::in_groups(name, groups) }
-            }
-            _ => self,
-        }
-    }
-
-    /// The groups that the permission list may name.
-    pub fn groups(&self, paths: &Paths) -> Vec<String> {
-        if let Some(groups) = &self.groups {
-            return groups.clone();
-        }
-        let mut groups = accounts::groups_of(&self.name);
-        if uses_pam(paths) {
-            return groups;
-        }
-        // Root created the local account in order to let it log in, so it counts as a member of the group.
-        if local::exists(paths, &self.name) && !groups.iter().any(|group| group == GROUP) {
-            groups.push(GROUP.to_owned());
-        }
-        groups
+    pub async fn acting_as(
+        self,
+        paths: &Paths,
+        name: Option<&str>,
+        groups: Option<Vec<String>>,
+    ) -> Lookup<Self> {
+        let Some(name) = name.filter(|name| self.is_superuser() && !name.is_empty()) else { return Ok(self) };
+        let user = match groups {
+            Some(groups) => Self::in_groups(name, groups),
+            None => Box::pin(Self::look_up(paths, name)).await?,
+        };
+        Ok(User { origin: self.origin, ..user })
     }
 }
 
@@ -166,8 +213,6 @@ pub fn missing_account(paths: &Paths) -> Option<String> {
 pub struct Logins {
     paths: Paths,
     throttle: throttle::Throttle,
-    /// One permit for each password check that may run.
-    slots: tokio::sync::Semaphore,
 }
 
 /// The result of a login attempt.
@@ -181,16 +226,18 @@ pub enum Login {
 
 impl Logins {
     pub fn new(paths: Paths) -> Self {
-        Logins {
-            paths,
-            throttle: throttle::Throttle::default(),
-            slots: tokio::sync::Semaphore::new(CONCURRENT_CHECKS_MAX),
-        }
+        Logins { paths, throttle: throttle::Throttle::default() }
     }
 
     /// Checks a password from the client at `address`. The response is delayed after earlier failures, and on refusal.
-    pub async fn login(&self, address: &str, user: &str, password: &str) -> Login {
-        self.attempt(address, user, self.check(user, password)).await
+    pub async fn login(&self, address: &str, user: &str, password: &str) -> Lookup<Login> {
+        let mut checked = Ok(false);
+        let check = async {
+            checked = self.check(user, password).await;
+            checked == Ok(true)
+        };
+        let login = self.attempt(address, user, check).await;
+        checked.map(|_| login)
     }
 
     /// The same for any other credential, which `check` verifies.
@@ -210,14 +257,18 @@ impl Logins {
         Login::Refused
     }
 
-    async fn check(&self, user: &str, password: &str) -> bool {
+    async fn check(&self, user: &str, password: &str) -> Lookup<bool> {
         // Check malformed credentials as empty ones, so that they take as long as valid ones.
         let is_well_formed = !user.is_empty() && is_acceptable(user) && is_acceptable(password);
         let (user, password) = if is_well_formed { (user, password) } else { ("", "") };
-        let (user, password, paths) = (user.to_owned(), password.to_owned(), self.paths.clone());
-        let Ok(_slot) = self.slots.acquire().await else { return false };
-        let checking = tokio::task::spawn_blocking(move || check_password(&paths, &user, &password));
-        checking.await.unwrap_or(false) && is_well_formed
+        // A failure of the directory shows before the password is checked, and so says nothing about that.
+        User::look_up(&self.paths, user).await?;
+        let (name, password, paths) = (user.to_owned(), password.to_owned(), self.paths.clone());
+        let queue = if user == SUPERUSER { &SUPERUSER_CHECKS } else { &CHECKS };
+        let is_right =
+            queue.run("the password", move || Ok(check_password(&paths, &name, &password))).await?;
+        // Some directories learn a user's groups only at a login.
+        Ok(is_right && is_well_formed && User::of_login(&self.paths, user).await?.is_some())
     }
 }
 
@@ -228,34 +279,37 @@ fn is_acceptable(credential: &str) -> bool {
 
 /// Checks a password with PAM, or against the local accounts. Blocks.
 fn check_password(paths: &Paths, user: &str, password: &str) -> bool {
-    if uses_pam(paths) {
-        pam::check(user, password) && may_log_in(user, &accounts::groups_of(user))
-    } else {
-        local::check(paths, user, password)
-    }
-}
-
-fn may_log_in(user: &str, groups: &[String]) -> bool {
-    user == SUPERUSER || groups.iter().any(|group| group == GROUP)
+    if uses_pam(paths) { pam::check(user, password) } else { local::check(paths, user, password) }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    #[test]
-    fn only_a_superuser_acts_as_others() {
+    async fn acting(user: User, name: Option<&str>, groups: Option<Vec<String>>) -> User {
+        user.acting_as(&Paths::below(tempfile::tempdir().unwrap().path()), name, groups).await.unwrap()
+    }
+
+    #[tokio::test]
+    async fn only_a_superuser_acts_as_others() {
         let groups = || Some(vec!["admins".to_owned()]);
-        let joe = User::superuser().acting_as(Some("joe"), groups());
-        assert_eq!((joe.name.as_str(), joe.groups), ("joe", groups()));
-        assert_eq!(User::named("joe").acting_as(Some("hacluster"), None), User::named("joe"));
-        assert!(User::superuser().acting_as(Some(""), groups()).is_superuser());
-        assert!(User::superuser().acting_as(None, groups()).is_superuser());
+        let joe = acting(User::superuser(), Some("joe"), groups()).await;
+        assert_eq!((joe.name.as_str(), Some(joe.groups)), ("joe", groups()));
+        assert_eq!(acting(User::named("joe"), Some("hacluster"), None).await, User::named("joe"));
+        assert!(acting(User::superuser(), Some(""), groups()).await.is_superuser());
+        assert!(acting(User::superuser(), None, groups()).await.is_superuser());
+    }
+
+    #[tokio::test]
+    async fn only_the_local_root_is_a_superuser() {
+        assert!(User::root().is_superuser() && !User::named("root").is_superuser());
+        let other = acting(User::root(), Some("root"), None).await;
+        assert!(!other.is_superuser() && other.groups.contains(&"root".to_owned()));
     }
 
     #[test]
-    fn only_the_local_root_is_a_superuser() {
-        assert!(User::root().is_superuser() && !User::named("root").is_superuser());
-        assert_eq!(User::root().acting_as(Some("root"), None), User::named("root"));
+    fn only_the_superuser_and_the_group_may_log_in() {
+        let may = |name, group: &str| User::in_groups(name, vec![group.to_owned()]).may_log_in();
+        assert!(may("joe", GROUP) && may(SUPERUSER, "staff") && !may("joe", "staff"));
     }
 }

@@ -4,8 +4,18 @@
 #![allow(unsafe_code)]
 
 use libloading::Library;
+use rhapsody_tls::hex;
+use sha2::{Digest, Sha256};
 use std::ffi::{CStr, CString, c_char, c_int, c_void};
+use std::io;
 use std::sync::LazyLock;
+
+const OUR_FILE: &str = include_str!("../../../packaging/pam.d/rhapsody");
+/// The SHA-256 of `/etc/pam.d/pcsd` in the packages of Debian's family, and of Red Hat's.
+const FILES_OF_PCS: [&str; 2] = [
+    "9d669598af7fcacdae0642b2b1cbc5c702979df9bb581f9397e8d8d8388650a9",
+    "c4c4a5cbed390e2a6775111803a7434805cfd43bbfd308b1f3f78eb80f0f9189",
+];
 
 // The constants and C structures of Linux-PAM, from <security/_pam_types.h>.
 const PAM_SUCCESS: c_int = 0;
@@ -69,27 +79,34 @@ pub fn available() -> bool {
 
 /// Checks the password and account of `user`. Blocks.
 pub fn check(user: &str, password: &str) -> bool {
-    let rules = |service: &CStr| std::fs::read(format!("/etc/pam.d/{}", service.to_string_lossy())).ok();
-    services(rules).into_iter().all(|service| check_with_service(service, user, password))
+    let rules = |service: &str| std::fs::read(format!("/etc/pam.d/{service}"));
+    let services = services(rules("rhapsody"), rules("pcsd"));
+    services.iter().all(|service| check_with_service(service, user, password))
 }
 
-/// Chooses the PAM services to check. A site's custom rules for pcs's pcsd apply too. A service that only includes the
-/// system's rules is then left out, because a one-time password can be checked only once.
-fn services(rules: impl Fn(&CStr) -> Option<Vec<u8>>) -> Vec<&'static CStr> {
-    let mut custom = vec![c"rhapsody", c"pcsd"];
-    custom.retain(|service| {
-        rules(service).is_some_and(|text| String::from_utf8_lossy(&text).lines().any(is_custom_rule))
-    });
-    if custom.is_empty() { vec![c"rhapsody"] } else { custom }
-}
-
-/// Whether a line of a service file is neither blank, a comment, nor an include of the distribution's default rules.
-fn is_custom_rule(line: &str) -> bool {
-    match line.split_whitespace().collect::<Vec<_>>()[..] {
-        ["@include", file] | [_, "include", file] => !file.starts_with("common-") && file != "system-auth",
-        [first, ..] => !first.starts_with('#'),
-        [] => false,
+/// Chooses the PAM services that must accept a login, by their files. An unchanged one gives way to the other, because a
+/// one-time password can be checked only once. A file that cannot be read counts as changed.
+fn services(ours: io::Result<Vec<u8>>, of_pcs: io::Result<Vec<u8>>) -> &'static [&'static CStr] {
+    match of_pcs {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => &[c"rhapsody"],
+        _ if ours.is_ok_and(|ours| installed_files().any(|text| text.as_bytes() == ours)) => &[c"pcsd"],
+        Ok(rules) if is_file_of_pcs(&rules) => &[c"rhapsody"],
+        _ => &[c"rhapsody", c"pcsd"],
     }
+}
+
+/// Whether `/etc/pam.d/pcsd` is the distribution's own.
+pub fn is_file_of_pcs(rules: &[u8]) -> bool {
+    FILES_OF_PCS.contains(&hex(&Sha256::digest(rules)).as_str())
+}
+
+/// Our service file, as `packaging/adapt` writes it for each distribution.
+fn installed_files() -> impl Iterator<Item = String> {
+    let rows = include_str!("../../../packaging/distributions").lines().filter(|line| !line.starts_with('#'));
+    rows.filter_map(|row| {
+        let mut includes = row.split_whitespace().skip(3);
+        Some(OUR_FILE.replace("common-auth", includes.next()?).replace("common-account", includes.next()?))
+    })
 }
 
 fn check_with_service(service: &CStr, user: &str, password: &str) -> bool {
@@ -156,15 +173,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_service_with_custom_rules_is_checked() {
-        let stock = include_str!("../../../packaging/pam.d/rhapsody");
-        let custom = format!("auth requisite pam_succeed_if.so user != former\n{stock}");
-        let chosen = |ours: &str, theirs: Option<&str>| {
-            services(|name| if name == c"pcsd" { theirs } else { Some(ours) }.map(Vec::from))
-        };
-        assert_eq!(chosen(stock, None), [c"rhapsody"]);
-        assert_eq!(chosen(stock, Some(stock)), [c"rhapsody"]);
-        assert_eq!(chosen(stock, Some(&custom)), [c"pcsd"]);
-        assert_eq!(chosen(&custom, Some(&custom)), [c"rhapsody", c"pcsd"]);
+    fn only_a_file_that_is_unchanged_to_the_byte_is_left_out() {
+        let includes = ["auth", "account", "password", "session"].map(|it| format!("@include common-{it}\n"));
+        let debians = format!("#%PAM-1.0\n{}", includes.concat());
+        let file = |text: &str| Ok(Vec::from(text));
+        let changed = |text: &str| file(&format!("{text}@include common-auth-duo\n"));
+        let on_red_hat =
+            OUR_FILE.replace("common-auth", "system-auth").replace("common-account", "system-auth");
+        for ours in [OUR_FILE, &on_red_hat] {
+            assert_eq!(services(file(ours), Err(io::ErrorKind::NotFound.into())), [c"rhapsody"]);
+            assert_eq!(services(file(ours), file(&debians)), [c"pcsd"]);
+            assert_eq!(services(file(ours), changed(&debians)), [c"pcsd"]);
+            assert_eq!(services(changed(ours), file(&debians)), [c"rhapsody"]);
+            assert_eq!(services(changed(ours), changed(&debians)), [c"rhapsody", c"pcsd"]);
+            assert_eq!(services(changed(ours), Err(io::ErrorKind::Other.into())), [c"rhapsody", c"pcsd"]);
+        }
     }
 }

@@ -31,7 +31,11 @@ pub fn refused(ctx: &Ctx, error: &EngineError) -> Stop {
     if matches!(error, EngineError::NotRunning)
         && matches!(ctx.app.paths.corosync_conf().try_exists(), Ok(false))
     {
-        return ctx.stop(messages::cluster_not_set_up());
+        let mut message = messages::cluster_not_set_up();
+        if let Some(advice) = crate::state_files::scan::lost_conf(&ctx.app.paths) {
+            message.message += &format!(". To keep the earlier one: {advice}");
+        }
+        return ctx.stop(message);
     }
     let report = Report::error(error.message());
     let forceable = *error == EngineError::Core(CoreError::NoQuorum);

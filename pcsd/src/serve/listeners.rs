@@ -2,7 +2,6 @@
 
 use super::{Peer, bind, serve_connection};
 use crate::app::App;
-use crate::auth::{User, accounts};
 use crate::connection_limits::Slots;
 use crate::http::v1::events::LISTENERS_MAX;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
@@ -79,6 +78,10 @@ async fn accept_tls(
             }
         };
         let address = address.ip().to_canonical();
+        if !app.settings.site.clients.admit(address) {
+            tracing::debug!("{address} is refused by IPAddressDeny of pcsd.service");
+            continue;
+        }
         // Over the limit, close the connection at once, so that the client does not wait.
         let Some(slot) = slots.of_address(address, &app) else { continue };
         let (app, stop) = (app.clone(), stop.clone());
@@ -91,7 +94,7 @@ async fn accept_tls(
                 _ = slot.close.notified() => return,
             };
             let Ok(Ok(stream)) = stream else { return };
-            let peer = Peer { name: address.to_string().into(), user: None, slot: Arc::new(slot) };
+            let peer = Peer { name: address.to_string().into(), uid: None, slot: Arc::new(slot) };
             serve_connection(app, stream, peer, stop).await;
         });
     }
@@ -116,12 +119,7 @@ async fn accept_local(
         let Some(slot) = slots.of_user(credentials.uid()) else { continue };
         let (app, stop) = (app.clone(), stop.clone());
         tokio::spawn(async move {
-            let user = match credentials.uid() {
-                uid if app.paths.is_administrator(uid) => Some(User::root()),
-                uid => accounts::name_of(uid).map(|name| User::named(&name)),
-            };
-            let Some(user) = user else { return };
-            let peer = Peer { name: "unix".into(), user: Some(user), slot: Arc::new(slot) };
+            let peer = Peer { name: "unix".into(), uid: Some(credentials.uid()), slot: Arc::new(slot) };
             serve_connection(app, stream, peer, stop).await;
         });
     }

@@ -1,4 +1,4 @@
-//! Makes each damaged file, and each change that a node could not store, a finding on all nodes.
+//! Makes each damaged file, each ignored setting, and each change that a node could not store, a finding on all nodes.
 //!
 //! Every node checks its own files, and swaps the result with the others. The result travels in both the request and the
 //! response, because a node with damaged credentials can often use only one direction.
@@ -13,7 +13,10 @@ use crate::auth::User;
 use crate::commands::calls::{CLUSTER_CHECK_FILES, Json};
 use crate::commands::{Ctx, Done};
 use crate::replication::{self, Kind};
+use crate::site::{self, notices};
 use crate::{cluster_files, peers};
+use rhapsody_cib::Cib;
+use rhapsody_engine::EngineKind;
 use rhapsody_readiness::{Finding, warning};
 use rhapsody_status::Warning;
 use serde::{Deserialize, Serialize};
@@ -42,6 +45,8 @@ pub struct Report {
     /// The duties that keep failing, with their reasons.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     failing_duties: BTreeMap<String, String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    ignored: Vec<site::Ignored>,
 }
 
 /// The request of one node to another.
@@ -143,6 +148,7 @@ fn scan_and_record(app: &App) -> Report {
     };
     if app.paths.corosync_conf().exists() {
         (report.damaged, report.keys) = scanner.scan(app);
+        report.ignored = ignored_here(app);
         report.store_errors = app.replication.store_errors();
     }
     update(app, vec![report.clone()]);
@@ -160,6 +166,11 @@ fn update(app: &App, reports: Vec<Report>) {
             if report.node == here {
                 tracing::error!("{} is damaged: {}", problem.path, problem.reason);
             }
+        }
+        if known.reports.get(&report.node).map(|(old, _)| old.ignored.as_slice()).unwrap_or_default()
+            != report.ignored
+        {
+            app.readiness.clear_prediction();
         }
         known.reports.insert(report.node.clone(), (report, Instant::now()));
     }
@@ -180,7 +191,30 @@ fn update(app: &App, reports: Vec<Report>) {
 
 /// The findings for `cluster check`.
 pub fn findings(app: &App) -> Vec<Finding> {
-    findings_of(app, &app.state_files.known())
+    let of_files = findings_of(app, &app.state_files.known());
+    [of_files, notices::findings(&ignored(app))].concat()
+}
+
+fn ignored_here(app: &App) -> Vec<site::Ignored> {
+    let is_pacemaker = app.engine().capabilities().external_daemons;
+    site::ignored(&app.paths, if is_pacemaker { EngineKind::Pacemaker } else { EngineKind::Embedded })
+}
+
+/// This node's settings are read again, so that the status follows an edit at once.
+fn ignored(app: &App) -> notices::OfNodes {
+    let mut by_node: BTreeMap<_, _> = app
+        .state_files
+        .known()
+        .reports
+        .iter()
+        .map(|(node, (report, _))| (node.clone(), report.ignored.clone()))
+        .collect();
+    by_node.insert(cluster_files::own_name(app), ignored_here(app));
+    let mut all = notices::OfNodes::new();
+    for (node, items) in by_node {
+        items.into_iter().for_each(|item| all.entry(item).or_default().push(node.clone()));
+    }
+    all
 }
 
 fn findings_of(app: &App, known: &Known) -> Vec<Finding> {
@@ -223,7 +257,7 @@ fn findings_of(app: &App, known: &Known) -> Vec<Finding> {
 }
 
 /// The same as warnings of the status, and one for each duty that keeps failing on any node.
-pub fn warnings(app: &App) -> Vec<Warning> {
+pub fn warnings(app: &App, cib: &Cib) -> Vec<Warning> {
     let warning = |finding: Finding| {
         let code = if finding.id.starts_with(NOT_STORED) { "CHANGE_NOT_STORED" } else { "FILE_DAMAGED" };
         Warning { code, text: finding.text }
@@ -237,7 +271,10 @@ pub fn warnings(app: &App) -> Vec<Warning> {
         .collect();
     // The duty that renews this node's report may be among them.
     failing.insert(cluster_files::own_name(app), app.duties.failing());
-    let mut warnings: Vec<Warning> = findings(app).into_iter().map(warning).collect();
+    let mut warnings: Vec<Warning> =
+        findings_of(app, &app.state_files.known()).into_iter().map(warning).collect();
+    warnings.extend(scan::lost_conf(&app.paths).map(|text| Warning { code: "FILE_DAMAGED", text }));
+    warnings.extend(notices::warnings(&ignored(app), cib));
     for (node, duties) in failing {
         for (name, reason) in duties {
             let text = format!("The duty {name} of rhapsody-pcsd keeps failing on {node}: {reason}");

@@ -136,7 +136,7 @@ pub(super) fn inputs(app: &App) -> Vec<PathBuf> {
     files.extend([Target::CorosyncAuthkey.path(app), paths.pacemaker_authkey()]);
     files.extend([paths.site_authorities(), paths.qdevice_ca(), paths.qdevice_identity()]);
     files.extend([paths.pcsd_toml(), paths.watchdog_enabled(), paths.cib(), paths.imported_fencings()]);
-    files.extend(paths.sbd().into_iter().chain(paths.pcsd_defaults()));
+    files.extend(paths.sbd().into_iter().chain(crate::site::inputs(paths)));
     files.extend(newest_checkpoint_file(app).map(|(_, path)| path));
     files
 }
@@ -179,6 +179,19 @@ fn json_files(app: &App) -> impl Iterator<Item = PathBuf> {
     let listed = [paths.state(), paths.pcsd(""), paths.cib()].into_iter().flat_map(in_directory);
     let others = [Target::DisasterRecovery.path(app), paths.sync_options()];
     listed.filter(move |path| *path != cache).chain(others)
+}
+
+/// Says how to restore a corosync.conf that was deleted, as a purge of the package corosync does. `cluster destroy`
+/// removes the copy too.
+pub fn lost_conf(paths: &rhapsody_host::Paths) -> Option<String> {
+    let (path, copy) = (paths.corosync_conf(), paths.corosync_conf_intact());
+    if !matches!(path.try_exists(), Ok(false)) {
+        return None;
+    }
+    let conf = Conf::parse(&rhapsody_host::text_file::read_settings(&copy).ok()?).ok()?;
+    let mode = if conf.inline_key().is_some() { 600 } else { 644 };
+    let (path, copy) = (path.display(), copy.display());
+    Some(format!("{path} is missing on this node; restore it with 'install -D -m {mode} {copy} {path}'"))
 }
 
 fn conf_damage(app: &App) -> Option<Damage> {

@@ -99,19 +99,20 @@ impl Inputs {
             status.warnings.extend(super::absent_nodes::warnings(app, &cib));
             status.warnings.extend(fence_loops);
             // The path of a secret names its resource.
-            status.warnings.extend(crate::state_files::warnings(app));
+            status.warnings.extend(crate::state_files::warnings(app, &cib));
             status
                 .warnings
                 .extend(self.checked.as_ref().and_then(|it| commands::readiness::status_warning(app, it)));
         }
-        let (is_limited, apart) = (user.limit().is_some(), app.status.apart.get());
+        let (is_limited, absent) = (user.limit().is_some(), app.status.apart.get());
         let problems = if self.options.as_pcs {
             status.hide_names_in_warnings();
             Vec::new()
         } else {
             let mut facts = Facts::new(&upgraded, &cluster, &status);
             if !is_partial && !is_limited {
-                (facts.checked, facts.apart) = (self.checked.as_deref(), apart.as_ref());
+                (facts.checked, facts.apart) = (self.checked.as_deref(), apart.absent.apart.as_ref());
+                facts.remote = &absent.remote;
             }
             problems::list(facts)
         };

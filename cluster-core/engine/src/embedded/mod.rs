@@ -4,7 +4,6 @@
 
 mod checkpoints;
 mod connection;
-mod drop_ins;
 mod join_refusals;
 mod leftovers;
 mod process;
@@ -235,9 +234,7 @@ impl Engine for Embedded {
     }
 
     fn warnings(&self) -> Pending<'_, Vec<Warning>> {
-        Box::pin(async move {
-            Ok([join_refusals::warnings(self).await, drop_ins::warnings(&self.paths)].concat())
-        })
+        Box::pin(async move { Ok(join_refusals::warnings(self).await) })
     }
 
     fn simulate(&self, cib: Cib) -> Pending<'_, String> {
