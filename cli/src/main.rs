@@ -54,7 +54,7 @@ mod version;
 
 use context::Context;
 use failure::Failure;
-use live::Remote;
+use live::Selection;
 use options::Options;
 use rhapsody_crm::suggest;
 use std::process::ExitCode;
@@ -76,7 +76,7 @@ fn main() -> ExitCode {
     if words.first().is_some_and(|word| word == "lab") {
         return commands::lab::run(&words[1..]);
     }
-    ExitCode::from(run_with_hosts(words, live::environment::default_hosts().as_deref()))
+    ExitCode::from(run_with_hosts(words, true))
 }
 
 /// Warns of typographic quotes and dashes, which a command that was copied from a web page may contain.
@@ -92,22 +92,27 @@ fn warn_of_typographic_characters(words: &[String]) {
     }
 }
 
-/// Runs a command line for `crm` or a low-level tool, which ignore `RHAPSODY_HOST`.
+/// Runs a command line for `crm` or a low-level tool, which ignore `RHAPSODY_HOST` and the stored context.
 fn run(words: Vec<String>) -> u8 {
-    run_with_hosts(words, None)
+    run_with_hosts(words, false)
 }
 
-/// Runs one command line and returns the exit code. `default_hosts` is the value of `RHAPSODY_HOST`.
-fn run_with_hosts(words: Vec<String>, default_hosts: Option<&str>) -> u8 {
-    let (host, without_host) = options::take_host(&words);
-    match &without_host[..] {
+/// Runs one command line and returns the exit code. See [`Selection::has_defaults`].
+fn run_with_hosts(words: Vec<String>, has_defaults: bool) -> u8 {
+    let (host, without_host) = options::take_value(&words, "--host");
+    let (context, without_either) = options::take_value(&without_host, "--context");
+    match &without_either[..] {
         [noun, rest @ ..] if noun == "simulate" => {
-            return commands::simulate::run(rest, Remote::new(host, default_hosts));
+            return commands::simulate::run(rest, Selection { host, context, has_defaults }.for_command());
         }
         [noun, ..]
-            if host.is_some() && words[0] != *noun && ["crm", "tools", "lab"].contains(&noun.as_str()) =>
+            if host.or(context).is_some()
+                && words[0] != *noun
+                && ["crm", "tools", "lab"].contains(&noun.as_str()) =>
         {
-            let text = format!("'{noun}' acts only on the machine where it is typed, and takes no --host");
+            let text = format!(
+                "'{noun}' acts only on the machine where it is typed, and takes no --host or --context"
+            );
             return Failure::Message(text).report();
         }
         _ => {}
@@ -118,19 +123,22 @@ fn run_with_hosts(words: Vec<String>, default_hosts: Option<&str>) -> u8 {
         [noun, rest @ ..] if noun == "crm" => crm::run(None, rest),
         [noun, rest @ ..] if noun == "completion" => completion::run(rest),
         [noun, rest @ ..] if noun == "man" => help::man::run(rest),
-        _ => run_pcs_command(words, default_hosts).map_or_else(Failure::report, |()| 0),
+        _ => run_pcs_command(words, has_defaults).map_or_else(Failure::report, |()| 0),
     }
 }
 
 /// Runs a command line in the syntax of pcs, and writes its output even if it fails.
-fn run_pcs_command(words: Vec<String>, default_hosts: Option<&str>) -> Done {
+fn run_pcs_command(words: Vec<String>, has_defaults: bool) -> Done {
     let (options, words) =
         Options::parse(dialect::modernize(habits::translate(words))).map_err(|problem| {
             Failure::Message(format!("{problem}\nHint: 'rhapsody --help' lists the options"))
         })?;
-    let remote = Remote::new(options.value("--host"), default_hosts.filter(|_| !options.has("-f")));
+    let has_defaults = has_defaults && !options.has("-f");
+    let remote =
+        Selection { host: options.value("--host"), context: options.value("--context"), has_defaults }
+            .for_command();
     let mut context = Context::new(options);
-    context.remote = remote.map(|remote| remote.avoiding(&words));
+    context.remote = remote.map(|remote| remote.avoiding(&words).needing(commands::needs::of(&words)));
     let result = commands::dispatch(&mut context, &words);
     let flushed = context.flush();
     result.and(flushed)

@@ -23,6 +23,7 @@ pub const OPTIONS: &[(&str, Takes)] = &[
     ("--help", Nothing),
     ("--version", Nothing),
     ("--host", Value),
+    ("--context", Value),
     ("--corosync_conf", Value),
     ("--debug", Nothing),
     ("--follow", Nothing),
@@ -109,7 +110,8 @@ pub const LETTERS: &[(char, &str, Takes)] = &[
 ];
 
 /// The options that every command accepts.
-const ALWAYS_ALLOWED: &[&str] = &["--help", "--debug", "--host", "--request-timeout", "--version"];
+const ALWAYS_ALLOWED: &[&str] =
+    &["--help", "--debug", "--host", "--context", "--request-timeout", "--version"];
 
 /// The options that may be given several times. Their values are joined by a byte that no argument has.
 const REPEATABLE: &[&str] = &["--exclude"];
@@ -262,15 +264,15 @@ impl Options {
     }
 }
 
-/// Splits `--host` off a command line whose other options are not those of pcs.
-pub fn take_host(words: &[String]) -> (Option<&str>, Vec<String>) {
+/// Splits an option with its value off a command line whose other options are not those of pcs.
+pub fn take_value<'a>(words: &'a [String], option: &str) -> (Option<&'a str>, Vec<String>) {
     for (index, word) in words.iter().enumerate() {
-        let (host, length) = match (word.strip_prefix("--host="), words.get(index + 1)) {
-            (Some(host), _) => (host, 1),
-            (None, Some(host)) if word == "--host" => (host.as_str(), 2),
+        let (value, length) = match (word.split_once('='), words.get(index + 1)) {
+            (Some((name, value)), _) if name == option => (value, 1),
+            (None, Some(value)) if word == option => (value.as_str(), 2),
             _ => continue,
         };
-        return (Some(host), [&words[..index], &words[index + length..]].concat());
+        return (Some(value), [&words[..index], &words[index + length..]].concat());
     }
     (None, words.to_vec())
 }
@@ -284,13 +286,18 @@ fn next_value(name: &str, line: &mut impl Iterator<Item = String>) -> Result<Str
 fn find_long(name: &str) -> Result<(&'static str, Takes), String> {
     const PREFIX_LEN_MIN: usize = "--ab".len();
 
-    let known =
-        || OPTIONS.iter().filter(|(full_name, _)| *full_name != "--json" || !crate::version::is_called_pcs());
+    let known = || {
+        OPTIONS.iter().filter(|(full_name, _)| {
+            !["--json", "--context"].contains(full_name) || !crate::version::is_called_pcs()
+        })
+    };
     if let Some((full_name, takes)) = known().find(|(full_name, _)| *full_name == name) {
         return Ok((full_name, *takes));
     }
-    let mut completions =
-        known().filter(|(full_name, _)| name.len() >= PREFIX_LEN_MIN && full_name.starts_with(name));
+    // `--con` stays short for `--config`.
+    let mut completions = known().filter(|(full_name, _)| {
+        name.len() >= PREFIX_LEN_MIN && full_name.starts_with(name) && *full_name != "--context"
+    });
     if let (Some((full_name, takes)), None) = (completions.next(), completions.next()) {
         return Ok((full_name, *takes));
     }

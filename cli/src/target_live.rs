@@ -1,7 +1,7 @@
 //! The live cluster: pcsd over its unix socket (root) or HTTPS (`--host`, or not root).
 
 use crate::failure::Failure;
-use crate::live::{Live, Remote};
+use crate::live::{Live, Remote, selection};
 use crate::options::Options;
 use crate::progress;
 use crate::target::Response;
@@ -50,7 +50,9 @@ impl LiveTarget {
             .or_else(|| progress::Awaited::declared(rhapsody_rest::declaration(name)?.waits, &params));
         let request = || match &self.remote {
             Some(remote) => remote.run_named(name, params, options, timeout),
-            None => Live::local()?.run_named(name, params, options, timeout),
+            None => Live::local()
+                .and_then(|local| local.run_named(name, params, options, timeout))
+                .map_err(selection::with_contexts),
         };
         let task = progress::show_during(awaited, self.remote.as_ref(), request)?;
         let succeeded = task.task_finish_type == TaskFinish::Success;

@@ -1,4 +1,4 @@
-//! With a remote host, no command acts on this machine. The user has no login here, so no request is ever sent.
+//! With a remote host, no command acts on this machine. The user has no valid login here, so no request is ever sent.
 
 use std::os::unix::net::UnixListener;
 use std::os::unix::process::CommandExt;
@@ -10,11 +10,16 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 struct Machine {
     root: tempfile::TempDir,
     connections: Arc<AtomicUsize>,
+    hosts: Option<&'static str>,
 }
 
 impl Machine {
     fn new() -> Machine {
-        let machine = Machine { root: tempfile::tempdir().unwrap(), connections: Arc::default() };
+        let machine = Machine {
+            root: tempfile::tempdir().unwrap(),
+            connections: Arc::default(),
+            hosts: Some("far.invalid"),
+        };
         let run = machine.root.path().join("run/rhapsody");
         std::fs::create_dir_all(&run).unwrap();
         for name in ["pcsd.sock", "core.sock", "permits.sock"] {
@@ -29,14 +34,20 @@ impl Machine {
         machine
     }
 
+    fn write(&self, path: &str, text: &str) {
+        let path = self.root.path().join(path);
+        std::fs::create_dir_all(path.parent().unwrap()).unwrap();
+        std::fs::write(path, text).unwrap();
+    }
+
     /// Returns whether the command has succeeded, whether it has used a local socket, and its standard error.
     fn run(&self, line: &str, variables: &[(&str, &str)]) -> (bool, bool, String) {
         let words = shlex::split(line).unwrap();
         let mut command = Command::new(env!("CARGO_BIN_EXE_rhapsody"));
         command.arg0(&words[0]).args(&words[1..]).current_dir(&self.root).env_clear();
         command.envs(["RHAPSODY_ROOT", "HOME", "PATH"].map(|name| (name, self.root.path())));
-        let output =
-            command.env("RHAPSODY_HOST", "far.invalid").envs(variables.iter().copied()).output().unwrap();
+        command.envs(self.hosts.map(|hosts| ("RHAPSODY_HOST", hosts)));
+        let output = command.envs(variables.iter().copied()).output().unwrap();
         let is_local = self.connections.swap(0, Ordering::SeqCst) > 0;
         (output.status.success(), is_local, String::from_utf8_lossy(&output.stderr).into_owned())
     }
@@ -50,6 +61,7 @@ fn each_example_of_the_reference_goes_to_the_host_or_is_refused() {
         "--booth-conf",
         "y host ",
         "y client ",
+        "y context",
         "y explain",
         "import-keepalived",
     ];
@@ -106,6 +118,10 @@ fn an_invalid_request_for_a_host_is_refused() {
         ("rhapsody status", &[token, ("RHAPSODY_TOKEN_FILE", "a")], "only one of"),
         ("rhapsody status", &[("RHAPSODY_TOKEN_FILE", "s3cret")], "cannot read"),
         ("rhapsody status", &[("RHAPSODY_TOKEN", "s3cret; CIB_user=a")], "only the token"),
+        ("rhapsody status", &[token, ("RHAPSODY_HOST", "")], "RHAPSODY_HOST is empty"),
+        ("rhapsody --context web status", &[], "no context 'web'"),
+        ("rhapsody --context web --host a status", &[], "only one of"),
+        ("rhapsody --context web crm status", &[], "where it is typed"),
         ("rhapsody --host '' status", &[], "needs hosts"),
         ("rhapsody --host a crm status", &[], "where it is typed"),
         ("rhapsody --host=a tools cibadmin -Q", &[], "where it is typed"),
@@ -115,4 +131,50 @@ fn an_invalid_request_for_a_host_is_refused() {
         assert!(!succeeded && !is_local, "{line}\n{error}");
         assert!(error.contains(expected) && !error.contains("s3cret"), "{line} {variables:?}\n{error}");
     }
+}
+
+#[test]
+fn a_stored_choice_comes_last_and_never_applies_on_a_node() {
+    let machine = Machine { hosts: None, ..Machine::new() };
+    let cluster =
+        serde_json::json!({"name": "web", "nodes": ["web.invalid"], "addresses": [], "conf_version": 1});
+    let memory =
+        serde_json::json!({"chosen": cluster, "hosts": {"web.invalid": {"cluster": cluster}}}).to_string();
+    machine
+        .write("root/.rhapsody/known-hosts", r#"{"format_version": 1, "known_hosts": {"web.invalid": {}}}"#);
+    machine.write("root/.rhapsody/contexts", &memory);
+    let expect = |line: &str, variables: &[(&str, &str)], expected: Option<&str>| {
+        let (_, is_local, error) = machine.run(line, variables);
+        assert!(
+            expected.map_or(is_local, |text| !is_local && error.contains(text)),
+            "{line} {variables:?}\n{error}"
+        );
+    };
+    let far = ("RHAPSODY_HOST", "far.invalid");
+    expect("rhapsody status", &[], Some("web.invalid"));
+    expect("rhapsody status", &[far], Some("far.invalid"));
+    expect("rhapsody simulate -L --context web", &[far], Some("web.invalid"));
+    expect("rhapsody cluster stop", &[], Some("name the node"));
+    expect("pcs status", &[], None);
+    expect("rhapsody crm status", &[], None);
+    for variable in [
+        ("RHAPSODY_HOST", ""),
+        ("RHAPSODY_TOKEN", "a"),
+        ("RHAPSODY_LAB_HOME", machine.root.path().to_str().unwrap()),
+    ] {
+        expect("rhapsody status", &[variable], None);
+    }
+
+    let mut rng = fastrand::Rng::with_seed(1);
+    for _ in 0..10 {
+        machine.write("root/.rhapsody/contexts", &memory[..rng.usize(..memory.len())]);
+        expect("rhapsody status", &[], Some(".rhapsody/contexts"));
+    }
+    machine.write("root/.rhapsody/contexts", &memory);
+    machine.write("root/.rhapsody/known-hosts", r#"{"format_version": 1}"#);
+    expect("rhapsody status", &[], Some("context unset"));
+
+    machine.write("etc/corosync/corosync.conf", "");
+    expect("rhapsody status", &[], None);
+    expect("rhapsody context use web", &[], Some("corosync.conf"));
 }

@@ -76,6 +76,8 @@ fn reset_environment(command: &mut Command, state: &State) {
             command.env(variable, value);
         }
     }
+    // Nodes share this home with the host, and must ignore the context that is chosen in it.
+    command.env("RHAPSODY_LAB_HOME", "/root");
     command.env("HOME", "/root").env("PATH", programs::search_path(state));
 }
 

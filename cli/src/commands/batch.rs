@@ -12,7 +12,7 @@ use crate::{dialect, shell};
 use rhapsody_text::input::{self, Kind};
 
 /// Options that apply to the whole batch, and are refused on a single line.
-const BATCH_OPTIONS: &[&str] = &["-f", "--host", "--dry-run", "--wait", "--request-timeout"];
+const BATCH_OPTIONS: &[&str] = &["-f", "--host", "--context", "--dry-run", "--wait", "--request-timeout"];
 
 pub const NOUN: Noun = Noun {
     name: "batch",

@@ -14,6 +14,7 @@ pub mod cluster;
 pub mod config;
 pub mod confirm;
 pub mod constraint;
+mod contexts;
 pub mod dr;
 pub mod explain;
 mod formats;
@@ -21,6 +22,7 @@ pub mod host;
 pub mod lab;
 pub mod log;
 pub mod missing;
+pub mod needs;
 pub mod node;
 pub mod pcsd;
 pub mod permission;
@@ -88,6 +90,7 @@ pub const NOUNS: &[Noun] = &[
     cluster::NOUN,
     config::NOUN,
     constraint::NOUN,
+    contexts::NOUN,
     dr::NOUN,
     explain::NOUN,
     host::NOUN,

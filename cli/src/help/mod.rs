@@ -176,6 +176,7 @@ pub fn global_options() -> Vec<Term> {
         "--json",
         "--skip-offline",
         "--host",
+        "--context",
         "-u",
         "-p",
         "--request-timeout",

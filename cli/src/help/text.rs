@@ -15,7 +15,7 @@ const NO_BREAK_SPACE: char = '\u{a0}';
 
 const FIRST_STEPS: &str = "  rhapsody host auth n1 n2 n3 -u hacluster
   rhapsody cluster setup web n1 n2 n3 --enable
-  export RHAPSODY_HOST=n1,n2,n3               # unless you are on a node
+  rhapsody context use web                    # unless you are on a node
   rhapsody cluster start --all --wait
   rhapsody stonith create --help
   rhapsody resource create vip ocf:heartbeat:IPaddr2 ip=192.0.2.10
@@ -28,7 +28,7 @@ Without a password, form the cluster with 'cluster init' and 'cluster join'.
 const TASKS: &[(&str, &str)] = &[
     ("Watch and troubleshoot", "status log explain simulate"),
     ("Run services", "resource constraint tag node property alert"),
-    ("Set up a cluster", "host cluster stonith quorum qdevice booth dr"),
+    ("Set up a cluster", "host context cluster stonith quorum qdevice booth dr"),
     ("Change the whole configuration", "config plan apply batch cib"),
     ("Control access", "permission acl token client pcsd"),
     ("Other tools", "crm tools lab completion man help"),

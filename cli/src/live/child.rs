@@ -69,7 +69,9 @@ impl Server {
         let mut line = String::new();
         let sent = self.stream.get_mut().write_all(&[command, b"\n"].concat());
         match sent.and_then(|()| self.stream.read_line(&mut line)) {
-            Ok(length) if length > 0 => Ok(Response { status: http::OK, body: line.into_bytes() }),
+            Ok(length) if length > 0 => {
+                Ok(Response { status: http::OK, body: line.into_bytes(), is_last: true })
+            }
             // The read has timed out, and the child may still be running.
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => Err(error),
             _ => Err(io::Error::other(self.wait_for_exit()?)),

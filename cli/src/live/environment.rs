@@ -4,16 +4,21 @@
 use super::LiveError;
 use rhapsody_text::input::{self, Kind};
 use rhapsody_tls::Authority;
-use std::path::{Path, PathBuf};
+use std::path::Path;
+use std::sync::{Arc, LazyLock};
 
 const TOKEN: &str = "RHAPSODY_TOKEN";
 const FINGERPRINT: &str = "RHAPSODY_FINGERPRINT";
 const CA_FILE: &str = "RHAPSODY_CA_FILE";
 
-/// Reads a variable, but only under the name `rhapsody`: scripts for `pcs` and the tools do not expect any.
+/// The variables apply only under the name `rhapsody`: scripts for `pcs` and the tools do not expect any.
+pub fn applies() -> bool {
+    std::env::args_os().next().is_some_and(|program| Path::new(&program).ends_with("rhapsody"))
+}
+
 fn variable(name: &str) -> Option<String> {
-    std::env::args_os().next().filter(|program| Path::new(program).ends_with("rhapsody"))?;
-    Some(std::env::var_os(name)?.to_string_lossy().into_owned()).filter(|value| !value.is_empty())
+    Some(std::env::var_os(name)?.to_string_lossy().into_owned())
+        .filter(|value| applies() && !value.is_empty())
 }
 
 /// Reads the variable `name`, or the file that `name_FILE` names.
@@ -32,7 +37,17 @@ pub fn default_hosts() -> Option<String> {
     variable(rhapsody_host::default_host::VARIABLE)
 }
 
+pub fn has_token() -> bool {
+    variable(TOKEN).or_else(|| variable(&format!("{TOKEN}_FILE"))).is_some()
+}
+
+/// Reads a file only once, because it may be a pipe.
 pub fn token() -> Result<Option<String>, LiveError> {
+    static READ: LazyLock<Result<Option<String>, LiveError>> = LazyLock::new(read_token);
+    READ.clone()
+}
+
+fn read_token() -> Result<Option<String>, LiveError> {
     let Some(text) = variable_or_file(TOKEN)? else { return Ok(None) };
     let token = text.trim();
     // A token is sent in a cookie, which a `;` would end.
@@ -46,18 +61,22 @@ pub fn token() -> Result<Option<String>, LiveError> {
 /// The certificates that the user accepts. If there are any, they replace the pins of `host auth`.
 #[derive(Clone, Default)]
 pub struct Accepted {
-    pub authority: Option<PathBuf>,
+    pub authority: Option<Arc<Authority>>,
     pub fingerprints: Vec<String>,
 }
 
 impl Accepted {
+    /// Reads each file only once, because it may be a pipe.
     pub fn read() -> Result<Accepted, LiveError> {
-        let authority = variable(CA_FILE).map(PathBuf::from);
-        if let Some(path) = &authority
-            && Authority::load(path).map_err(LiveError::Unusable)?.is_none()
-        {
-            return Err(LiveError::Unusable(format!("{CA_FILE}: {} does not exist", path.display())));
-        }
+        static READ: LazyLock<Result<Accepted, LiveError>> = LazyLock::new(Accepted::read_files);
+        READ.clone()
+    }
+
+    fn read_files() -> Result<Accepted, LiveError> {
+        let load = |path: String| {
+            Authority::load(path.as_ref())?.ok_or_else(|| format!("{CA_FILE}: {path} does not exist"))
+        };
+        let authority = variable(CA_FILE).map(load).transpose().map_err(LiveError::Unusable)?.map(Arc::new);
         let Some(text) = variable_or_file(FINGERPRINT)? else {
             return Ok(Accepted { authority, fingerprints: Vec::new() });
         };

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 /// Why a request or a login has produced no result. A command that pcsd refuses has a result, with error reports.
-#[derive(Debug, thiserror::Error)]
+#[derive(Debug, Clone, thiserror::Error)]
 pub enum LiveError {
     #[error(
         "rhapsody-pcsd is not running on this machine (no answer at {})\n\

@@ -5,7 +5,7 @@ use std::fmt::Debug;
 use std::io::{self, Read, Write};
 use std::sync::{Mutex, PoisonError};
 use ureq::config::Config;
-use ureq::http::Uri;
+use ureq::http::{Uri, Version};
 use ureq::unversioned::resolver::{ResolvedSocketAddrs, Resolver};
 use ureq::unversioned::transport::{
     Buffers, ConnectionDetails, Connector, LazyBuffers, NextTimeout, Transport,
@@ -29,6 +29,8 @@ pub const FORBIDDEN: u16 = 403;
 pub struct Response {
     pub status: u16,
     pub body: Vec<u8>,
+    /// The server takes no further request on this connection.
+    pub is_last: bool,
 }
 
 impl Response {
@@ -53,11 +55,13 @@ pub struct Post<'a> {
     /// The token of a login, which is sent as a cookie.
     pub token: Option<&'a str>,
     pub body: &'a [u8],
+    /// Asks the server to leave the connection open.
+    pub keeps_alive: bool,
 }
 
 impl<'a> Post<'a> {
     pub fn json(path: &'a str, body: &'a [u8]) -> Post<'a> {
-        Post { path, content_type: "application/json", token: None, body }
+        Post { path, content_type: "application/json", token: None, body, keeps_alive: false }
     }
 }
 
@@ -81,13 +85,18 @@ fn exchange(stream: Box<dyn Stream>, post: &Post) -> Result<Response, Error> {
     let mut request = agent
         .post(format!("http://localhost{}", post.path))
         .content_type(post.content_type)
-        .header("Connection", "close");
+        .header("Connection", if post.keeps_alive { "keep-alive" } else { "close" });
     if let Some(token) = post.token {
         request = request.header("Cookie", format!("token={token}"));
     }
     let mut response = request.send(post.body)?;
     let body = response.body_mut().with_config().limit(BODY_BYTES_MAX).read_to_vec()?;
-    Ok(Response { status: response.status().as_u16(), body })
+    let is_last = response.version() != Version::HTTP_11
+        || response
+            .headers()
+            .get("connection")
+            .is_some_and(|value| value.as_bytes().eq_ignore_ascii_case(b"close"));
+    Ok(Response { status: response.status().as_u16(), body, is_last })
 }
 
 /// A resolver that returns no addresses, because [`Connected`] needs none.
@@ -143,7 +152,7 @@ impl Transport for Connection {
         Ok(amount > 0)
     }
 
-    /// The connection is never reused for another request.
+    /// Only the caller uses the connection again.
     fn is_open(&mut self) -> bool {
         false
     }

@@ -3,10 +3,11 @@
 use super::LiveError;
 use super::environment::Accepted;
 use super::http::{self, Post, Response};
+use super::kept::{Kept, Shared, TlsStream};
 use super::known_hosts::{self, Destination, Host};
 use crate::commands::host::address;
 use rhapsody_host::Paths;
-use rhapsody_tls::{Seen, Trust};
+use rhapsody_tls::{Authority, Seen, Trust};
 use rustix::net::sockopt;
 use rustls::pki_types::ServerName;
 use rustls::{ClientConnection, StreamOwned};
@@ -32,6 +33,7 @@ pub struct Peer {
     destinations: Vec<Destination>,
     token: String,
     expected: Expected,
+    kept: Kept,
 }
 
 /// What a host's certificate is checked against. With none of these and no CA of the site, any is accepted.
@@ -44,14 +46,8 @@ struct Expected {
 
 impl Expected {
     fn trust(&self, name: &str, address: &str) -> Trust {
-        match &self.accepted.authority {
-            // The pin counts only if the file has disappeared, and then matches no certificate.
-            Some(authority) => Trust::new(Some("none"), authority.clone(), name, address),
-            None => {
-                let pin = self.pin.as_deref().filter(|_| self.accepted.fingerprints.is_empty());
-                Trust::new(pin, Paths::from_env().site_authorities(), name, address)
-            }
-        }
+        let pin = self.pin.as_deref().filter(|_| self.accepted.fingerprints.is_empty());
+        Trust::new(pin, Paths::from_env().site_authorities(), name, address)
     }
 
     /// Checks the list of fingerprints after the handshake, because a [`Trust`] has only one.
@@ -74,13 +70,22 @@ impl Peer {
         }
         let expected = Expected { pin: host.cert_sha256.clone(), accepted };
         let (destinations, token) = (host.destinations(name), host.token.clone());
-        Ok(Peer { name: name.to_owned(), has_api_token: false, destinations, token, expected })
+        Ok(Peer {
+            name: name.to_owned(),
+            has_api_token: false,
+            destinations,
+            token,
+            expected,
+            kept: Kept::default(),
+        })
     }
 
     /// `name` may have a port. A login is not needed, but gives the address and the pin if there is one.
     pub fn with_api_token(name: &str, token: String, mut accepted: Accepted) -> Result<Peer, LiveError> {
-        accepted.authority =
-            accepted.authority.or(Some(Paths::from_env().site_authorities()).filter(|path| path.exists()));
+        if accepted.authority.is_none() && Paths::from_env().site_authorities().exists() {
+            let site = Authority::load(&Paths::from_env().site_authorities());
+            accepted.authority = site.map_err(LiveError::Unusable)?.map(Arc::new);
+        }
         let known = match known_hosts::find(name) {
             // A pipeline's HOME is often that of another user.
             Err(_) if accepted.is_given() => None,
@@ -95,14 +100,33 @@ impl Peer {
             return Err(LiveError::UntrustedCertificate { host: name.to_owned(), reason: reason.to_owned() });
         }
         let expected = Expected { pin, accepted };
-        Ok(Peer { name: name.to_owned(), has_api_token: true, destinations, token, expected })
+        Ok(Peer {
+            name: name.to_owned(),
+            has_api_token: true,
+            destinations,
+            token,
+            expected,
+            kept: Kept::default(),
+        })
     }
 
-    /// Posts a JSON body over a new connection.
+    pub fn uses(&self, login: &Host) -> bool {
+        self.token == login.token
+    }
+
+    /// Posts a JSON body once, over the last request's connection if that is still open.
     pub fn post(&self, path: &str, body: &[u8], timeout: Duration) -> Result<Response, LiveError> {
-        let connection = connect(&self.name, &self.destinations, &self.expected, timeout)?;
-        let request = Post { token: Some(&self.token), ..Post::json(path, body) };
-        http::post(connection.stream, &request).map_err(|error| request_error(&self.name, timeout, &error))
+        let stream = match self.kept.take(timeout) {
+            Some(stream) => stream,
+            None => Shared::new(connect(&self.name, &self.destinations, &self.expected, timeout)?.stream),
+        };
+        let request = Post { token: Some(&self.token), keeps_alive: true, ..Post::json(path, body) };
+        let response = http::post(stream.clone(), &request)
+            .map_err(|error| request_error(&self.name, timeout, &error))?;
+        if response.status == http::OK && !response.is_last {
+            self.kept.put(stream);
+        }
+        Ok(response)
     }
 }
 
@@ -123,6 +147,7 @@ pub fn login(
         content_type: "application/x-www-form-urlencoded",
         token: None,
         body: form.as_bytes(),
+        keeps_alive: false,
     };
     let response =
         http::post(stream, &request).map_err(|error| request_error(name, LOGIN_TIMEOUT, &error))?;
@@ -137,8 +162,6 @@ pub fn login(
     }
     Ok(Host { dest_list: destinations.to_vec(), token, cert_sha256: fingerprint })
 }
-
-type TlsStream = StreamOwned<ClientConnection, TcpStream>;
 
 /// A connection on which nothing but the TLS handshake has been sent.
 struct Connection {
@@ -194,7 +217,8 @@ fn tls_client(
     expected: &Expected,
 ) -> Result<(ClientConnection, Seen), LiveError> {
     let trust = expected.trust(name, &destination.addr);
-    let (config, fingerprint) = trust.client_config().map_err(setup_error)?;
+    let (config, fingerprint) =
+        trust.client_config_under(expected.accepted.authority.clone()).map_err(setup_error)?;
     // The verifier has its own list of names, so the server name does not matter here.
     let server_name = ServerName::try_from(destination.addr.clone())
         .or_else(|_| ServerName::try_from("localhost"))

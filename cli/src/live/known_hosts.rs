@@ -10,7 +10,7 @@ use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 /// `None` for a user without a home directory.
-fn own_path() -> Option<PathBuf> {
+pub(super) fn own_path() -> Option<PathBuf> {
     let paths = Paths::from_env();
     // 0.5.0 kept root's logins in pcsd's file, even where no pcsd has ever run.
     if is_root() && paths.known_hosts().exists() && !paths.pcsd_certificate().exists() && !is_node() {

@@ -5,18 +5,27 @@
 //! their reports.
 
 mod child;
+mod choice;
+pub mod contexts;
 pub mod environment;
 mod error;
 mod http;
 mod https;
+mod identity;
+mod kept;
 pub mod known_hosts;
+pub mod memory;
+mod older;
 mod remote;
+pub mod selection;
 mod survey;
 mod unix;
 
+pub use choice::Need;
 pub use error::LiveError;
 pub use https::login;
 pub use remote::Remote;
+pub use selection::Selection;
 
 use environment::Accepted;
 use rhapsody_api::task::{Command, CommandOptions, TaskResult};
@@ -89,6 +98,17 @@ impl Live {
         let entry =
             known_hosts::find(name)?.ok_or_else(|| LiveError::NotAuthenticated { host: name.to_owned() })?;
         Ok(Live::Https(https::Peer::new(name, &entry, accepted)?))
+    }
+
+    fn with_login(name: &str, login: &known_hosts::Host) -> Result<Live, LiveError> {
+        Ok(Live::Https(https::Peer::new(name, login, Accepted::read()?)?))
+    }
+
+    /// Whether requests carry a login of this user, and neither an API token nor the machine's.
+    fn uses_own_login(&self) -> bool {
+        let Live::Https(peer) = self else { return false };
+        !peer.has_api_token
+            && known_hosts::load().is_ok_and(|own| own.find(&peer.name).is_some_and(|login| peer.uses(login)))
     }
 
     /// Like [`Live::host`], but with the token and the certificates of the environment, if it has any.

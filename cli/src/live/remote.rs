@@ -1,34 +1,46 @@
-//! The hosts of `--host` or `RHAPSODY_HOST`. One of them is chosen, and gets a command's requests until it is lost.
+//! The hosts of `--host`, `RHAPSODY_HOST` or a context. One of them is chosen, and gets a command's requests for as
+//! long as it knows enough.
 
+mod list;
 #[cfg(test)]
 mod tests;
 
-use super::{Live, LiveError, environment, survey};
+use super::identity::Identity;
+use super::memory::ClusterContext;
+use super::{Live, LiveError, Need, choice, environment, survey};
 use rhapsody_api::task::{CommandOptions, TaskResult};
 use rhapsody_host::default_host::VARIABLE;
-use rhapsody_rest::workstation::HostSummary;
+use rhapsody_ops::Claim;
 use rhapsody_rest::{self as rest, Call, Effect, Waits};
 use serde::Serialize;
 use serde_json::Value;
-use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc};
 use std::time::{Duration, Instant};
 
-/// The time that a silent host costs. It has that long to show that it belongs to another cluster.
-const GRACE: Duration = Duration::from_secs(1);
-/// The same for a user who waits at the prompt.
-const HURRIED_GRACE: Duration = Duration::from_millis(80);
 /// After this time a read chooses again, so that a command which keeps running follows the quorum.
-const CHOICE_LIFETIME: Duration = Duration::from_secs(10);
-/// Each host of a list gets a thread.
-const HOSTS_MAX: usize = 128;
+const READ_LIFETIME: Duration = Duration::from_secs(10);
+/// The same for a change, which may follow a question or a long wait.
+const CHANGE_LIFETIME: Duration = Duration::from_secs(1);
 
-/// Clones share the chosen host. Nothing is read or checked before the first request.
+/// Where the hosts come from.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Source {
+    HostOption,
+    ContextOption,
+    Variable,
+    StoredChoice,
+}
+
+/// Clones share the chosen host and the connections. No host is asked before the first request.
 #[derive(Clone)]
 pub struct Remote {
-    /// The hosts as the user has given them.
+    /// The hosts as the user has given them, or as their context had them at first.
     list: String,
-    is_option: bool,
+    source: Source,
+    /// Why the source gives no hosts.
+    unusable: Option<String>,
+    need: Need,
     connect: fn(&str) -> Result<Live, LiveError>,
     /// Hosts that are chosen only if no other is as good.
     avoided: Vec<String>,
@@ -39,33 +51,69 @@ pub struct Remote {
 
 #[derive(Default)]
 struct State {
-    chosen: Option<(Live, Instant)>,
-    /// The hosts that have answered so far. A later choice must be of the same cluster.
-    seen: Vec<(String, HostSummary)>,
+    context: Option<ClusterContext>,
+    hosts: BTreeMap<String, Live>,
+    chosen: Option<Chosen>,
+    /// The clusters of the hosts that have answered so far. A later choice must be of the same one.
+    seen: BTreeMap<String, Identity>,
+    /// The notes of the last choice.
+    notes: Vec<String>,
+    /// See [`Remote::say_once`].
+    said: BTreeSet<String>,
     /// See [`Remote::abandon`].
     failure: Option<String>,
+}
+
+#[derive(Clone)]
+struct Chosen {
+    host: Live,
+    need: Need,
+    /// The host was chosen for its quorum.
+    is_for_quorum: bool,
+    since: Instant,
 }
 
 impl Remote {
     /// Returns the hosts of the option, or else of the variable.
     pub fn new(option: Option<&str>, variable: Option<&str>) -> Option<Remote> {
-        Some(Remote {
-            is_option: option.is_some(),
+        let source = if option.is_some() { Source::HostOption } else { Source::Variable };
+        Some(Remote::of(source, option.or(variable)?))
+    }
+
+    fn of(source: Source, list: &str) -> Remote {
+        Remote {
+            list: list.to_owned(),
+            source,
+            unusable: None,
+            need: Need::Cluster,
             connect: Live::remote,
-            ..Remote::logged_in(option.or(variable)?)
-        })
+            avoided: Vec::new(),
+            deadline: None,
+            state: Arc::default(),
+        }
+    }
+
+    pub(super) fn of_context(source: Source, context: ClusterContext) -> Remote {
+        let remote = Remote::of(source, &context.hosts.join(","));
+        remote.state().context = Some(context);
+        remote
+    }
+
+    /// Fails each request, so that none goes to this machine instead.
+    pub(super) fn unusable(source: Source, reason: String) -> Remote {
+        Remote { unusable: Some(reason), ..Remote::of(source, "") }
     }
 
     /// One host, which is reached by its login even if the environment has an API token.
     pub fn logged_in(host: &str) -> Remote {
         Remote {
-            list: host.to_owned(),
-            is_option: true,
             connect: |name| Live::logged_in(name, environment::Accepted::read()?),
-            avoided: Vec::new(),
-            deadline: None,
-            state: Arc::default(),
+            ..Remote::of(Source::HostOption, host)
         }
+    }
+
+    pub fn needing(self, need: Need) -> Remote {
+        Remote { need, ..self }
     }
 
     /// Avoids the hosts that a command names, because one that is fenced or removed cannot report the result.
@@ -73,18 +121,24 @@ impl Remote {
         Remote { avoided: words.to_vec(), ..self }
     }
 
-    /// Limits the time of all requests together. It is only for reads.
+    /// Limits the time of all requests together. It is only for reads, which any host may then answer.
     pub fn within(self, limit: Duration) -> Remote {
-        Remote { deadline: Some(Instant::now() + limit), ..self }
+        Remote { deadline: Some(Instant::now() + limit), need: Need::Nothing, ..self }
     }
 
     pub fn list(&self) -> &str {
         &self.list
     }
 
-    /// Whether the hosts were typed, so that the next command needs them again.
-    pub(crate) fn is_option(&self) -> bool {
-        self.is_option
+    /// The option that was typed, and that the next command needs again.
+    pub(crate) fn option(&self) -> Option<String> {
+        match self.source {
+            Source::HostOption => Some(format!("--host {}", self.list)),
+            Source::ContextOption => {
+                Some(format!("--context {}", shlex::try_quote(&self.state().context.as_ref()?.name).ok()?))
+            }
+            Source::Variable | Source::StoredChoice => None,
+        }
     }
 
     pub fn is_list(&self) -> bool {
@@ -93,15 +147,43 @@ impl Remote {
 
     /// Whether the user has chosen the node for this very command.
     pub fn names_one_node(&self) -> bool {
-        self.is_option && !self.is_list()
+        self.source == Source::HostOption && !self.is_list()
     }
 
     /// Where the hosts come from, for a message.
     pub fn source(&self) -> &'static str {
-        match (self.is_option, self.is_list()) {
-            (false, _) => VARIABLE,
-            (true, true) => "a list in --host",
-            (true, false) => "--host",
+        match self.source {
+            Source::HostOption if self.is_list() => "a list in --host",
+            Source::HostOption => "--host",
+            Source::ContextOption => "--context",
+            Source::Variable => VARIABLE,
+            Source::StoredChoice => "the context in use",
+        }
+    }
+
+    /// The line that names the cluster, for a caller that prints it. One `--host` has none.
+    pub(super) fn heading(&self) -> Result<Option<String>, LiveError> {
+        if self.chosen().is_none() && !self.names_one_node() {
+            self.choose(Need::Nothing)?;
+        }
+        let line = self.cluster_line();
+        self.state().said.extend(line.clone());
+        Ok(line)
+    }
+
+    fn cluster_line(&self) -> Option<String> {
+        let state = self.state();
+        let (name, hosts) = match &state.context {
+            Some(context) => (&context.name, context.hosts.join(",")),
+            None => (&state.seen.values().next()?.name, self.list.clone()),
+        };
+        Some(format!("Cluster: {} ({hosts})", name.escape_debug()))
+    }
+
+    /// Prints a line on standard error, unless this command has done so, or completes a word.
+    fn say_once(&self, line: String) {
+        if self.deadline.is_none() && self.state().said.insert(line.clone()) {
+            eprintln!("{line}");
         }
     }
 
@@ -117,7 +199,7 @@ impl Remote {
 
     /// The host that has got the last request.
     pub fn chosen(&self) -> Option<Live> {
-        self.state().chosen.as_ref().map(|(host, _)| host.clone())
+        self.state().chosen.as_ref().map(|chosen| chosen.host.clone())
     }
 
     /// Makes the next request choose again.
@@ -152,126 +234,94 @@ impl Remote {
         self.check()?;
         let declaration = rest::declaration(command);
         let is_read = declaration.is_some_and(|command| command.effect == Effect::Read);
-        // A stop is forced to give up quorum, and not to act without it.
-        let is_forced = !is_read
-            && declaration.is_none_or(|command| command.waits != Waits::Stop)
-            && params["force_flags"].as_array().is_some_and(|flags| flags.iter().any(|flag| flag == "FORCE"));
-        // A node without quorum fences on request, even a node of the majority.
-        let may_override_quorum = is_forced || command == rest::STONITH_FENCE.name;
-        let send = |host: Live| {
-            if may_override_quorum && !self.names_one_node() {
-                self.require_quorum(&host)?;
-            }
-            host.run_named(command, params.clone(), options.clone(), timeout).map_err(|error| match error {
-                LiveError::Lost { host, text } if !is_read => LiveError::OutcomeUnknown { host, text },
-                other => other,
-            })
+        let need = match self.need {
+            _ if is_read && declaration.is_some_and(|command| command.runs_agents) => Need::Nothing,
+            Need::View | Need::NamedView | Need::Nothing if !is_read => Need::Cluster,
+            need => need,
         };
-        let chosen =
-            self.state().chosen.clone().filter(|(_, since)| !is_read || since.elapsed() < CHOICE_LIFETIME);
-        let host = chosen.map_or_else(|| self.choose(), |(host, _)| Ok(host))?;
-        match send(host) {
+        let lifetime = match declaration {
+            // Between the steps of a switch no engine runs.
+            Some(command) if command.claim == Some(Claim::Switch) => Duration::MAX,
+            _ if is_read => READ_LIFETIME,
+            _ => CHANGE_LIFETIME,
+        };
+        let awaits_resources = declaration.is_some_and(|it| {
+            let waits = it.waits == Waits::Idle
+                || params.get("wait").is_some_and(|wait| !wait.is_null() && *wait != false);
+            waits && (matches!(it.effect, Effect::Read | Effect::Cib) || it.operates.is_some())
+        });
+        let send = |chosen: Chosen| {
+            if !is_read
+                && self.source == Source::StoredChoice
+                && let Some(line) = self.cluster_line()
+            {
+                self.say_once(line);
+            }
+            let task = chosen.host.run_named(command, params.clone(), options.clone(), timeout).map_err(
+                |error| match error {
+                    LiveError::Lost { host, text } if !is_read => LiveError::OutcomeUnknown { host, text },
+                    other => other,
+                },
+            )?;
+            if awaits_resources && super::error_of(&task.reports).is_none() {
+                chosen.confirm_wait()?;
+            }
+            Ok(task)
+        };
+        let is_valid =
+            |it: &Chosen| (it.need == need || need == Need::Nothing) && it.since.elapsed() < lifetime;
+        let chosen = self.state().chosen.clone().filter(is_valid);
+        match send(chosen.map_or_else(|| self.choose(need), Ok)?) {
             Err(LiveError::Unreachable { .. } | LiveError::Lost { .. }) if self.is_list() => {
                 self.forget_choice();
-                send(self.choose()?)
+                send(self.choose(need)?)
             }
             result => result,
         }
     }
 
-    /// A host whose cluster is stopped passes, because it has no quorum to override.
-    fn require_quorum(&self, host: &Live) -> Result<(), LiveError> {
-        if survey::ask(host)?.quorate != Some(false) {
-            return Ok(());
-        }
-        Err(LiveError::Unusable(format!(
-            "{} has no quorum, and {} does not choose the node that acts without it; give one --host",
-            host.name(),
-            self.source()
-        )))
+    fn choose(&self, need: Need) -> Result<Chosen, LiveError> {
+        let (name, has_quorum) =
+            if self.names_one_node() { (self.names()?.concat(), false) } else { self.best(need)? };
+        let is_for_quorum = has_quorum && need == Need::Cluster;
+        let chosen = Chosen { host: self.host(&name)?, need, is_for_quorum, since: Instant::now() };
+        self.state().chosen = Some(chosen.clone());
+        Ok(chosen)
     }
 
-    fn names(&self) -> Result<Vec<&str>, LiveError> {
-        let names: Vec<&str> = self.list.split(',').map(str::trim).collect();
-        let is_invalid =
-            |name: &&str| name.is_empty() || name.contains(|c: char| c.is_whitespace() || c == '/');
-        if names.len() > HOSTS_MAX || names.iter().any(is_invalid) {
-            let (source, list) = (self.source(), self.list.escape_debug());
-            return Err(LiveError::Unusable(format!(
-                "{source} needs hosts such as n1,n2,n3, and not '{list}'"
-            )));
-        }
-        Ok(names)
-    }
-
-    fn choose(&self) -> Result<Live, LiveError> {
-        let host = match self.names()?.as_slice() {
-            [name] => (self.connect)(name)?,
-            names => self.best_of(names)?,
-        };
-        self.state().chosen = Some((host.clone(), Instant::now()));
-        Ok(host)
-    }
-
-    fn best_of(&self, names: &[&str]) -> Result<Live, LiveError> {
-        let (mut hosts, mut errors) = (Vec::new(), Vec::new());
-        for name in names {
-            match (self.connect)(name) {
-                Ok(host) => hosts.push(host),
-                Err(error) => errors.push(error),
-            }
-        }
-        let answers = survey::ask_all(&hosts, if self.deadline.is_some() { HURRIED_GRACE } else { GRACE });
-        let is_first_choice = self.state().seen.is_empty();
+    /// Returns the best host of the list, and whether it has quorum.
+    fn best(&self, need: Need) -> Result<(String, bool), LiveError> {
+        let mut survey = self.survey(need)?;
         let previous = self.chosen().map(|host| host.name());
-        let mut ranked = Vec::new();
-        for (host, answer) in hosts.into_iter().zip(answers) {
-            match answer {
-                Ok(summary) => {
-                    let name = host.name();
-                    let rank = Reverse(survey::rank(&summary));
-                    ranked
-                        .push(((rank, previous.as_ref() != Some(&name), self.avoided.contains(&name)), host));
-                    self.record(name, summary)?;
-                }
-                Err(error) => errors.push(error),
-            }
-        }
-        let Some((_, host)) = ranked.into_iter().min_by_key(|(order, _)| *order) else {
-            let mut reasons: Vec<String> = errors.iter().map(LiveError::to_string).collect();
-            reasons.dedup();
-            return Err(LiveError::Unusable(format!(
-                "none of {} can be used:\n{}",
-                self.list,
-                reasons.join("\n")
-            )));
-        };
-        // A list is for hosts that are down. Any other fault would otherwise show only when that host is needed.
-        for error in errors.iter().filter(|error| is_first_choice && !error.is_outage()) {
-            eprintln!("Warning: {error}");
-        }
-        Ok(host)
-    }
-
-    /// Remembers a host's cluster, and fails if another host has shown a different one.
-    fn record(&self, name: String, summary: HostSummary) -> Result<(), LiveError> {
-        let seen = &mut self.state().seen;
-        if let Some((other, its)) =
-            seen.iter().find(|(_, its)| survey::are_of_different_clusters(its, &summary))
-        {
-            let [first, second] =
-                [its, &summary].map(|it| it.cluster_name.as_deref().unwrap_or_default().escape_debug());
-            return Err(LiveError::Unusable(format!(
-                "{other} (in '{first}') and {name} (in '{second}') are of different clusters; {} must name only one",
-                self.source()
-            )));
-        }
-        seen.retain(|(other, _)| *other != name);
-        seen.push((name, summary));
-        Ok(())
+        survey
+            .answers
+            .sort_by_key(|it| (previous.as_ref() != Some(&it.host), self.avoided.contains(&it.host)));
+        let choice = choice::choose(&survey, need).map_err(|reason| {
+            LiveError::Unusable(format!(
+                "{reason}\nTo use a node although it may not know the cluster's state, give one --host"
+            ))
+        })?;
+        let former = std::mem::replace(&mut self.state().notes, choice.notes.clone());
+        choice.notes.iter().filter(|note| !former.contains(note)).for_each(|note| eprintln!("{note}"));
+        Ok((choice.answer.host.clone(), choice.answer.summary.quorate == Some(true)))
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Chosen {
+    /// A host that loses its quorum during a wait sees all resources stop, although the majority may run them.
+    fn confirm_wait(&self) -> Result<(), LiveError> {
+        let is_in_doubt = self.is_for_quorum && self.since.elapsed() >= CHANGE_LIFETIME;
+        if !is_in_doubt || survey::ask(&self.host, true).is_ok_and(|summary| summary.quorate == Some(true)) {
+            return Ok(());
+        }
+        Err(LiveError::Unusable(format!(
+            "{} has carried out the command, but no longer shows quorum, so the result is not known; look at the \
+             cluster, or give one --host",
+            self.host.name()
+        )))
     }
 }

@@ -1,102 +1,95 @@
 //! Asks several hosts at once about their cluster and its quorum, so that one of them can be chosen.
 
-use super::{Live, LiveError, error_of};
-use rhapsody_conf::Conf;
+use super::{Live, LiveError, error_of, older};
 use rhapsody_rest::workstation::HostSummary;
 use rhapsody_rest::{self as rest, Nothing};
 use std::sync::mpsc::channel;
 use std::time::{Duration, Instant};
 
 /// How long to wait for any answer.
-const TIMEOUT: Duration = Duration::from_secs(25);
+pub const TIMEOUT: Duration = Duration::from_secs(25);
+/// The time that a silent host costs. It has that long to show that it is in another view or cluster.
+const GRACE: Duration = Duration::from_secs(1);
+/// The same for a user who waits at the prompt.
+const HURRIED_GRACE: Duration = Duration::from_millis(80);
 /// After an answer without quorum, the others get this many times as long as after one with quorum.
 const GRACE_WITHOUT_QUORUM: u32 = 4;
 
-/// Returns each host's answer, in the order of `hosts`. Once one with quorum has answered, the others get `grace`.
-pub fn ask_all(hosts: &[Live], grace: Duration) -> Vec<Result<HostSummary, LiveError>> {
-    let (sender, receiver) = channel();
-    for (index, host) in hosts.iter().cloned().enumerate() {
-        let sender = sender.clone();
-        // The thread is not joined, because the lookup of a name cannot be interrupted.
-        std::thread::spawn(move || drop(sender.send((index, ask(&host)))));
-    }
-    drop(sender);
-    let mut answers: Vec<_> = hosts.iter().map(|host| Err(LiveError::Silent { host: host.name() })).collect();
-    let mut deadline = Instant::now() + TIMEOUT;
-    while let Ok((index, answer)) = receiver.recv_timeout(deadline.saturating_duration_since(Instant::now()))
-    {
-        if let Ok(summary) = &answer {
-            let factor = if summary.quorate == Some(true) { 1 } else { GRACE_WITHOUT_QUORUM };
-            deadline = deadline.min(Instant::now() + grace * factor);
+#[derive(Debug, Clone)]
+pub struct Answer {
+    pub host: String,
+    pub summary: HostSummary,
+}
+
+#[derive(Default)]
+pub struct Survey {
+    /// In the order of the list.
+    pub answers: Vec<Answer>,
+    /// The other hosts, each with the reason why it cannot be used.
+    pub missing: Vec<(String, LiveError)>,
+}
+
+impl Survey {
+    /// With `is_hurried`, slow hosts get less time, and older ones no further request.
+    pub fn of(hosts: Vec<(String, Result<Live, LiveError>)>, is_hurried: bool) -> Survey {
+        let (sender, receiver) = channel();
+        let mut results = Vec::new();
+        for (index, (name, host)) in hosts.into_iter().enumerate() {
+            results.push((name.clone(), Err(LiveError::Silent { host: name })));
+            let sender = sender.clone();
+            // The thread is not joined, because the lookup of a name cannot be interrupted.
+            std::thread::spawn(move || {
+                drop(sender.send((index, host.and_then(|host| ask(&host, is_hurried)))))
+            });
         }
-        answers[index] = answer;
+        drop(sender);
+        let grace = if is_hurried { HURRIED_GRACE } else { GRACE };
+        let mut deadline = Instant::now() + TIMEOUT;
+        while let Ok((index, result)) =
+            receiver.recv_timeout(deadline.saturating_duration_since(Instant::now()))
+        {
+            if let Ok(summary) = &result {
+                let factor = if summary.quorate == Some(true) { 1 } else { GRACE_WITHOUT_QUORUM };
+                deadline = deadline.min(Instant::now() + grace * factor);
+            }
+            results[index].1 = result;
+        }
+        let mut survey = Survey::default();
+        for (host, result) in results {
+            match result {
+                Ok(summary) => survey.answers.push(Answer { host, summary }),
+                Err(error) => survey.missing.push((host, error)),
+            }
+        }
+        survey
     }
-    answers
+
+    /// Whether every host has answered, and the cluster runs on none.
+    pub fn is_stopped(&self) -> bool {
+        self.missing.is_empty()
+            && self.answers.iter().all(|it| it.summary.quorate.is_none() && !it.summary.is_stalled)
+    }
+
+    /// Whether hosts have quorum in different views.
+    pub fn is_split(&self) -> bool {
+        let quorate = self.answers.iter().filter(|it| it.summary.quorate == Some(true));
+        let mut views = quorate.filter_map(|it| it.summary.view.as_ref());
+        views.next().is_some_and(|first| views.any(|view| view != first))
+    }
 }
 
-pub fn ask(host: &Live) -> Result<HostSummary, LiveError> {
+pub fn ask(host: &Live, is_hurried: bool) -> Result<HostSummary, LiveError> {
     let task = host.run_for(rest::HOST_SUMMARY, &Nothing {}, TIMEOUT)?;
-    match error_of(&task.reports) {
-        None => rest::HOST_SUMMARY.answer(task.result).map_err(|text| LiveError::BadResponse { text }),
-        Some(error) if error.code == "COMMAND_UNKNOWN" => ask_older(host),
-        Some(_) => Err(LiveError::NotPermitted { host: host.name() }),
-    }
-}
-
-/// Puts the summary together for a pcsd of 0.5.0.
-fn ask_older(host: &Live) -> Result<HostSummary, LiveError> {
-    let mut summary = HostSummary::default();
-    let text = host.run_for(rest::CLUSTER_GET_COROSYNC_CONF, &Nothing {}, TIMEOUT)?.result;
-    if let Some(conf) = text.as_str().and_then(|text| Conf::parse(text).ok()) {
-        summary.cluster_name = Some(conf.get("totem", "cluster_name").unwrap_or_default().to_owned());
-        summary.cluster_uuid = conf.get("totem", "cluster_uuid").map(str::to_owned);
-        let nodes = crate::target_conf::node_names(&conf);
-        summary.addresses = nodes.into_iter().flat_map(|node| node.addresses).collect();
-        let status = host.run_for(rest::QUORUM_STATUS, &Nothing {}, TIMEOUT)?.result;
-        summary.quorate = rest::QUORUM_STATUS.answer(status).ok().map(|status| status.quorum.quorate);
+    let (mut summary, is_enough) = match error_of(&task.reports) {
+        None => (
+            rest::HOST_SUMMARY.answer(task.result).map_err(|text| LiveError::BadResponse { text })?,
+            is_hurried,
+        ),
+        Some(error) if error.code == "COMMAND_UNKNOWN" => (HostSummary::default(), false),
+        Some(_) => return Err(LiveError::NotPermitted { host: host.name() }),
+    };
+    if !(is_enough || summary.is_complete || summary.is_limited) {
+        older::complete(host, &mut summary)?;
     }
     Ok(summary)
-}
-
-/// A higher rank is better: quorum, a running cluster, a stopped one, and none.
-pub fn rank(summary: &HostSummary) -> (Option<bool>, bool) {
-    (summary.quorate, summary.cluster_name.is_some())
-}
-
-pub fn are_of_different_clusters(a: &HostSummary, b: &HostSummary) -> bool {
-    let differ = |a: &Option<String>, b: &Option<String>| Some(a.as_ref()? != b.as_ref()?);
-    // A cluster of cloned machines has the UUID of its original.
-    let are_apart = !a.addresses.is_empty()
-        && !b.addresses.is_empty()
-        && !a.addresses.iter().any(|address| b.addresses.contains(address));
-    are_apart
-        || differ(&a.cluster_uuid, &b.cluster_uuid).or(differ(&a.cluster_name, &b.cluster_name)) == Some(true)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use serde_json::json;
-
-    #[test]
-    fn clusters_are_told_apart_by_uuid_name_and_addresses() {
-        let summary = |name: Option<&str>, uuid: Option<&str>, addresses: &[&str]| -> HostSummary {
-            serde_json::from_value(
-                json!({"cluster_name": name, "cluster_uuid": uuid, "addresses": addresses}),
-            )
-            .unwrap()
-        };
-        let web = summary(Some("web"), Some("1"), &["a", "b"]);
-        for (other, differs) in [
-            (summary(Some("renamed"), Some("1"), &["b", "c"]), false),
-            (summary(Some("web"), None, &[]), false),
-            (summary(None, None, &[]), false),
-            (summary(Some("web"), Some("2"), &["a", "b"]), true),
-            (summary(Some("web"), Some("1"), &["c"]), true),
-            (summary(Some("db"), None, &[]), true),
-        ] {
-            assert_eq!(are_of_different_clusters(&web, &other), differs, "{other:?}");
-            assert_eq!(are_of_different_clusters(&other, &web), differs, "{other:?}");
-        }
-    }
 }

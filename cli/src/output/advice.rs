@@ -3,22 +3,22 @@
 use crate::context::Context;
 use rhapsody_api::{Report, messages};
 
-fn prefix(hosts: &str) -> String {
-    format!("rhapsody --host {hosts} ")
+fn prefix(option: &str) -> String {
+    format!("rhapsody {option} ")
 }
 
-/// Adds the reader's `--host` to the commands of the problems in `text`.
+/// Adds the reader's `--host` or `--context` to the commands of the problems in `text`.
 pub fn for_reader(context: &Context, text: &str) -> String {
-    match context.remote.as_ref().filter(|remote| remote.is_option()) {
-        Some(remote) => with_hosts(text, remote.list()),
+    match context.remote.as_ref().and_then(|remote| remote.option()) {
+        Some(option) => with_option(text, &option),
         None => text.to_owned(),
     }
 }
 
-fn with_hosts(text: &str, hosts: &str) -> String {
+fn with_option(text: &str, option: &str) -> String {
     let line = |line: &str| match line.get(.."  next: ".len()) {
-        Some("  next: ") => line.replacen("rhapsody ", &prefix(hosts), 1),
-        Some("  then: ") => line.replace("'rhapsody ", &format!("'{}", prefix(hosts))),
+        Some("  next: ") => line.replacen("rhapsody ", &prefix(option), 1),
+        Some("  then: ") => line.replace("'rhapsody ", &format!("'{}", prefix(option))),
         _ => line.to_owned(),
     };
     text.split_inclusive('\n').map(line).collect()
@@ -41,7 +41,7 @@ pub fn name_stopped_host(context: &Context, report: &mut Report) {
         .filter(|_| remote.is_list())
         .map_or_else(|| remote.list().to_owned(), |host| host.name());
     let text = &mut report.message.message;
-    *text = text.replace("'rhapsody cluster ", &format!("'{}cluster ", prefix(&host)));
+    *text = text.replace("'rhapsody cluster ", &format!("'rhapsody --host {host} cluster "));
 }
 
 #[cfg(test)]
@@ -53,6 +53,6 @@ mod tests {
         let text = "Stack: rhapsody (embedded)\n  next: rhapsody log\n  then: If so, run 'rhapsody node unstandby n2'\n";
         let expected = "Stack: rhapsody (embedded)\n  next: rhapsody --host a,b log\n  \
                         then: If so, run 'rhapsody --host a,b node unstandby n2'\n";
-        assert_eq!(with_hosts(text, "a,b"), expected);
+        assert_eq!(with_option(text, "--host a,b"), expected);
     }
 }

@@ -172,6 +172,11 @@ pub trait Storage {
     fn checkpoint(&self, number: u64) -> anyhow::Result<Option<String>>;
     /// The configuration that the next start would use.
     fn stored_cib(&self) -> anyhow::Result<Option<String>>;
+    /// Like [`Storage::stored_cib`], with the state that ranks the copy if the engine keeps any.
+    #[doc(hidden)]
+    fn stored_cib_with_state(&self) -> anyhow::Result<Option<(String, Option<Vec<u8>>)>> {
+        Ok(self.stored_cib()?.map(|xml| (xml, None)))
+    }
     /// Replaces the stored configuration. The engine must be stopped.
     fn store_cib(&self, xml: &str) -> anyhow::Result<()>;
     /// Replaces the stored configuration with an older copy. The copy keeps its version, so a newer configuration on

@@ -1,5 +1,6 @@
 //! The requests with which the command line works from another machine.
 
+use rhapsody_api::core::Quorum;
 use rhapsody_host::known_hosts::Host;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -19,6 +20,61 @@ pub struct HostSummary {
     pub quorate: Option<bool>,
     /// The caller has a token for some resources, and may not read the configuration.
     pub is_limited: bool,
+    /// False for a pcsd of 0.6.0, which lacks the fields from here on.
+    #[doc(hidden)]
+    pub is_complete: bool,
+    /// The names of all nodes in corosync.conf.
+    #[doc(hidden)]
+    pub nodes: Vec<String>,
+    /// Which of them the host is, if it can tell.
+    #[doc(hidden)]
+    pub node: Option<String>,
+    #[doc(hidden)]
+    pub conf_version: u64,
+    /// The digest of corosync.conf without its version.
+    #[doc(hidden)]
+    pub conf_digest: String,
+    /// Each of two nodes can have quorum alone.
+    #[doc(hidden)]
+    pub is_two_node: bool,
+    /// The number of the host's view, and the sorted ids of its members.
+    #[doc(hidden)]
+    pub view: Option<(u64, Vec<u32>)>,
+    /// The engine is not stopped, but does not answer or runs only in part.
+    #[doc(hidden)]
+    pub is_stalled: bool,
+    /// The CIB of a stopped node, or the reason why it cannot be read.
+    #[doc(hidden)]
+    pub stored: Option<Result<StoredCopy, String>>,
+    /// When the caller's login ends, in seconds since 1970. 0 means never.
+    #[doc(hidden)]
+    pub login_expires: Option<u64>,
+}
+
+impl HostSummary {
+    #[doc(hidden)]
+    pub fn set_quorum(&mut self, quorum: &Quorum) {
+        let mut members: Vec<u32> = quorum.members.iter().map(|member| member.id).collect();
+        // A quorum device is listed with the id 0, and only where it is registered.
+        members.retain(|id| *id != 0);
+        members.sort_unstable();
+        (self.quorate, self.view) = (Some(quorum.quorate), Some((quorum.view, members)));
+    }
+}
+
+/// What ranks the CIB of a stopped node. The default stands for a node that has none.
+#[doc(hidden)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct StoredCopy {
+    /// The digest of the configuration section.
+    pub digest: String,
+    /// The `admin_epoch` and the `epoch`.
+    pub version: (u64, u64),
+    pub has_resources: bool,
+    /// The embedded core's record of the copy's ancestors and last quorum, as JSON.
+    pub history: Option<String>,
 }
 
 /// A user's logins on hosts that are about to be added. It has no `Debug`, so that no token reaches a log.

@@ -84,19 +84,32 @@ impl Trust {
 
     /// The configuration for a client, and the record of the certificates that servers present to it.
     pub fn client_config(&self) -> Result<(rustls::ClientConfig, Seen), rustls::Error> {
-        client_config(self.clone())
+        client_config(self.clone(), None)
+    }
+
+    /// Like [`Trust::client_config`]. An authority that was loaded before, perhaps from a pipe, replaces the file and
+    /// the pin.
+    #[doc(hidden)]
+    pub fn client_config_under(
+        &self,
+        authority: Option<Arc<Authority>>,
+    ) -> Result<(rustls::ClientConfig, Seen), rustls::Error> {
+        client_config(self.clone(), authority)
     }
 }
 
 /// Like [`Trust::client_config`], without authorities: accepts only the certificate with the fingerprint `pin`, or any
 /// certificate if `pin` is `None`.
 pub fn tls_config(pin: Option<&str>) -> Result<(rustls::ClientConfig, Seen), rustls::Error> {
-    client_config(Trust { pin: pin.map(str::to_owned), ..Trust::default() })
+    client_config(Trust { pin: pin.map(str::to_owned), ..Trust::default() }, None)
 }
 
-fn client_config(trust: Trust) -> Result<(rustls::ClientConfig, Seen), rustls::Error> {
+fn client_config(
+    trust: Trust,
+    authority: Option<Arc<Authority>>,
+) -> Result<(rustls::ClientConfig, Seen), rustls::Error> {
     let seen = Seen::default();
-    let verifier = Verifier::new(trust, seen.clone());
+    let verifier = Verifier::new(trust, authority, seen.clone());
     let mut config = rustls::ClientConfig::builder_with_provider(provider())
         .with_protocol_versions(&[&rustls::version::TLS13, &rustls::version::TLS12])?
         .dangerous()

@@ -13,13 +13,14 @@ use std::sync::Arc;
 pub(crate) struct Verifier {
     provider: Arc<CryptoProvider>,
     trust: Trust,
+    loaded: Option<Arc<Authority>>,
     seen: Seen,
 }
 
 impl Verifier {
     /// The verifier records in `seen` each certificate that it gets, also one that it refuses.
-    pub(crate) fn new(trust: Trust, seen: Seen) -> Verifier {
-        Verifier { provider: provider(), trust, seen }
+    pub(crate) fn new(trust: Trust, loaded: Option<Arc<Authority>>, seen: Seen) -> Verifier {
+        Verifier { provider: provider(), trust, loaded, seen }
     }
 }
 
@@ -36,7 +37,9 @@ impl ServerCertVerifier for Verifier {
         let Trust { pin, authority, names } = &self.trust;
         let violates_pin = pin.as_ref().is_some_and(|pin| !pin.eq_ignore_ascii_case(&presented));
         self.seen.set(presented);
-        match authority.as_deref().map_or(Ok(None), Authority::load).map_err(untrusted_error)? {
+        let path = authority.as_deref().filter(|_| self.loaded.is_none());
+        let from_file = path.map_or(Ok(None), Authority::load).map_err(untrusted_error)?;
+        match self.loaded.as_deref().or(from_file.as_ref()) {
             Some(authority) => {
                 authority.verify(end_entity, intermediates, names, now).map_err(untrusted_error)?
             }
@@ -93,7 +96,7 @@ mod tests {
     fn presented(pin: Option<&str>, certificate: &[u8]) -> Result<Option<String>, rustls::Error> {
         let seen = Seen::default();
         let trust = Trust { pin: pin.map(str::to_owned), ..Trust::default() };
-        let verifier = Verifier::new(trust, seen.clone());
+        let verifier = Verifier::new(trust, None, seen.clone());
         let name = ServerName::try_from("n1").unwrap();
         verifier.verify_server_cert(&certificate.into(), &[], &name, &[], UnixTime::now())?;
         Ok(seen.take())

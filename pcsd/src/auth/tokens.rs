@@ -149,6 +149,13 @@ impl Tokens {
         Some(entry.user.clone())
     }
 
+    /// When a user's login ends, in seconds since 1970. 0 means never.
+    pub fn expiry(&self, token: &str) -> Option<u64> {
+        let created = self.read_lock().get(&hash(token)).filter(|entry| !entry.is_for_host())?.created;
+        let lifetime = self.lifetimes.user_hours.saturating_mul(SECONDS_PER_HOUR);
+        Some(if lifetime == 0 { 0 } else { created.saturating_add(lifetime) })
+    }
+
     /// Whether the token is in the table, even if it is not valid.
     pub fn contains(&self, token: &str) -> bool {
         self.read_lock().contains_key(&hash(token))

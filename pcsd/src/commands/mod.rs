@@ -38,7 +38,7 @@ mod quorum_device;
 mod quorum_view;
 pub mod readiness;
 mod redaction;
-mod remote_node;
+pub mod remote_node;
 pub mod repetition;
 pub mod replicas;
 mod report;

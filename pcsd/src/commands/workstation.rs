@@ -1,38 +1,22 @@
 //! The commands that serve a command line on another machine.
 
+mod summary;
+
+pub use summary::summary;
+
 use super::hosts::{self, unreachable_report};
 use super::{Ctx, Done, cib, stop_unless};
 use crate::auth::{SUPERUSER, User, tokens};
+use crate::cluster_files;
 use crate::known_hosts::Host;
 use crate::peers::{self, PeerError, PeerRequest};
-use crate::{cluster_files, corosync};
 use rhapsody_agents_catalog::{AgentName, Agents, Validation};
 use rhapsody_api::{Report, messages};
-use rhapsody_engine::corosync_conf;
 use rhapsody_ops::cluster::setup::NODES_MAX;
+use rhapsody_rest::PCSD_ACCEPT_TOKEN;
 use rhapsody_rest::hosts::AcceptToken;
-use rhapsody_rest::workstation::{HostSummary, Logins, ValidateOptions};
-use rhapsody_rest::{Nothing, PCSD_ACCEPT_TOKEN};
+use rhapsody_rest::workstation::{Logins, ValidateOptions};
 use std::collections::BTreeMap;
-
-pub async fn summary(ctx: &Ctx, _: Nothing) -> Done<HostSummary> {
-    let mut summary = HostSummary::default();
-    // Such a token gets only the name and the quorum, which the status shows too.
-    summary.is_limited = ctx.user.limit().is_some();
-    // The client's next request reports a damaged file, and may be the one that repairs it.
-    if let Ok(Some(conf)) = corosync_conf::in_force(&ctx.app.paths) {
-        summary.cluster_name = Some(conf.get("totem", "cluster_name").unwrap_or_default().to_owned());
-        summary.cluster_uuid =
-            conf.get("totem", "cluster_uuid").filter(|_| !summary.is_limited).map(str::to_owned);
-    }
-    if !summary.is_limited {
-        let nodes = corosync::membership(&ctx.app).unwrap_or_default().nodes;
-        summary.addresses = nodes.into_iter().flat_map(|node| node.addresses).collect();
-    }
-    let quorum = tokio::time::timeout(peers::STATUS_TIMEOUT, ctx.app.engine().quorum()).await;
-    summary.quorate = quorum.ok().and_then(Result::ok).map(|quorum| quorum.quorate);
-    Ok(summary)
-}
 
 /// Exchanges a user's logins for hosts' tokens, and stores all of those or none. The logins are not stored, because
 /// they end with the user's password.

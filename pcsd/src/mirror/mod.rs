@@ -6,7 +6,7 @@
 pub mod cib;
 mod pcs;
 
-pub use pcs::{DIRECTORY as PCS_DIRECTORY, PcsFiles, is_foreign};
+pub use pcs::{DIRECTORY as PCS_DIRECTORY, PcsFiles, is_foreign, unused_known_hosts};
 
 use crate::app::App;
 use crate::duties::{Id, Job, Next, Work};

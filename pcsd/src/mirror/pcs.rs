@@ -17,6 +17,7 @@ use rhapsody_host::state::{Damage, StateFile};
 use rhapsody_host::{Paths, files};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+use std::io::ErrorKind;
 use std::path::Path;
 use std::time::{Duration, SystemTime};
 
@@ -71,6 +72,24 @@ fn import_hosts(app: &App, bytes: &[u8]) -> anyhow::Result<()> {
     let mut file = HostsFile::parse(str::from_utf8(bytes)?)?;
     file.data_version = file.data_version.max(app.known_hosts.load()?.data_version);
     app.known_hosts.accept(file, true).map(drop)
+}
+
+/// Says why their known-hosts is not used, if it exists and is not.
+pub fn unused_known_hosts(app: &App) -> Option<String> {
+    let path = app.paths.at(DIRECTORY).join(known_hosts::FILE_NAME);
+    let reason = if !path.metadata().ok()?.is_file() {
+        "it is not a regular file".to_owned()
+    } else if is_foreign(&app.paths, app.settings.port) {
+        "it belongs to the original pcsd, which has another port".to_owned()
+    } else {
+        match HostsFile::read(&path).err()?.kind() {
+            ErrorKind::Unsupported => "its format_version is not 1".to_owned(),
+            // The parser's own text may quote a token.
+            ErrorKind::InvalidData | ErrorKind::UnexpectedEof => "it is not in the format of pcs".to_owned(),
+            other => other.to_string(),
+        }
+    };
+    Some(format!("{} is not used: {reason}", path.display()))
 }
 
 /// The digests of both sides after the last pass.
@@ -311,6 +330,22 @@ mod tests {
         fs::remove_file(&file).unwrap();
         mirror.synchronize(&app);
         assert_eq!(levels(&paths), ["read"], "purging pcs must not widen access");
+    }
+
+    #[tokio::test]
+    async fn a_known_hosts_that_is_not_used_is_named() {
+        let (_root, paths) = host();
+        let (_, app) = start(&paths);
+        for (text, is_named) in
+            [(r#"{"format_version": 1}"#, false), (r#"{"format_version": 2}"#, true), ("{", true)]
+        {
+            fs::write(paths.at(DIRECTORY).join("known-hosts"), text).unwrap();
+            assert_eq!(
+                unused_known_hosts(&app).is_some_and(|text| text.contains("pcsd/known-hosts")),
+                is_named,
+                "{text}"
+            );
+        }
     }
 
     #[tokio::test]

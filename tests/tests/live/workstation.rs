@@ -75,7 +75,9 @@ fn a_workstation_forms_a_cluster_and_goes_on_without_its_first_host() {
     let desk = Workstation::new(&c);
     desk.ok("echo rhapsody | rhapsody host auth n1 n2 n3 -u hacluster");
     desk.ok("rhapsody cluster setup web n1 n2 n3");
-    desk.write("profile", "export RHAPSODY_HOST=n1,n2,n3");
+    desk.refused("rhapsody status", "rhapsody context use web");
+    desk.ok("rhapsody context use web");
+    desk.shows("rhapsody host list", &["context web, expires 2"]);
     desk.shows("rhapsody resource describe ocf:rhapsody:IPaddr2", &["cidr_netmask"]);
     desk.ok("rhapsody cluster start --all --wait
         rhapsody stonith create fence fence_rhapsody_lab pcmk_host_list='n1 n2 n3' pcmk_reboot_action=off
@@ -88,6 +90,7 @@ fn a_workstation_forms_a_cluster_and_goes_on_without_its_first_host() {
         rhapsody config export | sed s/0.100/0.101/ > site.toml
         rhapsody apply site.toml --wait=60");
     c.shows("n1", "ip -4 address", &["10.77.0.101"]);
+    desk.shows("rhapsody resource enable app 2>&1", &["Cluster: web"]);
     desk.shows("rhapsody simulate -L", &["app", "Started n1"]);
     desk.shows("rhapsody completion words -- resource disable a", &["app"]);
     desk.shows("rhapsody completion words -- resource create a ocf:rhapsody:IP", &["IPaddr2"]);
@@ -127,18 +130,27 @@ fn a_workstation_forms_a_cluster_and_goes_on_without_its_first_host() {
     desk.shows("rhapsody pcsd status n1", &["Online"]);
     desk.ok("rhapsody resource delete later slow && rhapsody cluster stop n3 --force");
     desk.shows("rhapsody quorum status", &["Quorate: No"]);
-    desk.refused("rhapsody property set batch-limit=7 --force", "give one --host");
-    desk.refused("rhapsody stonith fence n3", "give one --host");
+    desk.shows("rhapsody status 2>&1", &["only the view of n2"]);
+    for command in ["property set batch-limit=7 --force", "stonith fence n3", "status wait", "plan site.toml"]
+    {
+        desk.refused(&format!("rhapsody {command}"), "give one --host");
+    }
     desk.ok("rhapsody --host n2 property set batch-limit=7 --force");
 
     // Another partition could have changed what this copy already has.
-    desk.ok("rhapsody config export > site.toml && echo property config | rhapsody batch");
+    desk.ok(
+        "rhapsody --host n2 config export > site.toml && echo property config | rhapsody --host n2 batch",
+    );
     for command in ["rhapsody apply site.toml", "echo property set batch-limit=7 | rhapsody batch"] {
-        let command = &format!("RHAPSODY_TOKEN_FILE=full; {command}");
+        let command = &format!("RHAPSODY_TOKEN_FILE=full; {command} --host n2");
         desk.refused(command, "needs no change, but without quorum");
         desk.ok(&format!("{command} --dry-run"));
-        desk.ok(&format!("{command} --host n2 --force"));
+        desk.ok(&format!("{command} --force"));
     }
+
+    // n1 comes first in the list, and has missed the last changes.
+    desk.ok("rhapsody cluster stop --all && RHAPSODY_TOKEN_FILE=full rhapsody config backup saved");
+    c.shows("n2", "cat /var/log/rhapsody/audit.jsonl", &["config backup"]);
 }
 
 /// Ends the user's logins, and goes on with an API token and without a home directory.
@@ -163,6 +175,7 @@ fn become_a_pipeline(c: &Cluster, desk: &Workstation) {
     let profile = "unset HOME; export RHAPSODY_HOST=n1,n2,n3 RHAPSODY_TOKEN_FILE=token";
     desk.write("profile", profile);
     desk.ok("RHAPSODY_CA_FILE=/srv/ca.pem rhapsody status");
+    desk.ok("bash -c 'RHAPSODY_CA_FILE=<(cat /srv/ca.pem) RHAPSODY_TOKEN_FILE=<(cat token) rhapsody resource enable app'");
     desk.refused(&format!("RHAPSODY_FINGERPRINT={} rhapsody status", "0".repeat(64)), "nothing was sent");
     desk.write("profile", &format!("{profile} RHAPSODY_FINGERPRINT_FILE=/srv/fingerprints"));
     desk.ok("RHAPSODY_TOKEN_FILE=limited rhapsody resource restart app");
@@ -199,6 +212,12 @@ fn only_the_logins_of_new_nodes_are_forwarded() {
     assert!(!knows("n1", "n2"));
     desk.ok("rhapsody host auth n2 -u hacluster -p rhapsody && rhapsody cluster node add n2 --start --wait");
     c.see("n2", "both nodes online", 30, |view| view.all_online(2));
+    desk.shows("rhapsody context list", &["web@n1  n1,n2", "web@n3  n3"]);
+
+    // Another administrator puts n3 into another cluster.
+    c.ok("n3", "rhapsody cluster destroy && rhapsody host auth n3 -u hacluster -p rhapsody && rhapsody cluster setup db n3");
+    desk.refused("RHAPSODY_HOST=n3 rhapsody cluster start --all", "now in another cluster");
+    desk.ok("rhapsody host auth n3 -u hacluster -p rhapsody && rhapsody --context db cluster config");
 
     // With a remote host, root's logins on a node are its own, and the cluster keeps its tokens.
     c.ok("n1", "HOME=/run RHAPSODY_HOST=n3 rhapsody host deauth");

@@ -31,7 +31,9 @@ pub fn add(context: &mut Context, words: &[String]) -> Done {
         force_flags,
     };
     forward::for_addition(context, &name)?;
-    context.run(rest::CLUSTER_ADD_NODES, &request)
+    context.run(rest::CLUSTER_ADD_NODES, &request)?;
+    crate::live::contexts::accept(&[&name]);
+    Ok(())
 }
 
 /// Parses `NAME [addr=ADDRESS]... [device=PATH]... [watchdog=PATH]`.

@@ -95,9 +95,15 @@ fn set_up_nodes(context: &mut Context, mut request: Setup) -> Done {
         response.reports = super::setup_summary::shorten(response.reports);
     }
     context.handle_response(response)?;
+    let new_context = live::contexts::accept(&nodes);
     let list = nodes.join(",");
     if goes_to_first_node && live::environment::default_hosts().as_ref() != Some(&list) {
-        eprintln!("To work on this cluster from here: export RHAPSODY_HOST={list}");
+        let can_choose = live::environment::applies() && live::selection::why_no_stored_choice().is_none();
+        let line = new_context.as_ref().filter(|_| can_choose).map(live::contexts::line_to_type);
+        eprintln!(
+            "To work on this cluster from here: {}",
+            line.unwrap_or_else(|| format!("export RHAPSODY_HOST={list}"))
+        );
     }
     if is_brief {
         let hosts =

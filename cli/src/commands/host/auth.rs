@@ -50,7 +50,7 @@ fn store_token(context: &mut Context, hosts: &Hosts, token: &str) -> Done {
 /// present another certificate than the pinned one.
 pub fn log_in_as_user(hosts: &Hosts, login: &Login, force: bool) -> Done {
     let mut file = known_hosts::load()?;
-    let mut failed = false;
+    let mut authorized = Vec::new();
     for (name, destinations) in hosts {
         let of_machine = known_hosts::of_machine(name)?;
         if of_machine.is_some() && live::is_node() {
@@ -68,16 +68,17 @@ pub fn log_in_as_user(hosts: &Hosts, login: &Login, force: bool) -> Done {
         match live::login(name, destinations, pin.as_deref(), &login.username, &login.password) {
             Ok(host) => {
                 file.known_hosts.insert(name.clone(), host);
+                authorized.push(name.as_str());
                 eprintln!("{name}: Authorized");
             }
             Err(problem) => {
-                failed = true;
                 eprintln!("Error: {name}: {problem}");
             }
         }
     }
     known_hosts::save(file)?;
-    if failed { Err(Failure::Reported) } else { Ok(()) }
+    live::contexts::accept(&authorized);
+    if authorized.len() < hosts.len() { Err(Failure::Reported) } else { Ok(()) }
 }
 
 /// Parses `HOST [addr=ADDRESS]...`, repeated. Without `addr`, a host's name is its address.

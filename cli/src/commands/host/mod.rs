@@ -4,6 +4,7 @@ pub mod address;
 pub mod auth;
 mod deauth;
 pub mod forward;
+mod list;
 pub mod login;
 
 use super::{Acts, Noun, Verb};
@@ -15,6 +16,7 @@ pub const NOUN: Noun = Noun {
     verbs: &[
         Verb { words: "auth", acts: Acts::Own, options: &["-u", "-p", "--token", "--force"], run: auth::run },
         Verb { words: "deauth", acts: Acts::Own, options: &[], run: deauth::run },
+        Verb { words: "list", acts: Acts::Own, options: &["--output-format"], run: list::run },
     ],
 };
 

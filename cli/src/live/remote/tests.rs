@@ -21,7 +21,7 @@ fn a_deadline_also_ends_a_lookup_that_hangs() {
         Err(LiveError::NotRoot)
     };
     let remote = Remote { connect, ..Remote::logged_in("n1") }.within(Duration::from_millis(20));
-    let answer = remote.run_for(rest::HOST_SUMMARY, &rest::Nothing {}, GRACE);
+    let answer = remote.run_for(rest::HOST_SUMMARY, &rest::Nothing {}, survey::TIMEOUT);
     assert!(matches!(answer, Err(LiveError::Silent { .. })));
 }
 
@@ -29,6 +29,6 @@ fn a_deadline_also_ends_a_lookup_that_hangs() {
 fn nothing_is_sent_after_a_missed_answer() {
     let remote = Remote { connect: |_| panic!("a host was contacted"), ..Remote::logged_in("n1") };
     remote.clone().abandon("no agents".to_owned());
-    let answer = remote.run_for(rest::CLUSTER_KILL, &rest::Nothing {}, GRACE);
+    let answer = remote.run_for(rest::CLUSTER_KILL, &rest::Nothing {}, survey::TIMEOUT);
     assert_eq!(answer.err().map(|error| error.to_string()).as_deref(), Some("no agents"));
 }

@@ -47,12 +47,14 @@ fn read_stored(paths: &Paths, number: u64) -> anyhow::Result<Option<Stored>> {
     Stored::parse(&String::from_utf8_lossy(&bytes)).with_context(context).map(Some)
 }
 
-/// The CIB of the newest readable checkpoint. A wiped node has none.
+/// The CIB of the [`current`] checkpoint.
 pub fn newest(paths: &Paths) -> anyhow::Result<Option<String>> {
-    if reset::is_wiped(paths) {
-        return Ok(None);
-    }
-    Ok(newest_stored(paths)?.map(|stored| stored.xml))
+    Ok(current(paths)?.map(|stored| stored.xml))
+}
+
+/// The newest readable checkpoint. A wiped node has none.
+pub fn current(paths: &Paths) -> anyhow::Result<Option<Stored>> {
+    if reset::is_wiped(paths) { Ok(None) } else { newest_stored(paths) }
 }
 
 /// Skips damaged files. A file of a newer format is an error, because the files before it are out of date.

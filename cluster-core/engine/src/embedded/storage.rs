@@ -20,6 +20,10 @@ impl Storage for Embedded {
         checkpoints::newest(&self.paths)
     }
 
+    fn stored_cib_with_state(&self) -> anyhow::Result<Option<(String, Option<Vec<u8>>)>> {
+        Ok(checkpoints::current(&self.paths)?.map(|stored| (stored.xml, Some(stored.meta))))
+    }
+
     fn store_cib(&self, xml: &str) -> anyhow::Result<()> {
         checkpoints::add(&self.paths, xml)
     }

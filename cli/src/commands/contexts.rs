@@ -1,0 +1,77 @@
+//! `context`: lists the clusters of the user's logins, and stores the choice of one.
+
+use super::{Acts, Noun, Verb, no_arguments, usage};
+use crate::Done;
+use crate::context::Context;
+use crate::failure::Failure;
+use crate::live::memory::{ClusterContext, Memory};
+use crate::live::{contexts, selection};
+use crate::output::json;
+use rhapsody_text::printable;
+
+pub const NOUN: Noun = Noun {
+    name: "context",
+    verbs: &[
+        Verb { words: "", acts: Acts::Own, options: &["--output-format"], run: list },
+        Verb { words: "list", acts: Acts::Own, options: &["--output-format"], run: list },
+        Verb { words: "use", acts: Acts::Own, options: &[], run: choose },
+        Verb { words: "unset", acts: Acts::Own, options: &[], run: unset },
+    ],
+};
+
+fn list(context: &mut Context, words: &[String]) -> Done {
+    no_arguments(words)?;
+    let format = context.format(&["text", "json"])?;
+    let (memory, missing) = contexts::refresh()?;
+    for (_, error) in missing {
+        eprintln!("Warning: {}", error.to_string().lines().next().unwrap_or_default());
+    }
+    if memory.chosen.is_some() {
+        warn_if_ignored();
+    }
+    let all = memory.contexts();
+    if format == "json" {
+        let entry = |it: &ClusterContext| {
+            serde_json::json!({
+                "name": it.name, "chosen": memory.is_chosen(it), "hosts": it.hosts,
+                "cluster_name": it.cluster.name, "cluster_uuid": it.cluster.uuid,
+            })
+        };
+        context.line(json::pretty(&all.iter().map(entry).collect::<Vec<_>>()));
+        return Ok(());
+    }
+    if all.is_empty() {
+        eprintln!("{}", contexts::advice(&memory));
+    }
+    let width = all.iter().map(|it| it.name.chars().count()).max().unwrap_or(0);
+    for it in &all {
+        let mark = if memory.is_chosen(it) { '*' } else { ' ' };
+        context.line(printable::line(&format!("{mark} {:width$}  {}", it.name, it.hosts.join(","))));
+    }
+    Ok(())
+}
+
+fn choose(_: &mut Context, words: &[String]) -> Done {
+    let [name] = words else { return Err(usage()) };
+    if let Some(reason) = selection::why_no_choice_here() {
+        return Err(Failure::Message(format!(
+            "{reason}, so no stored choice applies here; give --context or --host to each command"
+        )));
+    }
+    let found = contexts::find(&contexts::refresh()?.0, name)?;
+    Memory::update(|memory| memory.chosen = Some(found.cluster))?.1?;
+    eprintln!("Using the cluster {} ({})", found.name, found.hosts.join(","));
+    warn_if_ignored();
+    Ok(())
+}
+
+fn unset(_: &mut Context, words: &[String]) -> Done {
+    no_arguments(words)?;
+    Ok(Memory::update(|memory| memory.chosen = None)?.1?)
+}
+
+fn warn_if_ignored() {
+    if let Some(reason) = selection::why_no_stored_choice() {
+        eprintln!("Warning: the stored choice does not apply here, because {reason}");
+    }
+}

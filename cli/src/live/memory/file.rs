@@ -1,0 +1,74 @@
+//! `~/.rhapsody/contexts`. It is apart from the logins, so that a command which only reads never rewrites a token.
+
+use super::Memory;
+use crate::live::{LiveError, known_hosts};
+use rhapsody_host::files;
+use rhapsody_host::state::StateFile;
+use rustix::fs::{FlockOperation, flock};
+use serde_json::{Value, json};
+use std::fs::File;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+const FORMAT_VERSION: u32 = 1;
+const LOCK_TRIES: u32 = 250;
+const LOCK_PAUSE: Duration = Duration::from_millis(20);
+
+fn path() -> Option<PathBuf> {
+    Some(known_hosts::own_path()?.with_file_name("contexts"))
+}
+
+impl Memory {
+    /// False also if the home directory is that of another user, whose choice does not count.
+    pub fn exists() -> bool {
+        path().is_some_and(|path| path.symlink_metadata().is_ok())
+    }
+
+    pub fn load() -> Result<Memory, LiveError> {
+        let logins = known_hosts::load()?;
+        let stored = path()
+            .map_or(Ok(None), |path| StateFile::<Memory>::read_json(&path, FORMAT_VERSION).into_result());
+        let stored = stored.map_err(|damage| {
+            LiveError::Unusable(format!(
+                "{damage}; move it away and run 'rhapsody context list', or give one --host"
+            ))
+        })?;
+        Ok(Memory { logins, ..stored.unwrap_or_default() })
+    }
+
+    /// Returns the changed memory, and whether it could be stored. An unchanged one is not written.
+    pub fn update(change: impl FnOnce(&mut Memory)) -> Result<(Memory, Result<(), LiveError>), LiveError> {
+        let path = path();
+        let lock = path.as_deref().and_then(Path::parent).map(lock).transpose();
+        let mut memory = Memory::load()?;
+        let before = memory.document();
+        change(&mut memory);
+        let after = memory.document();
+        let Some(path) = path.filter(|_| after != before) else { return Ok((memory, Ok(()))) };
+        let written =
+            lock.and_then(|_held| files::write_whole(&path, format!("{after:#}\n").as_bytes(), 0o600));
+        Ok((
+            memory,
+            written.map_err(|error| LiveError::Unusable(format!("cannot write {}: {error}", path.display()))),
+        ))
+    }
+
+    fn document(&self) -> Value {
+        let mut document = json!(self);
+        document["format_version"] = FORMAT_VERSION.into();
+        document
+    }
+}
+
+/// Keeps a command in another shell from bringing back the former choice.
+fn lock(directory: &Path) -> std::io::Result<File> {
+    let file = File::open(directory)?;
+    for _ in 0..LOCK_TRIES {
+        // Any other error is that of a file system without locks.
+        if flock(&file, FlockOperation::NonBlockingLockExclusive) != Err(rustix::io::Errno::WOULDBLOCK) {
+            return Ok(file);
+        }
+        std::thread::sleep(LOCK_PAUSE);
+    }
+    Err(std::io::Error::other("another command holds its lock"))
+}

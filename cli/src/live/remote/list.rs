@@ -1,0 +1,140 @@
+//! Surveys a list of hosts, and leaves only the answers from its cluster.
+
+use super::{Remote, Source};
+use crate::live::identity::Identity;
+use crate::live::memory::Memory;
+use crate::live::survey::{Answer, Survey};
+use crate::live::{Live, LiveError, Need, older};
+use std::time::Duration;
+
+/// Each host of a list gets a thread.
+const HOSTS_MAX: usize = 128;
+/// Members install a new view one after the other, so different views count only if this many surveys show them.
+const SURVEYS_MAX: u32 = 3;
+const SURVEY_PAUSE: Duration = Duration::from_millis(400);
+
+impl Remote {
+    pub(super) fn names(&self) -> Result<Vec<String>, LiveError> {
+        if let Some(reason) = &self.unusable {
+            return Err(LiveError::Unusable(reason.clone()));
+        }
+        if let Some(context) = &self.state().context {
+            return Ok(context.hosts.clone());
+        }
+        let names: Vec<String> = self.list.split(',').map(|name| name.trim().to_owned()).collect();
+        let is_invalid =
+            |name: &String| name.is_empty() || name.contains(|c: char| c.is_whitespace() || c == '/');
+        if names.len() > HOSTS_MAX || names.iter().any(is_invalid) {
+            let (source, list) = (self.source(), self.list.escape_debug());
+            return Err(LiveError::Unusable(format!(
+                "{source} needs hosts such as n1,n2,n3, and not '{list}'"
+            )));
+        }
+        Ok(names)
+    }
+
+    /// The same host each time, so that its connection is used again.
+    pub(super) fn host(&self, name: &str) -> Result<Live, LiveError> {
+        if let Some(host) = self.state().hosts.get(name) {
+            return Ok(host.clone());
+        }
+        let host = (self.connect)(name)?;
+        self.state().hosts.insert(name.to_owned(), host.clone());
+        Ok(host)
+    }
+
+    /// Fails unless some host answers.
+    pub(super) fn survey(&self, need: Need) -> Result<Survey, LiveError> {
+        let mut survey = Survey::default();
+        for round in 1..=SURVEYS_MAX {
+            let names = self.names()?;
+            survey = Survey::of(
+                names.iter().map(|name| (name.clone(), self.host(name))).collect(),
+                self.deadline.is_some(),
+            );
+            self.compare_with_memory(&mut survey)?;
+            survey.answers.iter().try_for_each(|answer| self.require_one_cluster(answer))?;
+            if need == Need::Cluster && survey.is_split() && round < SURVEYS_MAX {
+                std::thread::sleep(SURVEY_PAUSE);
+            } else if self.names()?.iter().all(|name| names.contains(name)) {
+                break;
+            }
+        }
+        if survey.answers.is_empty() {
+            return Err(self.none_usable(survey));
+        }
+        // A list is for hosts that are down. Any other fault would otherwise show only when that host is needed.
+        for (_, error) in survey.missing.iter().filter(|(_, error)| !error.is_outage()) {
+            self.say_once(format!("Warning: {error}"));
+        }
+        if need == Need::Cluster && survey.is_stopped() {
+            for Answer { host, summary } in &mut survey.answers {
+                if !summary.is_complete && !summary.is_limited && summary.cluster_name.is_some() {
+                    summary.stored =
+                        Some(older::stored_copy(&self.host(host)?).map_err(|error| format!("{error:#}")));
+                }
+            }
+        }
+        Ok(survey)
+    }
+
+    fn none_usable(&self, mut survey: Survey) -> LiveError {
+        if survey.missing.len() == 1 {
+            return survey.missing.remove(0).1;
+        }
+        let mut reasons: Vec<String> = survey.missing.iter().map(|(_, error)| error.to_string()).collect();
+        reasons.dedup();
+        LiveError::Unusable(format!("none of {} can be used:\n{}", self.list, reasons.join("\n")))
+    }
+
+    /// Takes out the hosts that have moved to another cluster, and lets a context follow its nodes.
+    fn compare_with_memory(&self, survey: &mut Survey) -> Result<(), LiveError> {
+        let is_context = matches!(self.source, Source::ContextOption | Source::StoredChoice);
+        // An API token or a machine's token is no login, and its user may have no home directory.
+        let uses_login =
+            survey.answers.iter().any(|it| self.host(&it.host).is_ok_and(|host| host.uses_own_login()));
+        if !is_context && !uses_login {
+            return Ok(());
+        }
+        let (memory, stored) = Memory::update(|memory| {
+            memory.in_use = self.state().context.as_ref().map(|context| context.cluster.clone());
+            memory.learn(survey);
+        })?;
+        stored.unwrap_or_else(|error| self.say_once(format!("Warning: {error}")));
+        if let Some(cluster) = &memory.in_use {
+            let context = memory.context_of(cluster).ok_or_else(|| {
+                let (list, name) = (&self.list, cluster.name.escape_debug());
+                LiveError::Unusable(format!("none of {list} is in the cluster '{name}' any more; see 'rhapsody context list', or give one --host"))
+            })?;
+            survey.answers.retain(|it| context.hosts.contains(&it.host));
+            survey.missing.retain(|(host, _)| context.hosts.contains(host));
+            self.state().context = Some(context);
+        } else if let Some((first, cluster)) =
+            survey.answers.iter().find_map(|it| Some((&it.host, Identity::of(&it.summary)?)))
+        {
+            for (host, _) in &survey.missing {
+                if let Some(other) = memory.cluster_of(host).filter(|other| !other.is_same(&cluster)) {
+                    let [ours, its] = [&cluster, other].map(|it| it.name.escape_debug());
+                    self.say_once(format!("Warning: {first} is in '{ours}', but {host} was last seen in another cluster ('{its}')"));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Remembers a host's cluster for this command, and fails if another host has shown a different one.
+    fn require_one_cluster(&self, Answer { host, summary }: &Answer) -> Result<(), LiveError> {
+        let Some(cluster) = Identity::of(summary) else { return Ok(()) };
+        let seen = &mut self.state().seen;
+        if let Some((other, its)) = seen.iter().find(|(_, its)| !its.is_same(&cluster)) {
+            let [first, second] = [its, &cluster].map(|it| it.name.escape_debug());
+            return Err(LiveError::Unusable(format!(
+                "{other} (in '{first}') and {host} (in '{second}') are of different clusters; {} must name only \
+                 one, or give one --host",
+                self.source()
+            )));
+        }
+        seen.insert(host.clone(), cluster);
+        Ok(())
+    }
+}
