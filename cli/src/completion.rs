@@ -51,7 +51,9 @@ fn bash_script() -> String {
 /// Prints the names of one kind of object. Errors are silent, so that they do not disturb the user's command line.
 fn print_names(kind: &str, file: Option<&str>) -> u8 {
     let request = NamesOf::new(&[Kind::from_argument(kind)], None);
-    let Some(found) = Source::new(file, None).names(&request) else { return 1 };
+    let Some(found) = Source::new(&line::Line { file, ..Default::default() }).names(&request) else {
+        return 1;
+    };
     for name in found.names.values().flatten().filter(|name| is_safe_to_print(name)) {
         say!("{name}");
     }

@@ -101,6 +101,10 @@ async fn acls_restrict_reads_and_changes() {
     let (root, ann) = (pcsd.token().await, pcsd.login("ann", "ann").await);
     let seen = pcsd.run_command(&ann, "rhapsody.cluster.cib", json!({})).await["result"].to_string();
     assert!(seen.contains("uname") && !seen.contains("crm_config") && !seen.contains("node_state"), "{seen}");
+    for (token, pairs) in [(&root, json!(["o-a"])), (&ann, json!([]))] {
+        let found = pcsd.run_command(token, "rhapsody.cluster.names", json!({"kinds": ["nvpair"]})).await;
+        assert_eq!(found["result"]["names"]["nvpair"], pairs);
+    }
     let status = pcsd.run_command(&root, "rhapsody.status", json!({})).await["result"].to_string();
     assert!(status.contains("n1"), "{status}");
     let anns_status = pcsd.run_command(&ann, "rhapsody.status", json!({})).await["result"].to_string();

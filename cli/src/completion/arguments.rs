@@ -72,7 +72,7 @@ impl<'a> Position<'a> {
         Position {
             line,
             topic: line.topic(),
-            source: Source::new(line.file, line.host),
+            source: Source::new(line),
             wanted: Vec::new(),
             wants_files: false,
         }
@@ -160,6 +160,9 @@ impl<'a> Position<'a> {
                 tokens.into_iter().map(|it| Candidate::new(it.token.name, "token")).collect()
             }
             "--host" | "<host>" | "<new node>" => self.hosts(),
+            "--context" | "<context>" => {
+                live::contexts::names().into_iter().map(|name| Candidate::new(name, "context")).collect()
+            }
             "<unit>" => {
                 let agents = crate::agents_remote::of(self.source.remote.as_ref()).installed();
                 agents

@@ -6,7 +6,7 @@ use super::line::Line;
 use crate::help::{self, Topic};
 
 /// The options that are offered for every command.
-const COMMON_OPTIONS: [&str; 4] = ["--help", "--host", "--debug", "-f"];
+const COMMON_OPTIONS: [&str; 5] = ["--help", "--host", "--context", "--debug", "-f"];
 
 /// A word that the shell may offer.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]

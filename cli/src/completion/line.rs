@@ -12,6 +12,8 @@ pub struct Line<'a> {
     pub file: Option<&'a str>,
     /// The value of `--host`.
     pub host: Option<&'a str>,
+    /// The value of `--context`.
+    pub context: Option<&'a str>,
     /// The option whose value is being typed.
     pub pending_option: Option<&'a str>,
 }
@@ -29,17 +31,20 @@ impl<'a> Line<'a> {
         while let Some(word) = typed.next() {
             if !word.starts_with('-') {
                 line.words.push(word);
-            } else if let Some(host) = word.strip_prefix("--host=") {
-                line.host = Some(host);
-            } else if takes_value(word) {
-                let value = typed.next();
-                if word == "-f" {
-                    line.file = value;
-                } else if word == "--host" {
-                    line.host = value;
-                }
-                line.pending_option = value.is_none().then_some(word);
+                continue;
             }
+            let (option, value) = match word.split_once('=') {
+                Some((option, value)) => (option, Some(value)),
+                None if takes_value(word) => (word, typed.next()),
+                None => continue,
+            };
+            match option {
+                "-f" => line.file = value,
+                "--host" => line.host = value,
+                "--context" => line.context = value,
+                _ => {}
+            }
+            line.pending_option = value.is_none().then_some(option);
         }
         line
     }

@@ -1,7 +1,8 @@
 //! Gets the names of objects for completion, from a file or from the cluster.
 
+use super::line::Line;
 use super::{REMOTE_TIMEOUT, TIMEOUT};
-use crate::live::{Live, Remote, environment, error_of};
+use crate::live::{Live, Remote, Selection, error_of};
 use rhapsody_api::core::{Request, Response};
 use rhapsody_api::task::TaskResult;
 use rhapsody_cib::Cib;
@@ -19,9 +20,10 @@ pub struct Source<'a> {
 }
 
 impl<'a> Source<'a> {
-    pub fn new(file: Option<&'a str>, host: Option<&str>) -> Self {
-        let default_hosts = environment::default_hosts().filter(|_| file.is_none());
-        let remote = Remote::new(host, default_hosts.as_deref()).map(|remote| remote.within(REMOTE_TIMEOUT));
+    pub fn new(line: &Line<'a>) -> Self {
+        let Line { file, host, context, .. } = *line;
+        let selection = Selection { host, context, has_defaults: file.is_none() };
+        let remote = selection.remote().map(|remote| remote.within(REMOTE_TIMEOUT));
         Source { file, remote }
     }
 

@@ -31,7 +31,9 @@ _rhapsody() {
     typed=${current%"${current##*[=:]}"}
     # Candidates come from the CIB. They are quoted and never expanded, which `compgen -W` would do.
     while IFS=$'\t' read -r word _; do
-        if [[ $word == @files ]]; then
+        if [[ ${COMP_WORDS[0]##*/} == pcs && $word =~ ^--(json|context)$ ]]; then
+            continue
+        elif [[ $word == @files ]]; then
             mapfile -t -O "${#COMPREPLY[@]}" COMPREPLY < <(compgen -f -- "${current#"$typed"}")
             compopt -o filenames 2>/dev/null
         elif [[ $word == "$typed"?* ]]; then

@@ -7,6 +7,7 @@ _rhapsody() {
     # pcs ignores the variable, so its completion does too.
     [[ ${words[1]:t} != pcs ]] || local -x RHAPSODY_HOST=
     for line in ${(f)"$(rhapsody completion words -- ${(@)words[2,CURRENT-1]} "${words[CURRENT]}" 2>/dev/null)"}; do
+        [[ ${words[1]:t} == pcs && $line == --(json|context)* ]] && continue
         if [[ $line == @files ]]; then
             files=1
             continue

@@ -64,7 +64,7 @@ mod tests {
     #[test]
     fn the_tables_list_commands_and_their_options() {
         let code = bash();
-        assert!(code.contains("\n_rhapsody_next['host']='auth deauth'\n"), "{code}");
+        assert!(code.contains("\n_rhapsody_next['host']='auth deauth list'\n"), "{code}");
         assert!(code.contains("\n_rhapsody_options['host auth']='--force --token -p -u'\n"), "{code}");
     }
 }

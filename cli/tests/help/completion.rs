@@ -35,7 +35,7 @@ fn bash_completes_commands_names_agents_parameters_and_properties() {
         offered(directory, line, &split.split(' ').collect::<Vec<_>>())
     };
     assert_eq!(after("rhapsody quor"), ["quorum"]);
-    assert_eq!(after("rhapsody host "), ["auth", "deauth"]);
+    assert_eq!(after("rhapsody host "), ["auth", "deauth", "list"]);
     assert_eq!(after("rhapsody cluster setup --no-c"), ["--no-cluster-uuid"]);
     assert_eq!(after("rhapsody -f ci"), ["cib.xml"]);
     assert_eq!(after("rhapsody -f cib.xml resource cleanup v"), ["vip"]);

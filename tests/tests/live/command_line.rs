@@ -54,6 +54,11 @@ fn a_person_and_a_script_read_the_same_cluster() {
     c.shows("n1", "rhapsody completion words -- token revoke ''", &["view"]);
     c.shows("n1", "rhapsody completion words -- host deauth ''", &["n1"]);
 
+    crate::desk::run(&c, &["rhapsody"], "rhapsody host auth n1 -u hacluster -p rhapsody
+        offers() { for _ in {1..20}; do rhapsody completion words -- \"${@:2}\" '' | grep \"^$1\" && break; done; }
+        offers web --context; offers web context use; offers app --context=web resource disable
+        rhapsody context use web; offers app resource disable");
+
     c.ok("n1", "rhapsody resource create bad ocf:rhapsody:Dummy state=/proc/none/state --force");
     c.shows("n1", "rhapsody status", &["RESOURCE_FAILS", "Failed Resource Actions"]);
     assert_eq!(
