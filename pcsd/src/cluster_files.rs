@@ -5,7 +5,7 @@ mod names;
 mod target;
 
 pub use corosync_conf::{NOT_NEWER, overwrite_corosync_conf, record_changed_conf, replace_corosync_conf};
-pub use names::{cluster_name, node_names, other_names, own_name};
+pub use names::{cluster_name, is_remote_node, node_names, other_names, own_name};
 pub use target::{Outcome, Overwrite, Target};
 
 use crate::app::App;

@@ -71,6 +71,12 @@ commands! {
         { effect: Action, schedules, alone, words: "cibsecret delete {resource} {parameter}" };
     SECRET_SYNC "rhapsody.secret.sync" Full: Nothing => ()
         { effect: Action, alone, words: "cibsecret sync" };
+    #[doc(hidden)]
+    REMOTE_NODE_PART "rhapsody.cluster.remote_node_part" Superuser:
+        readiness::Document => readiness::Document { effect: Internal, secret: &["json"] };
+    #[doc(hidden)]
+    SECRET_PREPARE "rhapsody.secret.prepare" Write:
+        readiness::Document => () { effect: Internal, secret: &["json"] };
     SECRET_EXCHANGE "rhapsody.secret.exchange" Superuser:
         secrets::SecretRecords => secrets::SecretRecords { effect: Internal, secret: &["value"] };
 

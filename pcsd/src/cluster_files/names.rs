@@ -7,10 +7,19 @@ pub fn cluster_name(app: &App) -> Option<String> {
     crate::corosync::membership(app).map(|membership| membership.cluster_name)
 }
 
-/// Returns this host's name in the [node list](node_names), or its host name if that is not known.
+/// Returns this host's name in the [node list](node_names) or as a remote node, or its host name if that is not known.
 pub fn own_name(app: &App) -> String {
     let recorded = std::fs::read_to_string(app.paths.node_name()).ok();
-    recorded.filter(|name| node_names(app).contains(name)).unwrap_or_else(|| app.host.clone())
+    recorded
+        .filter(|name| node_names(app).contains(name) || is_remote_node(app))
+        .unwrap_or_else(|| app.host.clone())
+}
+
+/// Whether this host runs as a remote or guest node.
+pub fn is_remote_node(app: &App) -> bool {
+    app.paths.is_system()
+        && rhapsody_engine::systemd::is_active("pacemaker_remote.service")
+        && node_names(app).is_empty()
 }
 
 /// Returns the names of the other [nodes](node_names).

@@ -5,7 +5,7 @@
 use super::readiness::{probes, spares};
 use super::rolling::survey;
 use super::units::{journal as unit_journal, stay_up};
-use super::{alerts, checks, copy as copying, engine, repetition};
+use super::{alerts, checks, copy as copying, engine, remote_node, repetition};
 use crate::auth::token_sync::WholeRecords;
 use crate::http::v1::idempotency::store as idempotency;
 use crate::state_files;
@@ -49,6 +49,8 @@ calls! {
     CLUSTER_SURVEY_PART: Json<survey::Request> => Json<survey::Response>;
     ENGINE_SWITCH_PART: engine::task::Request => engine::task::Response;
     IDEMPOTENCY_PART: Json<(idempotency::Order, idempotency::Id, idempotency::Record)> => Json<idempotency::Response>;
+    REMOTE_NODE_PART: Json<remote_node::host::Request> => Json<remote_node::host::Response>;
+    SECRET_PREPARE: Json<String> => ();
     TOKEN_SYNC: WholeRecords => WholeRecords;
     UNIT_JOURNAL_PART: Json<unit_journal::Request> => Json<unit_journal::Excerpt>;
     UNIT_STAYS_UP_PART: Json<Vec<String>> => Json<stay_up::Endings>;

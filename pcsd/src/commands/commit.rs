@@ -61,6 +61,8 @@ pub async fn apply_unguarded(ctx: &Ctx, old: &Cib, new: Cib, attempt: Attempt) -
     super::sbd::timeout_property::check_change(ctx, old, &new).await?;
     ctx.reports.versions().check(old).map_err(|mismatch| ctx.stop(mismatch))?;
 
+    Box::pin(super::remote_node::secrets::before_change(ctx, old, &new, attempt.force)).await?;
+
     let unsupported = migration::newly_unsupported(ctx.app.engine().capabilities(), old, &new);
     let expectation = ctx.reports.expectation().is_some().then(|| Expectation::of_difference(old, &new));
     let change = new_change(ctx, old, new);

@@ -140,6 +140,8 @@ handlers! {
     SECRET_UNSTASH => secrets::unstash;
     SECRET_DELETE => secrets::delete;
     SECRET_SYNC => secrets::sync;
+    SECRET_PREPARE => remote_node::secrets::prepare_for_tool;
+    REMOTE_NODE_PART => remote_node::host::answer;
     SECRET_EXCHANGE => secrets::exchange;
 
     PCSD_DEAUTH => tokens::deauth;

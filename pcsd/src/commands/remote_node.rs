@@ -1,15 +1,22 @@
 //! Adds and removes remote and guest nodes in a live cluster. Besides the change of the CIB, their hosts need a key and
-//! a service.
+//! a service. The submodules have what the members do for such a host afterwards.
+
+pub mod delivery;
+pub mod host;
+pub mod reach;
+pub mod secrets;
 
 use super::resource::{self, Step, Trial};
 use super::services::{self, state_in};
 use super::{Ctx, Done, Stop, cib, cluster, conf, live, runner, setup, stop_unless, wait};
+use crate::app::App;
 use crate::daemons::Daemon;
 use crate::peers::{self, PeerRequest};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use rhapsody_api::{Message, Report, messages};
 use rhapsody_cib::{Cib, nvpair};
 use rhapsody_ops::resource::tree;
+use rhapsody_readiness::remote::{self, RemoteNode};
 use rhapsody_rest::daemons::ServiceAction;
 use rhapsody_rest::wait::Wait;
 use serde_json::{Map, Value, json};
@@ -40,6 +47,32 @@ impl Hosts {
     /// The codes of the operation's reports that do not apply. A skipped host still needs the work that they describe.
     fn obsolete_reports(&self) -> &'static [&'static str] {
         if self.reached == self.requested { LEFT_TO_CALLER } else { &[] }
+    }
+}
+
+/// Whether this host's engine runs remote nodes.
+fn are_supported(app: &App) -> bool {
+    SERVICE.supported(app).is_ok()
+}
+
+/// The remote and guest nodes, also of a cluster that is stopped here.
+pub async fn all(app: &App) -> Vec<RemoteNode> {
+    if !are_supported(app) {
+        return Vec::new();
+    }
+    let text = match app.engine().snapshot().await {
+        Ok(snapshot) => Some(snapshot.cib),
+        Err(_) => app.engine().stored_cib().ok().flatten().map(Into::into),
+    };
+    let read = move || Some(remote::nodes(&Cib::parse(&text?).ok()?, rhapsody_host::unix_seconds() as i64));
+    tokio::task::spawn_blocking(read).await.ok().flatten().unwrap_or_default()
+}
+
+/// Warns that a command for all nodes covers only those of corosync.conf.
+pub async fn name_as_left_out(ctx: &Ctx, advice: &str) {
+    let names: Vec<String> = all(&ctx.app).await.into_iter().map(|node| node.name).collect();
+    if !names.is_empty() {
+        ctx.warning(messages::remote_nodes_left_out(&names, advice));
     }
 }
 
@@ -229,9 +262,10 @@ async fn set_up(ctx: &Ctx, hosts: &[String], skip_offline: bool) -> Done {
     manage_service(ctx, hosts, [ServiceAction::Enable, ServiceAction::Start]).await
 }
 
-/// Stops the service on the hosts, and removes their key.
+/// Stops the service on the hosts, and removes their key and their secrets.
 async fn tear_down(ctx: &Ctx, hosts: &[String]) -> Done {
     let stopped = manage_service(ctx, hosts, [ServiceAction::Stop, ServiceAction::Disable]).await;
+    secrets::withdraw_all(ctx, hosts).await;
     let file = json!({KEY_LABEL: {"type": "pcmk_remote_authkey"}});
     stop_unless(setup::remove_files(ctx, hosts, &file).await)?;
     stopped

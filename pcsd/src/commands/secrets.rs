@@ -1,5 +1,6 @@
 //! The commands behind `cibsecret`. The CIB refers to a secret only while every online node has its files.
 
+use super::remote_node::secrets::{self as remote, Lack};
 use super::{Ctx, Done, Stop, cib, cluster, commit, resource};
 use crate::secrets::store::Store;
 use crate::secrets::{self, store};
@@ -25,19 +26,42 @@ fn refuse(ctx: &Ctx, name: &SecretName, problem: &str) -> Stop {
     ctx.stop(messages::secret_error(&format!("parameter '{parameter}' of '{resource}' {problem}")))
 }
 
+/// Requires that this user may change secrets, on this host.
+async fn authorize(ctx: &Ctx) -> Done {
+    if crate::cluster_files::is_remote_node(&ctx.app) {
+        return Err(ctx.stop(messages::secret_error(
+            "a remote node cannot reach the other nodes; run this on a cluster node",
+        )));
+    }
+    cluster::check_acls(ctx).await
+}
+
 /// Stores a secret on all nodes and, unless `files_only`, sets the parameter to the placeholder.
 pub async fn set(ctx: &Ctx, request: SetSecret) -> Done {
     let SetSecret { resource, parameter, value, files_only } = request;
     let name = SecretName { resource, parameter };
     or_secret_error(ctx, store::check_name(&name).and(store::check_value(&value)))?;
     if files_only {
-        return write_on_all_nodes(ctx, &name, Some(value)).await;
+        write_on_all_nodes(ctx, &name, Some(value)).await?;
+        let nodes = remote::only(remote::present_needs(ctx).await?, &name);
+        ctx.report_all(remote::send(ctx, &nodes, Lack::Warns).await?);
+        return Ok(());
     }
     let old = cib::current(ctx).await?;
     let was_in_cib = configured_value(ctx, &old, &name)?.is_some_and(|value| value != PLACEHOLDER);
     // Check the change of the CIB first, so that a refusal leaves no files behind.
     resource::check_change(ctx, &old, &with_value(ctx, &old, &name, PLACEHOLDER)?).await?;
+    authorize(ctx).await?;
+    let whole = cib::whole(ctx).await?;
+    let is_secret = configured_value(ctx, &whole, &name)?.as_deref() == Some(PLACEHOLDER);
+    let nodes =
+        remote::only(remote::needs_in(ctx, with_value(ctx, &whole, &name, PLACEHOLDER)?).await?, &name);
+    remote::send(ctx, &nodes, Lack::Fails).await?;
     write_on_all_nodes(ctx, &name, Some(value)).await?;
+    // Otherwise the change of the CIB sends it.
+    if is_secret {
+        ctx.report_all(remote::send(ctx, &nodes, Lack::Fails).await?);
+    }
     set_in_cib(ctx, &name, PLACEHOLDER).await?;
     if was_in_cib {
         ctx.warning(messages::secret_in_checkpoints());
@@ -68,27 +92,30 @@ pub async fn stash(ctx: &Ctx, name: SecretName) -> Done {
 
 /// Moves a secret's value back into the CIB.
 pub async fn unstash(ctx: &Ctx, name: SecretName) -> Done {
+    authorize(ctx).await?;
     distribute(ctx).await?;
     let value = get(ctx, name.clone()).await?;
     replace_placeholder(ctx, &name, &value).await?;
-    write_on_all_nodes(ctx, &name, None).await
+    write_on_all_nodes(ctx, &name, None).await?;
+    remote::withdraw_deleted(ctx).await
 }
 
 /// Removes a secret from all nodes and, unless `files_only`, its parameter from the CIB.
 pub async fn delete(ctx: &Ctx, request: DeleteSecret) -> Done {
     let name = SecretName { resource: request.resource, parameter: request.parameter };
     or_secret_error(ctx, store::check_name(&name))?;
-    cluster::check_acls(ctx).await?;
+    authorize(ctx).await?;
     if !request.files_only {
         replace_placeholder(ctx, &name, "").await?;
     }
-    write_on_all_nodes(ctx, &name, None).await
+    write_on_all_nodes(ctx, &name, None).await?;
+    remote::withdraw_deleted(ctx).await
 }
 
 /// Distributes this node's secret files to all nodes, including files that were written by other means. A damaged
 /// file is fetched again first, and stops the command if no node has it.
 pub async fn sync(ctx: &Ctx, _: Nothing) -> Done {
-    cluster::check_acls(ctx).await?;
+    authorize(ctx).await?;
     let damaged = ctx.app.secrets.store().damage();
     distribute(ctx).await?;
     let left = ctx.app.secrets.store().damage();
@@ -98,6 +125,7 @@ pub async fn sync(ctx: &Ctx, _: Nothing) -> Done {
     let write = select_writer(ctx).await?;
     or_secret_error(ctx, rewrite_all(&mut ctx.app.secrets.store(), write))?;
     ctx.report_all(distribute(ctx).await?);
+    ctx.report_all(remote::send(ctx, &remote::present_needs(ctx).await?, Lack::Warns).await?);
     Ok(())
 }
 
@@ -122,7 +150,7 @@ pub async fn exchange(ctx: &Ctx, received: SecretRecords) -> Done<SecretRecords>
 
 /// Sets a secret's files on all nodes, or removes them if `value` is `None`.
 async fn write_on_all_nodes(ctx: &Ctx, name: &SecretName, value: Option<String>) -> Done {
-    cluster::check_acls(ctx).await?;
+    authorize(ctx).await?;
     // Exchange first, to find the highest version, and to detect an unreachable member before anything changes.
     distribute(ctx).await?;
     let write = select_writer(ctx).await?;

@@ -2,7 +2,7 @@
 
 use super::driver::{Steps, steps};
 use super::{Wake, observer};
-use crate::commands::{alerts, fence_loops, readiness, replicas, resource, rolling};
+use crate::commands::{alerts, fence_loops, readiness, remote_node, replicas, resource, rolling};
 use crate::http::v1::events;
 use crate::replication::{Kind, Synchronize, digests};
 use crate::{daemons, local_node, mirror, renewal, state_files, status};
@@ -160,6 +160,13 @@ duties! {
         off: "It has no switch.",
         without_pcsd: "This node keeps its old secrets.",
     }
+    SendSecrets "send-secrets": remote_node::delivery::SendSecrets, wakes [Cib Digests], limit SLOW, may WriteOwnFiles {
+        does: "It sends [remote and guest nodes](../remote-nodes.md#secrets) the secrets that they need, and removes the others.",
+        cause: "The secrets or a node's needs have changed, and every 15 s. A silent node is asked until it answers.",
+        runs_on: "Each cluster node, on the Pacemaker engine.",
+        off: "It has no switch.",
+        without_pcsd: "The other nodes take over. A remote node without a pcsd gets no secrets.",
+    }
     SyncTokens "sync-tokens": Synchronize<{ Kind::Tokens as usize }>, wakes [Digests], limit QUICK, may WriteOwnFiles {
         does: "It exchanges API tokens and their revocations.",
         cause: "pcsd starts, or a node's tokens have changed.",
@@ -220,7 +227,8 @@ duties! {
         without_pcsd: "The other nodes name the loop.",
     }
     AskAbsent "ask-absent": status::apart::AskAbsentNodes, wakes [Cib], limit QUICK, may Observe {
-        does: "It asks absent nodes whether they run the cluster, so that the status can name a closed port.",
+        does: "It asks absent nodes whether they run the cluster, so that the status can name a closed port. \
+            It also tries the port of each offline remote node, and compares its key.",
         cause: "A node is no member. It is asked every 10 s.",
         runs_on: "Each node.",
         off: "It has no switch.",

@@ -6,6 +6,7 @@ pub mod store;
 use crate::app::App;
 use crate::auth::User;
 use crate::cluster_files;
+use crate::commands::remote_node::delivery;
 use crate::peers::{self, PeerError, Responses};
 use crate::replication::{self, Kind, Occasion, Records};
 use rhapsody_agents_run::local_secrets::PLACEHOLDER;
@@ -29,11 +30,16 @@ pub struct Secrets {
     store: Mutex<Store>,
     /// The secrets that each other node had at the last exchange with it.
     names_by_peer: Mutex<BTreeMap<String, Vec<SecretName>>>,
+    pub remote: delivery::Answers,
 }
 
 impl Secrets {
     pub fn new(paths: &Paths) -> Secrets {
-        Secrets { store: Mutex::new(Store::new(paths)), names_by_peer: Mutex::default() }
+        Secrets {
+            store: Mutex::new(Store::new(paths)),
+            names_by_peer: Mutex::default(),
+            remote: Default::default(),
+        }
     }
 
     pub fn store(&self) -> MutexGuard<'_, Store> {
@@ -62,7 +68,7 @@ fn encode(app: &App, records: &Records) -> SecretRecords {
 }
 
 /// Drops an empty value: `cibsecret sync` on a node of 0.3.0 sends one for a damaged file.
-fn decode(records: Vec<SecretRecord>) -> Records {
+pub fn decode(records: Vec<SecretRecord>) -> Records {
     let usable = records
         .into_iter()
         .filter(|record| record.value.as_deref() != Some("") && store::check_name(&record.name).is_ok());
@@ -163,12 +169,17 @@ pub fn needed(cib: &Cib) -> Vec<SecretName> {
 /// Returns a status warning for each secret that a node lacks.
 pub fn warnings(app: &App, cib: &Cib) -> Vec<Warning> {
     let needed = needed(cib);
-    if needed.is_empty() {
+    // A remote node has only some of them, and the members check those.
+    if needed.is_empty() || cluster_files::is_remote_node(app) {
         return Vec::new();
     }
     let mut names_by_node = app.secrets.names_by_peer().clone();
     names_by_node.insert(cluster_files::own_name(app), app.secrets.store().names());
-    needed.iter().filter_map(|name| missing_warning(name, &names_by_node)).collect()
+    needed
+        .iter()
+        .filter_map(|name| missing_warning(name, &names_by_node))
+        .chain(delivery::warnings(app, cib))
+        .collect()
 }
 
 fn missing_warning(name: &SecretName, names_by_node: &BTreeMap<String, Vec<SecretName>>) -> Option<Warning> {

@@ -282,6 +282,23 @@ impl Store {
         self.versions()?.keys().try_for_each(|name| self.files(name)?.remove())
     }
 
+    /// The secrets that pcsd has written or deleted here.
+    pub fn distributed(&self) -> Result<Vec<SecretName>> {
+        Ok(self.versions()?.into_keys().collect())
+    }
+
+    /// Removes distributed secrets without a record of that, so that the same versions can be stored again.
+    pub fn forget(&mut self, names: &[SecretName]) -> Result<()> {
+        let mut versions = self.versions()?;
+        for name in names {
+            if versions.remove(name).is_some() {
+                self.files(name)?.remove()?;
+                self.write_index(&versions)?;
+            }
+        }
+        Ok(())
+    }
+
     fn read_index(&self) -> StateFile<Versions> {
         StateFile::read_json(&self.index, format::CURRENT).and_then(|index: Index| {
             let has_valid_names = index.versions.iter().all(|(name, _)| check_name(name).is_ok());

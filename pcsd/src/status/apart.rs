@@ -1,12 +1,14 @@
-//! Finds the nodes that run the cluster, but exchange no cluster packets with this one.
+//! Finds the nodes that run the cluster, but exchange no cluster packets with this one, and why remote nodes are offline.
 //!
 //! That takes requests to their pcsds, for which a status must not wait. So a duty keeps the answer ready.
 
 use crate::app::App;
 use crate::auth::User;
+use crate::commands::remote_node::reach;
 use crate::duties::{Next, Work};
 use crate::peers;
 use rhapsody_readiness::problems::Apart;
+use rhapsody_readiness::remote::{Reach, RemoteNode};
 use rhapsody_rest::state::Members;
 use rhapsody_rest::{CORE_MEMBERS, Nothing};
 use std::collections::BTreeMap;
@@ -20,12 +22,18 @@ const LOOK_INTERVAL: Duration = Duration::from_secs(10);
 const AGE_MAX: Duration = Duration::from_secs(60);
 
 #[derive(Default)]
-pub struct LastLook(Mutex<Option<(Instant, Apart)>>);
+pub struct LastLook(Mutex<Option<(Instant, Absent)>>);
+
+#[derive(Clone, Default)]
+pub struct Absent {
+    pub apart: Option<Apart>,
+    pub remote: Vec<(RemoteNode, Reach)>,
+}
 
 impl LastLook {
-    pub fn get(&self) -> Option<Apart> {
+    pub fn get(&self) -> Absent {
         let last = self.0.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        last.filter(|(at, _)| at.elapsed() < AGE_MAX).map(|(_, apart)| apart)
+        last.filter(|(at, _)| at.elapsed() < AGE_MAX).map(|(_, absent)| absent).unwrap_or_default()
     }
 }
 
@@ -42,12 +50,11 @@ impl Work for AskAbsentNodes {
 /// Renews the last look. Returns whether any node is absent.
 pub async fn look(app: &Arc<App>) -> bool {
     let ours = app.engine().members().await.ok().filter(|ours| ours.members.iter().any(|it| !it.online));
-    let found = match &ours {
-        Some(ours) => find(app, ours.clone()).await,
-        None => None,
-    };
-    *app.status.apart.0.lock().unwrap_or_else(PoisonError::into_inner) = found.map(|it| (Instant::now(), it));
-    ours.is_some()
+    let (apart, remote) = tokio::join!(async { find(app, ours.clone()?).await }, reach::of_absent(app));
+    let is_any_absent = ours.is_some() || !remote.is_empty();
+    *app.status.apart.0.lock().unwrap_or_else(PoisonError::into_inner) =
+        Some((Instant::now(), Absent { apart, remote }));
+    is_any_absent
 }
 
 async fn find(app: &Arc<App>, mut ours: Members) -> Option<Apart> {

@@ -111,7 +111,7 @@ impl Inputs {
         } else {
             let mut facts = Facts::new(&upgraded, &cluster, &status);
             if !is_partial && !is_limited {
-                (facts.checked, facts.apart) = (self.checked.as_deref(), apart.absent.apart.as_ref());
+                (facts.checked, facts.apart) = (self.checked.as_deref(), absent.apart.as_ref());
                 facts.remote = &absent.remote;
             }
             problems::list(facts)

@@ -100,6 +100,9 @@ impl Store {
                     eprintln!("Warning: {}", objection.message);
                 }
             }
+            if !is_called_by_agent() && author.check_acls(&old, &new).is_ok() {
+                guards::send_secrets(&old, &new);
+            }
             for request in status_requests {
                 self.request(request)?;
             }

@@ -62,11 +62,16 @@ pub(super) fn send_secrets(old: &Cib, new: &Cib) {
         return;
     }
     let (command, params) = (rhapsody_rest::SECRET_PREPARE.name, serde_json::json!({"json": new.to_xml()}));
-    match Live::local().ok().and_then(|pcsd| pcsd.run_named(command, params, Default::default(), TRIAL_TIMEOUT).ok()) {
+    match Live::local()
+        .ok()
+        .and_then(|pcsd| pcsd.run_named(command, params, Default::default(), TRIAL_TIMEOUT).ok())
+    {
         Some(task) => task.reports.iter().for_each(|report| eprintln!("{}", reports::line(report))),
         None => {
             let nodes = Vec::from_iter(nodes.into_keys()).join(", ");
-            eprintln!("Warning: {nodes} may lack a secret after this change, because rhapsody-pcsd does not answer");
+            eprintln!(
+                "Warning: {nodes} may lack a secret after this change, because rhapsody-pcsd does not answer"
+            );
         }
     }
 }

@@ -12,7 +12,7 @@ mod tree;
 mod writers;
 
 use super::readiness::{planned, spares};
-use super::{Ctx, Done, on_nodes};
+use super::{Ctx, Done, on_nodes, remote_node};
 use crate::app::App;
 use crate::cluster_files;
 use crate::commands::calls::{CLUSTER_COPY_PART, Json, expecting};
@@ -71,12 +71,12 @@ pub enum Response {
 }
 
 pub async fn plan(ctx: &Ctx, request: CopyFiles) -> Done<Copied> {
-    let nodes = ctx.nodes()?;
+    let nodes = covered_nodes(ctx, &request).await?;
     Ok(complete(ctx, &nodes, copy::preview(ctx, &request).await?).await)
 }
 
 pub async fn run(ctx: &Ctx, request: CopyFiles) -> Done<Copied> {
-    let nodes = ctx.nodes()?;
+    let nodes = covered_nodes(ctx, &request).await?;
     let copied = copy::run(ctx, &request).await?;
     ctx.unlock_cluster();
     // Otherwise the status would count the ended proofs until the next probes.
@@ -84,6 +84,15 @@ pub async fn run(ctx: &Ctx, request: CopyFiles) -> Done<Copied> {
         planned::probe(ctx).await;
     }
     Ok(complete(ctx, &nodes, copied).await)
+}
+
+/// Returns the nodes of corosync.conf, and says that no others are covered.
+async fn covered_nodes(ctx: &Ctx, request: &CopyFiles) -> Done<Vec<String>> {
+    let nodes = ctx.nodes()?;
+    if request.to.is_empty() || request.to.iter().chain(&request.from).any(|node| !nodes.contains(node)) {
+        remote_node::name_as_left_out(ctx, "change their files yourself").await;
+    }
+    Ok(nodes)
 }
 
 /// Whether the request would change no file.

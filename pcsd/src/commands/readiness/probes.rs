@@ -6,6 +6,7 @@ use crate::app::App;
 use crate::auth::User;
 use crate::commands::calls::{CLUSTER_CHECK_RESULTS, Json};
 use crate::commands::fence_test::survey;
+use crate::commands::remote_node::reach;
 use crate::commands::{Ctx, Done, Sink, cib, cluster};
 use crate::{cluster_files, peers};
 use rhapsody_api::task::CommandOptions;
@@ -39,7 +40,7 @@ pub struct Results {
     fencings: FencingRecord,
 }
 
-/// Probes all online members and the fence devices, compares the spares, and gives every member the result.
+/// Probes all online nodes and the fence devices, compares the spares, and gives every member the result.
 ///
 /// It fails only if the engine does not respond, or a blocking task fails. A node that does not respond is recorded in
 /// the evidence as silent, and a CIB that cannot be parsed counts as having no resources.
@@ -48,34 +49,36 @@ pub async fn renew(app: &Arc<App>, depth: Depth) -> Result<(), EngineError> {
     let ctx = Ctx::new(app.clone(), User::superuser(), CommandOptions::default(), Sink::default());
     let (snapshot, view) = tokio::try_join!(app.engine().snapshot(), app.engine().members())?;
     let others = view.members.iter().filter(|member| member.online && member.name != view.local);
-    let others: Vec<String> = others.map(|member| member.name.clone()).collect();
+    let (remote, silent) = reach::introduce(app).await;
+    let others: Vec<String> = others.map(|member| member.name.clone()).chain(remote.clone()).collect();
     let taken_at = unix_seconds() as i64;
     let describe = move |cib: Cib| {
         (rhapsody_readiness::definitions(&cib), Layout::new(&cib, taken_at), acknowledged::all(&cib))
     };
     let (definitions, layout, acknowledged) =
         blocking(move || Cib::parse(&snapshot.cib).map(describe)).await?.unwrap_or_default();
-    let mut evidence = Evidence { taken_at, definitions, ..Evidence::default() };
+    let mut evidence = Evidence { taken_at, definitions, silent, ..Evidence::default() };
 
-    probe_members(&ctx, &view.local, &others, depth, &mut evidence).await;
+    probe_nodes(&ctx, &view.local, &others, depth, &mut evidence).await;
     let reached: Vec<String> = others.into_iter().filter(|node| evidence.nodes.contains_key(node)).collect();
+    let members: Vec<String> = reached.iter().filter(|node| !remote.contains(node)).cloned().collect();
     let (_, comparisons, fencings) = tokio::join!(
         survey::run(&ctx, &mut evidence),
         spares::run(&ctx, &view.local, &reached),
-        fencings::collect(&ctx, &reached)
+        fencings::collect(&ctx, &members)
     );
     let standings = comparisons.standings(&layout, &evidence, &acknowledged);
     let runs = comparisons.last_runs();
     let alike = comparisons.add_to(&layout, &mut evidence);
 
     let results = Results { evidence, standings, runs, fencings };
-    send_results(&ctx, &reached, &results, &alike).await;
+    send_results(&ctx, &members, &results, &alike).await;
     app.readiness.set_evidence(results.evidence, alike, results.standings, results.runs);
     Ok(())
 }
 
 /// Has this node and the others run their probes, in parallel, and adds their results to the evidence.
-async fn probe_members(ctx: &Ctx, here: &str, others: &[String], depth: Depth, evidence: &mut Evidence) {
+async fn probe_nodes(ctx: &Ctx, here: &str, others: &[String], depth: Depth, evidence: &mut Evidence) {
     let call = if depth == Depth::Validate { CLUSTER_CHECK_NODE } else { CLUSTER_CHECK_READ };
     let (local, of_peers) = tokio::join!(
         tokio::time::timeout(NODE_TIMEOUT, probe_node(ctx, depth)),
@@ -134,15 +137,19 @@ async fn probe_node(ctx: &Ctx, depth: Depth) -> Done<NodeEvidence> {
             let resources = rhapsody_readiness::discoverable(&cib, &node, now);
             evidence.findings.extend(addresses::findings(&node, &layout, &resources, &own_addresses));
         }
-        (cib, candidates, layout, evidence)
+        let mut remote = rhapsody_readiness::remote::connectable_from(&cib, &node, now);
+        remote.retain(|_| !cluster_files::is_remote_node(&app));
+        (cib, candidates, layout, remote, evidence)
     });
-    let (cib, candidates, layout, mut evidence) =
+    let (cib, candidates, layout, remote, mut evidence) =
         probed.await.map_err(|error| cluster::refused(ctx, &error))?;
-    let (replica_findings, ()) = tokio::join!(
+    let (connections, replica_findings, ()) = tokio::join!(
+        reach::probe(&ctx.app, &here, remote),
         replication::probe(ctx, &cib, &here, &layout, &candidates),
         host::probe(&ctx.app, &candidates, &mut evidence)
     );
-    evidence.findings.extend(replica_findings);
+    evidence.findings.extend(replica_findings.into_iter().chain(connections.findings));
+    evidence.resources.extend(connections.resources);
     Ok(evidence)
 }
 

@@ -3,8 +3,9 @@
 use super::{background_ctx, own_name, waits};
 use crate::commands::preview::Scenario;
 use crate::commands::readiness::planned::authorize;
-use crate::commands::{Ctx, Done, cib, lifecycle};
+use crate::commands::{Ctx, Done, cib, cluster, lifecycle, remote_node};
 use rhapsody_cib::Cib;
+use rhapsody_engine::Scope;
 use rhapsody_procedures::runner::Cluster as _;
 use rhapsody_procedures::{self as procedures, records};
 use rhapsody_rest::cluster::Where;
@@ -52,6 +53,9 @@ pub async fn return_node(ctx: &Ctx, params: NodeReturn) -> Done {
     }
 
     authorize(ctx).await?;
+    if !force {
+        reconnect(ctx, &node).await?;
+    }
     procedures::store_consent_to_return(ctx, &node, &params.force_flags.0).await?;
     ctx.reports.cancellation.defer(true);
     let returned = procedures::return_node(ctx, &node, force, deadline).await;
@@ -59,8 +63,23 @@ pub async fn return_node(ctx: &Ctx, params: NodeReturn) -> Done {
     returned
 }
 
+/// The cluster gives up on a remote node that is away for long, until the failures of its connection are cleared. Those
+/// of an unclean node must stay, because they are the reason to fence it.
+async fn reconnect(ctx: &Ctx, node: &str) -> Done {
+    let view = ctx.view().await?;
+    let is_down = view.node(node).is_some_and(|state| !state.online && !state.is_unclean());
+    if is_down && view.members().all(|member| member != node) {
+        let scope = Scope { resource: Some(node.to_owned()), node: None, strict: true };
+        ctx.app.engine().cleanup(scope, None, None).await.map_err(|error| cluster::refused(ctx, &error))?;
+    }
+    Ok(())
+}
+
 pub async fn reboot(ctx: &Ctx, request: RebootRequest) -> Done<Vec<NodeReboot>> {
     authorize(ctx).await?;
+    if request.nodes.is_empty() {
+        remote_node::name_as_left_out(ctx, "drain, reboot and return them yourself").await;
+    }
     procedures::start_reboot(ctx, request).await
 }
 

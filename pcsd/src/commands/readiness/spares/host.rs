@@ -16,7 +16,7 @@ use crate::commands::readiness::resources::agent_name;
 use rhapsody_cib::Cib;
 use rhapsody_readiness::{Candidate, Finding, Layout, has_process, warning};
 use std::cell::OnceCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::Metadata;
 use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
@@ -26,6 +26,7 @@ use std::sync::Arc;
 pub struct Host {
     pub name: String,
     pub boot: String,
+    pub remote_nodes: Vec<String>,
     pub now_ms: i64,
     pub layout: Layout,
     pub reader: Reader,
@@ -74,11 +75,20 @@ impl Host {
             .filter(|candidate| layout.runs_on(&candidate.id, &name) && has_process(&candidate.agent))
             .map(|candidate| (candidate.id.clone(), processes.of_service(&reader, candidate)))
             .collect();
+        let remote_nodes: Vec<String> =
+            rhapsody_readiness::remote::nodes(cib, now).into_iter().map(|it| it.name).collect();
+        // All nodes must mask the same names, and a remote one has no corosync.conf.
+        let mut names = cluster_files::node_names(app);
+        if !remote_nodes.is_empty() {
+            let listed = rhapsody_procedures::records::nodes(cib).map(|(name, _)| name.to_owned());
+            names = Vec::from_iter(listed.chain(remote_nodes.clone()).collect::<BTreeSet<_>>());
+        }
         Host {
+            remote_nodes,
             boot: boot_id().unwrap_or_default(),
             records: app.readiness.runs.get(&app.paths),
             secrets: agent_surroundings(&app.paths).secrets,
-            masks: Masks::new(cluster_files::node_names(app), &layout.moving_addresses),
+            masks: Masks::new(names, &layout.moving_addresses),
             firewall: OnceCell::new(),
             install_times: OnceCell::new(),
             failed_lookup: OnceCell::new(),

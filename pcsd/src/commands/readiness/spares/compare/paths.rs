@@ -199,9 +199,12 @@ impl Spare<'_> {
     }
 
     /// The command that copies the path from the active node. There is none for a service's state, for a file that a
-    /// package brings, or for one that has a node's name, address or id.
+    /// package brings, or for one that has a node's name, address or id. Nor does a copy cover remote nodes.
     fn copy_fix(&self, used: &PathUse) -> Option<String> {
         let Spare { host, active_node, .. } = *self;
+        if host.remote_nodes.iter().any(|node| *node == host.name || node == active_node) {
+            return None;
+        }
         // Masking has changed nothing if the digests are all the same.
         let is_general = |digests: &[String]| digests.iter().all(|digest| *digest == digests[0]);
         let own =
