@@ -61,6 +61,7 @@ mod tests {
 
     /// Prefixes of upper-case strings that are not report codes, such as environment variables and enum values.
     const NOT_CODES: &[&str] = &[
+        "DRBD_RESOURCE",
         "AGREE_",
         "CARGO_",
         "CRM_",

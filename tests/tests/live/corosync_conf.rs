@@ -384,10 +384,9 @@ fn a_pair_outlives_wrong_records_and_starts_nothing_while_it_cannot_meet() {
         return;
     }
     let c = Cluster::boot("conf-records", 2);
-    let restart_with_hosts = |hosts: &str| {
+    let stop_and_set_hosts = |hosts: &str| {
         c.ok("n1", "rhapsody cluster stop --all");
         c.on_each(|node| _ = c.ok(node, &format!("printf '{hosts}\\n' >/etc/hosts")));
-        c.ok("n1", "rhapsody cluster start --all");
     };
     c.on_each(|node| {
         c.ok(node, "echo 'hosts: files' >/etc/nsswitch.conf");
@@ -399,12 +398,16 @@ fn a_pair_outlives_wrong_records_and_starts_nothing_while_it_cannot_meet() {
     c.ok("n1", "rhapsody resource create r ocf:rhapsody:Dummy");
     c.on_each(|node| _ = c.shows(node, "cat /var/lib/rhapsody/addresses.json", &["hb1", "hb2"]));
 
-    restart_with_hosts("10.77.0.21 hb1\\n10.77.0.22 hb2");
-    c.shows("n1", "rhapsody status", &["Online: [ n1 n2 ]", "hb2 resolves to 10.77.0.22"]);
+    stop_and_set_hosts("10.77.0.21 hb1\\n10.77.0.22 hb2");
+    c.ok("n1", "rhapsody cluster start --all");
+    c.shows("n1", "rhapsody status", &["hb2 resolves to 10.77.0.22", "Online: [ n1 n2 ]"]);
 
     // The record of n2 becomes true, while the machine keeps its old address too.
     c.ok("n2", "ip address add 10.77.0.22/24 dev eth0");
-    restart_with_hosts("10.77.0.11 hb1\\n10.77.0.22 hb2");
+    stop_and_set_hosts("10.77.0.11 hb1\\n10.77.0.22 hb2");
+    c.ok("n2", "rhapsody cluster start");
+    c.shows("n2", "ss -Hlun", &["10.77.0.22:5405"]);
+    c.ok("n1", "rhapsody cluster start");
     c.shows("n1", "cat /var/lib/rhapsody/addresses.json", &["10.77.0.22"]);
     c.shows("n1", "rhapsody status", &["Online: [ n1 n2 ]"]);
 

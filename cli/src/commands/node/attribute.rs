@@ -132,8 +132,11 @@ fn as_command(node: &Node, kind: NodeValues) -> Option<String> {
 
 /// Returns the named node, or all nodes sorted by name.
 fn select_nodes<'a>(config: &'a Nodes, name: Option<&str>) -> Result<Vec<&'a Node>, Failure> {
-    let mut nodes: Vec<&Node> =
-        config.nodes.iter().filter(|node| name.is_none_or(|name| node.uname == name)).collect();
+    let mut nodes: Vec<&Node> = config
+        .nodes
+        .iter()
+        .filter(|node| name.is_none_or(|name| node.uname.eq_ignore_ascii_case(name)))
+        .collect();
     if let Some(name) = name
         && nodes.is_empty()
     {
