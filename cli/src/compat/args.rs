@@ -68,6 +68,23 @@ impl Args {
         Ok(args)
     }
 
+    /// Keeps only the last use in each group of options, as the originals do for their commands and for the several
+    /// names of one option.
+    pub fn last_of_each(mut self, groups: &[&[&str]]) -> Args {
+        for group in groups {
+            let last = self.in_order.iter().map(|(name, _)| *name).rfind(|name| group.contains(name));
+            self.in_order.retain(|(name, _)| !group.contains(name) || Some(*name) == last);
+        }
+        self
+    }
+
+    /// Warns of each of these options that is given. A refusal could fail an agent's stop, and so fence its node.
+    pub fn warn_ignored(&self, names: &[&str], reason: &str) {
+        for name in names.iter().filter(|name| self.has(name)) {
+            eprintln!("Warning: --{name} is ignored, because {reason}");
+        }
+    }
+
     pub fn has(&self, name: &str) -> bool {
         self.in_order.iter().any(|(option, _)| *option == name)
     }
@@ -209,6 +226,12 @@ mod tests {
         let args = parse("-v 1 --update=2").unwrap();
         assert_eq!(args.value("update"), Some("2"));
         assert_eq!(args.values("update"), ["1", "2"]);
+    }
+
+    #[test]
+    fn the_last_option_of_a_group_displaces_the_others() {
+        let args = parse("-Q -v 1 -q -Q").unwrap().last_of_each(&[&["update", "query"]]);
+        assert_eq!(["update", "query", "quiet"].map(|name| args.has(name)), [false, true, true]);
     }
 
     #[test]

@@ -4,12 +4,11 @@ use super::args::{Arg, Args, NO_LETTER, Opt};
 use super::exit::{Exit, Outcome, Problem};
 use super::live_attributes;
 use super::store::Store;
-use super::xml::add;
+use super::xml::{add, print_success};
 use rhapsody_api::core::{AttributeValue, PRIVATE};
 use rhapsody_cib::{Document, duration};
 
-/// `--set`, `--section`, `--lifetime`, `--quiet` and `--verbose` have no effect. They are accepted so that calls written
-/// for the original tool work.
+/// As in the original tool, `--section`, `--lifetime` and `--quiet` have no effect.
 const OPTIONS: &[Opt] = &[
     (NO_LETTER, "output-as", Arg::Yes),
     (NO_LETTER, "output-to", Arg::Yes),
@@ -35,6 +34,10 @@ const OPTIONS: &[Opt] = &[
     ('$', "version", Arg::No),
 ];
 
+/// Of several commands, the last one counts.
+const COMMANDS: &[&str] =
+    &["update", "attr-value", "update-both", "update-delay", "query", "delete", "refresh"];
+
 const HELP: &str =
     "Usage: attrd_updater -n NAME [-N NODE] [-d SECONDS | -p] -U VALUE | -B VALUE | -Y | -Q [-A] | -D";
 
@@ -42,14 +45,14 @@ const HELP: &str =
 const XML_API_VERSION: &str = "2.25";
 
 pub fn run(words: &[String]) -> Outcome {
-    let args = Args::parse(OPTIONS, words)?;
+    let args = Args::parse(OPTIONS, words)?.last_of_each(&[COMMANDS]);
     if args.has("help") {
         say!("{HELP}");
         return Ok(Exit::Ok);
     }
     if args.has("refresh") {
         // Attribute values are sequenced like all other changes in the cluster, so there is nothing to send again.
-        return Ok(Exit::Ok);
+        return print_success("attrd_updater", words);
     }
     let Some(name) = args.value("name") else {
         return Err(Problem::usage("Command requires --name argument"));
@@ -67,10 +70,11 @@ pub fn run(words: &[String]) -> Outcome {
             Some("xml") => print_xml(&attributes, words),
             _ => print_text(&attributes),
         }
-    } else {
-        update(&mut store, &args, name, node, dampen_ms)?;
+        return Ok(Exit::Ok);
     }
-    Ok(Exit::Ok)
+    args.warn_ignored(&["set"], "a transient attribute has only its name here");
+    update(&mut store, &args, name, node, dampen_ms)?;
+    print_success("attrd_updater", words)
 }
 
 /// Returns the milliseconds by which the write to the CIB is delayed, or `None` to write at once. A private attribute,

@@ -85,7 +85,7 @@ pub fn run(words: &[String]) -> Outcome {
         return print_xml(&codes, &args, words);
     }
     for Code { number, name, description } in codes {
-        match (args.has("list"), args.has("name")) {
+        match (args.has_any(&["list", "verbose"]), args.has("name")) {
             (true, true) => say!("{number:5}: {name:<26}  {description}"),
             (true, false) => say!("{number:5}: {description}"),
             (false, true) => say!("{name} - {description}"),

@@ -41,7 +41,11 @@ struct Selection<'a> {
 }
 
 pub fn run(words: &[String]) -> Outcome {
-    let args = Args::parse(OPTIONS, words)?;
+    let args = Args::parse(OPTIONS, words)?.last_of_each(&[
+        &["query", "get-value", "delete", "delete-attr", "attr-value"],
+        &["resource", "resource-id"],
+        &["node", "uname"],
+    ]);
     if args.has("help") {
         say!("Usage: crm_failcount -r RESOURCE [-N NODE] [-n OPERATION [-I INTERVAL]] -G | -D");
         return Ok(Exit::Ok);

@@ -35,6 +35,21 @@ const OPTIONS: &[Opt] = &[
     ('$', "version", Arg::No),
 ];
 
+/// Of several commands, the last one counts.
+const COMMANDS: &[&str] = &[
+    "which",
+    "display",
+    "diff",
+    "file",
+    "create",
+    "create-empty",
+    "commit",
+    "delete",
+    "edit",
+    "reset",
+    "switch",
+];
+
 const HELP: &str =
     "Usage: crm_shadow -w | -F | -p | -d | -E             name, file, content, changes; edit the active copy
        crm_shadow -c NAME | -e NAME [-b]             a new copy, or an empty configuration
@@ -68,7 +83,7 @@ struct Call<'a> {
 }
 
 pub fn run(words: &[String]) -> Outcome {
-    let args = Args::parse(OPTIONS, words)?;
+    let args = Args::parse(OPTIONS, words)?.last_of_each(&[COMMANDS]);
     if args.has("help") {
         say!("{HELP}");
         return Ok(Exit::Ok);

@@ -43,6 +43,7 @@ pub fn run(words: &[String]) -> Outcome {
     if !args.has_any(&["dc_lookup", "nodes", "status", "pacemakerd"]) {
         return Err(Problem::usage(HELP));
     }
+    let _timer = super::timeout::start(TOOL, &args);
     let cib = Store::open(TOOL)?.cib()?;
     let status = Status::new(&cib, super::now());
     if args.has("dc_lookup") {

@@ -33,12 +33,13 @@ mod iso8601;
 mod live_attributes;
 mod meatclient;
 mod option_lists;
-mod output_to;
+pub mod output_to;
 mod patchset;
 mod printer;
 mod stonith_admin;
 pub mod store;
 mod tickets;
+mod timeout;
 mod transient;
 mod wrappers;
 mod xml;
@@ -161,6 +162,7 @@ fn run_with_common_options(name: &str, tool: Tool, words: &[String]) -> Outcome 
         if !matches!(name, "crm_mon" | "crm_simulate") {
             output_to::redirect(words)?;
         }
+        output_to::discard_if_unwanted(words)?;
         match words {
             [word] if word == "--version" || word == "-$" => return print_version(),
             [word] if word == "-h" || word.starts_with("--help-") => return tool(&["--help".to_owned()]),

@@ -1,6 +1,7 @@
 //! Prints the cluster's built-in options, for `--list-options` and for the daemons' metadata.
 
 use super::PACEMAKER_VERSION;
+use super::args::Args;
 use super::exit::{Exit, Outcome};
 use super::xml::{self, add, add_text, print_xml_result};
 use rhapsody_agents_catalog::{Described, Parameter, builtin};
@@ -87,7 +88,7 @@ fn heading(what: Described) -> Heading<'static> {
 }
 
 /// Runs `--list-options`. The text format includes advanced and deprecated options only with `--all`.
-pub fn print(tool: &str, words: &[String], what: Described, show_all: bool) -> Outcome {
+pub fn print(tool: &str, words: &[String], what: Described, args: &Args) -> Outcome {
     let (heading, options) = (heading(what), options(what));
     if xml::is_requested(words) {
         return print_xml_result(tool, words, |doc, root| {
@@ -98,7 +99,9 @@ pub fn print(tool: &str, words: &[String], what: Described, show_all: bool) -> O
             }
         });
     }
-    say!("{}\n\n{}", heading.title, heading.about);
+    if !args.has("quiet") {
+        say!("{}\n\n{}", heading.title, heading.about);
+    }
     let (deprecated, current): (Vec<&Parameter>, Vec<&Parameter>) =
         options.iter().partition(|option| is_deprecated(option));
     let (advanced, basic): (Vec<&Parameter>, Vec<&Parameter>) =
@@ -106,7 +109,7 @@ pub fn print(tool: &str, words: &[String], what: Described, show_all: bool) -> O
     for option in basic {
         print_option(option, "  ");
     }
-    if show_all {
+    if args.has("all") {
         print_section("ADVANCED OPTIONS", &advanced);
         print_section("DEPRECATED OPTIONS (will be removed in a future release)", &deprecated);
     }

@@ -1,13 +1,27 @@
-//! `--output-to`, for the tools that print their output once.
+//! `--output-to` and `--output-as=none`, which both redirect stdout.
 
 use super::exit::{Exit, Problem};
 use std::fs::File;
 
+/// Returns the last value of a long option, even if the rest of the command line cannot be parsed.
+pub fn last_value<'a>(words: &'a [String], option: &str) -> Option<&'a str> {
+    words.iter().enumerate().rev().find_map(|(index, word)| match word.strip_prefix(option)? {
+        "" => words.get(index + 1).map(String::as_str),
+        rest => rest.strip_prefix('='),
+    })
+}
+
 /// Redirects stdout to the file of `--output-to`. Does nothing without that option, or if its value is `-`.
 pub fn redirect(words: &[String]) -> Result<(), Problem> {
-    let separate = words.windows(2).find(|pair| pair[0] == "--output-to").map(|pair| pair[1].as_str());
-    let path = separate.or_else(|| words.iter().find_map(|word| word.strip_prefix("--output-to=")));
-    let Some(path) = path.filter(|path| *path != "-") else { return Ok(()) };
+    last_value(words, "--output-to").filter(|path| *path != "-").map_or(Ok(()), redirect_to)
+}
+
+/// Discards stdout for `--output-as=none`.
+pub fn discard_if_unwanted(words: &[String]) -> Result<(), Problem> {
+    if last_value(words, "--output-as") == Some("none") { redirect_to("/dev/null") } else { Ok(()) }
+}
+
+fn redirect_to(path: &str) -> Result<(), Problem> {
     File::create(path)
         .and_then(|file| Ok(rustix::stdio::dup2_stdout(file)?))
         .map_err(|error| Problem::new(Exit::Error, format!("cannot write {path}: {error}")))

@@ -54,7 +54,7 @@ pub fn crm_master(words: &[String]) -> Outcome {
 
 /// Runs `crm_attribute` on a node's `standby` attribute.
 pub fn crm_standby(words: &[String]) -> Outcome {
-    let args = Args::parse(COMMON_OPTIONS, words)?;
+    let args = Args::parse(COMMON_OPTIONS, words)?.last_of_each(crm_attribute::ALTERNATIVES);
     if args.has("help") {
         say!("Usage: crm_standby [-N NODE] [-l reboot|forever] -G | -v on|off | -D");
         return Ok(Exit::Ok);

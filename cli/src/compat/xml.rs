@@ -7,8 +7,7 @@ use rhapsody_status::{XML_API, finish_result, result_document};
 
 /// Returns whether the command line has `--output-as=xml`. It works even if the rest cannot be parsed.
 pub fn is_requested(words: &[String]) -> bool {
-    let value = words.windows(2).find(|pair| pair[0] == "--output-as").map(|pair| pair[1].as_str());
-    value == Some("xml") || words.iter().any(|word| word == "--output-as=xml")
+    super::output_to::last_value(words, "--output-as") == Some("xml")
 }
 
 /// Returns whether our tools replace the system's, and the installed API schemas are older than our XML. pcs validates

@@ -47,11 +47,12 @@ pub fn run(words: &[String], remote: Option<Remote>) -> u8 {
 /// The entry point when the program is called as `crm_simulate`. Like the original, it refuses an invalid
 /// configuration.
 pub fn as_tool(words: &[String]) -> Outcome {
-    let Some(config) = options::parse(words).map_err(Problem::usage)? else {
+    let Some(config) = options::parse_as_tool(words).map_err(Problem::usage)? else {
         say!("{}", USAGE.replace("rhapsody simulate", "crm_simulate"));
         return Ok(Exit::Ok);
     };
     if let Some(profile) = &config.profile {
+        crate::compat::output_to::redirect(words)?;
         return profile::run(profile).map(|()| Exit::Ok).map_err(into_problem);
     }
     let xml = config.source.read(None).map_err(into_problem)?;

@@ -44,6 +44,8 @@ const OPTIONS: &[Opt] = &[
     (NO_LETTER, "text-fancy", Arg::No),
 ];
 
+const SOURCES: &[&str] = &["live-check", "xml-file", "xml-pipe"];
+
 pub const USAGE: &str = "Usage: rhapsody simulate [SOURCE] [OPTIONS]
 
 Show what the scheduler would do.
@@ -120,7 +122,35 @@ pub struct Config {
 
 /// Parses the command line. Returns `None` for `--help`.
 pub fn parse(words: &[String]) -> Result<Option<Config>, String> {
-    let args = Args::parse(OPTIONS, words).map_err(|problem| problem.text)?;
+    config(Args::parse(OPTIONS, words).map_err(|problem| problem.text)?)
+}
+
+/// Like [`parse`], but accepts the combinations that Pacemaker's `crm_simulate` accepts.
+pub fn parse_as_tool(words: &[String]) -> Result<Option<Config>, String> {
+    let mut args = Args::parse(OPTIONS, words).map_err(|problem| problem.text)?.last_of_each(&[SOURCES]);
+    if args.has("op-fail") {
+        args.in_order.push(("simulate", None));
+    }
+    if !args.has_any(&["simulate", "in-place"]) && !args.has("save-input") {
+        // Without a transition, the result is the input.
+        args.in_order
+            .iter_mut()
+            .filter(|(name, _)| *name == "save-output")
+            .for_each(|(name, _)| *name = "save-input");
+    }
+    if args.has("profile") && args.value("output-as") == Some("xml") {
+        args.warn_ignored(&["output-as"], "--profile prints only text");
+    }
+    let idle = [
+        ("repeat", !args.has("profile")),
+        ("all-actions", !args.has("save-dotfile")),
+        ("output-as", args.has("profile") || args.value("output-as") == Some("none")),
+    ];
+    args.in_order.retain(|(name, _)| !idle.contains(&(*name, true)));
+    config(args)
+}
+
+fn config(args: Args) -> Result<Option<Config>, String> {
     if args.has("help") || args.has("help-all") {
         return Ok(None);
     }
@@ -150,7 +180,7 @@ pub fn parse(words: &[String]) -> Result<Option<Config>, String> {
 }
 
 fn parse_source(args: &Args) -> Result<Source, String> {
-    if ["live-check", "xml-file", "xml-pipe"].iter().filter(|option| args.has(option)).count() > 1 {
+    if SOURCES.iter().filter(|option| args.has(option)).count() > 1 {
         return Err("only one of --live-check, --xml-file and --xml-pipe can be used".to_owned());
     }
     let source = match args.value("xml-file") {

@@ -1,11 +1,11 @@
 //! The commands of `cibadmin` that change the CIB. Those that take an element as input are in [`super::edit`].
 
-use super::{HELP, call_failed, edit, input_document, input_text};
+use super::{HELP, call_failed, edit, input_document, input_text, select};
 use crate::compat::args::Args;
 use crate::compat::exit::{Exit, Problem};
 use crate::compat::patchset;
 use crate::compat::store::Store;
-use rhapsody_cib::{Cib, xpath};
+use rhapsody_cib::Cib;
 
 pub fn run(store: &mut Store, args: &Args) -> Result<(), Problem> {
     if args.has("bump") {
@@ -21,7 +21,7 @@ pub fn run(store: &mut Store, args: &Args) -> Result<(), Problem> {
         && let Some(path) = args.value("xpath")
     {
         store.change(|cib| delete_by_xpath(cib, path, args))
-    } else if args.has_any(&["create", "modify", "replace", "delete"]) {
+    } else if args.has_any(&["create", "modify", "replace", "delete", "delete-all"]) {
         let input = input_document(args)?;
         store.change(|cib| edit::apply(cib, &input, args))
     } else {
@@ -71,8 +71,7 @@ fn upgrade(cib: &mut Cib) {
 
 /// Deletes the first match, or with `--delete-all` every match. The root element is never deleted.
 fn delete_by_xpath(cib: &mut Cib, path: &str, args: &Args) -> Result<(), Problem> {
-    let mut elements = xpath::select(cib, path)
-        .map_err(|error| Problem::usage(format!("'{path}' is not understood: {error}")))?;
+    let mut elements = select(cib, path)?;
     elements.retain(|element| *element != cib.root());
     if !args.has("delete-all") {
         elements.truncate(1);

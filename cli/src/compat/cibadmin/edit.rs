@@ -1,68 +1,90 @@
 //! `cibadmin --create`, `--modify`, `--replace` and `--delete`: apply an XML element to its counterpart in the CIB.
 
-use super::{LAST_CHILD, call_failed, find_section, is_section, not_found, scope};
+use super::{LAST_CHILD, call_failed, find_section, is_section, not_found, scope, select};
 use crate::compat::args::Args;
-use crate::compat::attributes::{self, VERSION_ATTRIBUTES};
+use crate::compat::attributes;
 use crate::compat::exit::{Exit, Problem};
 use crate::compat::xml::add;
 use rhapsody_cib::{Cib, Document, Element};
 
 pub fn apply(cib: &mut Cib, input: &Document, args: &Args) -> Result<(), Problem> {
-    match find_counterpart(cib, input, scope(args)) {
-        Some(element) => edit_existing(cib, element, input, args),
-        // Deleting a missing element succeeds.
-        None if args.has("delete") => Ok(()),
-        None => add_missing(cib, input, args),
+    if let Some(path) = args.value("xpath") {
+        let first = *select(cib, path)?.first().ok_or_else(not_found)?;
+        return if args.has("replace") {
+            replace(cib, first, input)
+        } else {
+            edit_within(cib, Some(first), input, args)
+        };
     }
-}
-
-/// Finds the element of the CIB that has the name and the id of the input's root element.
-fn find_counterpart(cib: &Cib, input: &Document, scope: Option<&str>) -> Option<Element> {
-    let name = input.name(input.root());
-    if name == "cib" {
-        return Some(cib.root());
-    }
-    if is_section(name) {
-        return find_section(cib, name);
-    }
-    // An element without an id, such as `tickets`, occurs only once.
-    let id = input.attr(input.root(), "id");
-    let search = |section: Element| {
-        cib.descendants(section).find(|element| cib.name(*element) == name && cib.attr(*element, "id") == id)
+    let Some(name) = scope(args).filter(|name| is_section(name)) else {
+        let root = cib.root();
+        return edit_within(cib, Some(root), input, args);
     };
-    match scope {
-        Some(scope) if is_section(scope) => search(find_section(cib, scope)?),
-        Some(_) => search(cib.configuration()?),
-        None => search(cib.configuration()?).or_else(|| search(cib.status()?)),
+    let input = part_in_scope(input, name)?;
+    let section = find_section(cib, name);
+    let members: Vec<Element> = input.children(input.root()).collect();
+    // To create and to delete, the section's own element only wraps a list.
+    let is_list = input.name(input.root()) == name && !args.has_any(&["modify", "replace"]);
+    if is_list && section.is_some() && !members.is_empty() {
+        return members
+            .iter()
+            .try_for_each(|member| edit_within(cib, section, &input.extract(*member), args));
+    }
+    edit_within(cib, section, &input, args)
+}
+
+/// Of a whole CIB, only the section of `--scope` is used.
+fn part_in_scope(input: &Document, section: &str) -> Result<Document, Problem> {
+    if input.name(input.root()) != "cib" {
+        return Ok(input.clone());
+    }
+    let part = input.descendants(input.root()).find(|element| input.name(*element) == section);
+    let part =
+        part.ok_or_else(|| Problem::new(Exit::NoSuch, format!("the input has no section '{section}'")))?;
+    Ok(input.extract(part))
+}
+
+/// Applies the input to its counterpart, which is `area` or an element in it. `None` is a section that the CIB lacks.
+fn edit_within(cib: &mut Cib, area: Option<Element>, input: &Document, args: &Args) -> Result<(), Problem> {
+    let (source, deletes) = (input.root(), args.has_any(&["delete", "delete-all"]));
+    let is_counterpart = |element: &Element| {
+        cib.name(*element) == input.name(source)
+            && if deletes {
+                input.attrs(source).all(|(name, value)| cib.attr(*element, name) == Some(value))
+            } else {
+                cib.attr(*element, "id") == input.attr(source, "id")
+            }
+    };
+    match area.and_then(|area| cib.descendants(area).find(is_counterpart)) {
+        Some(element) if deletes => delete(cib, element),
+        Some(element) if args.has("replace") => replace(cib, element, input),
+        Some(element) if args.has("modify") => {
+            merge(cib, element, input, source);
+            Ok(())
+        }
+        Some(_) => Err(report_failed_create(input, Exit::Exists, "File exists")),
+        // Deleting a missing element succeeds.
+        None if deletes => Ok(()),
+        None => add_missing(cib, area, input, args),
     }
 }
 
-fn edit_existing(cib: &mut Cib, element: Element, input: &Document, args: &Args) -> Result<(), Problem> {
-    if args.has("delete") {
-        // Removing the root would empty the whole CIB, without the `--force` that `--erase` needs.
-        if element == cib.root() {
-            return Err(Problem::usage("<cib> cannot be deleted; --erase --force empties the configuration"));
-        }
-        // The element is deleted only if it has all attributes of the input.
-        if input.attrs(input.root()).all(|(name, value)| cib.attr(element, name) == Some(value)) {
-            cib.remove(element);
-        }
-        Ok(())
-    } else if args.has("replace") {
-        replace(cib, element, input)
-    } else if args.has("modify") {
-        merge(cib, element, input, input.root(), args.has("score"));
-        Ok(())
-    } else {
-        Err(report_failed_create(input, Exit::Exists, "File exists"))
+fn delete(cib: &mut Cib, element: Element) -> Result<(), Problem> {
+    // Removing the root would empty the whole CIB, without the `--force` that `--erase` needs.
+    if element == cib.root() {
+        return Err(Problem::usage("<cib> cannot be deleted; --erase --force empties the configuration"));
     }
+    cib.remove(element);
+    Ok(())
 }
 
-fn add_missing(cib: &mut Cib, input: &Document, args: &Args) -> Result<(), Problem> {
-    if args.has("replace") {
+fn add_missing(cib: &mut Cib, area: Option<Element>, input: &Document, args: &Args) -> Result<(), Problem> {
+    let name = input.name(input.root());
+    let parent = if args.has("replace") {
         return Err(not_found());
-    }
-    let parent = if is_section(input.name(input.root())) {
+    } else if args.has("xpath") {
+        area.filter(|_| args.has("create")).ok_or_else(not_found)?
+    } else if is_section(name) && find_section(cib, name).is_none() {
         cib.configuration_mut()
     } else if args.has("modify") && !args.has("allow-create") {
         return Err(not_found());
@@ -106,15 +128,10 @@ fn replace_whole_cib(cib: &mut Cib, input: &Document) -> Result<(), Problem> {
 }
 
 /// Sets the attributes of `source` on `target`, merges the children that have the same name and id, and adds the
-/// others. With `allows_increments`, which is `--score`, values such as `x++` are increments.
-fn merge(cib: &mut Cib, target: Element, input: &Document, source: Element, allows_increments: bool) {
+/// others. Values such as `x++` are increments, with or without `--score`.
+fn merge(cib: &mut Cib, target: Element, input: &Document, source: Element) {
     for (name, value) in input.attrs(source) {
-        // A version is a number, so `epoch++` cannot be meant literally.
-        let is_version = target == cib.root() && VERSION_ATTRIBUTES.contains(&name);
-        let sum = match cib.attr(target, name) {
-            Some(old) if allows_increments || is_version => attributes::incremented(old, name, value),
-            _ => None,
-        };
+        let sum = cib.attr(target, name).and_then(|old| attributes::incremented(old, name, value));
         cib.set_attr(target, name, sum.as_deref().unwrap_or(value));
     }
     for child in input.children(source) {
@@ -122,7 +139,7 @@ fn merge(cib: &mut Cib, target: Element, input: &Document, source: Element, allo
         let existing =
             cib.children_named(target, input.name(child)).find(|other| cib.attr(*other, "id") == id);
         if let Some(existing) = existing {
-            merge(cib, existing, input, child, allows_increments);
+            merge(cib, existing, input, child);
         } else {
             cib.copy_from(target, LAST_CHILD, input, child);
         }
@@ -150,6 +167,42 @@ fn report_failed_create(input: &Document, exit: Exit, reason: &str) -> Problem {
 mod tests {
     use super::*;
     use crate::compat::cibadmin::OPTIONS;
+
+    /// Returns the ids in a CIB of two resources after the change.
+    fn ids_after(line: &str, input: &str) -> Result<String, Exit> {
+        let mut cib = Cib::parse(
+            "<cib><configuration><nodes><node id='n'/></nodes><resources>\
+             <primitive id='a'><operations><op id='a1'/></operations></primitive>\
+             <primitive id='b'><operations><op id='b1'/></operations></primitive>\
+             </resources></configuration><status/></cib>",
+        )
+        .unwrap();
+        let args = Args::parse(OPTIONS, &Vec::from_iter(line.split(' ').map(str::to_owned))).unwrap();
+        apply(&mut cib, &Document::parse(input).unwrap(), &args).map_err(|problem| problem.exit)?;
+        Ok(Vec::from_iter(cib.descendants(cib.root()).filter_map(|element| cib.attr(element, "id")))
+            .join(" "))
+    }
+
+    #[test]
+    fn a_change_stays_within_its_path_or_scope() {
+        let operations = "<operations><op id='x'/></operations>";
+        for (line, input, expected) in [
+            ("-R -A //*[@id='b']/operations", operations, Ok("n a a1 b x")),
+            ("-M -A //*[@id='b']", operations, Ok("n a a1 b b1 x")),
+            ("-C -A //*[@id='b']/operations", "<op id='x'/>", Ok("n a a1 b b1 x")),
+            ("-R -A //*[@id='a']", "<primitive id='x'/>", Ok("n x b b1")),
+            ("-R -A //none", operations, Err(Exit::NoSuch)),
+            ("-R -o resources", "<nodes/>", Err(Exit::NoSuch)),
+            (
+                "-R -o nodes",
+                "<cib><configuration><nodes/><resources/></configuration></cib>",
+                Ok("a a1 b b1"),
+            ),
+            ("-D -o resources", "<resources><primitive id='b'/></resources>", Ok("n a a1")),
+        ] {
+            assert_eq!(ids_after(line, input), expected.map(str::to_owned), "{line}");
+        }
+    }
 
     #[test]
     fn the_root_element_cannot_be_deleted() {

@@ -8,7 +8,7 @@ use super::args::{Arg, Args, NO_LETTER, Opt};
 use super::exit::{Exit, Outcome, Problem};
 use super::store::Store;
 use super::xml::{self, add, print_xml_result};
-use rhapsody_cib::{Cib, Document, Element, digest};
+use rhapsody_cib::{Cib, Document, Element, digest, xpath};
 use rhapsody_text::input::{self, Kind};
 
 const OPTIONS: &[Opt] = &[
@@ -48,8 +48,9 @@ const OPTIONS: &[Opt] = &[
     ('$', "version", Arg::No),
 ];
 
-/// The options with which a call is not a query, unless `--query` is given too.
-const CHANGE_OPTIONS: &[&str] = &[
+/// Of several commands, the last one counts.
+const COMMANDS: &[&str] = &[
+    "query",
     "upgrade",
     "erase",
     "bump",
@@ -59,16 +60,20 @@ const CHANGE_OPTIONS: &[&str] = &[
     "replace",
     "delete",
     "delete-all",
-    "xml-text",
-    "xml-file",
-    "xml-pipe",
+    "empty",
+    "md5-sum",
+    "md5-sum-versioned",
 ];
 
+/// The sources of XML.
+const INPUTS: &[&str] = &["xml-file", "xml-text", "xml-pipe"];
+
 const HELP: &str = "Usage: cibadmin [-Q] [-l] [-o SCOPE | -A XPATH [-e]] [-n]
-       cibadmin -C|-M|-R|-D [-o SCOPE] -X XML | -x FILE | -p
+       cibadmin -C|-M|-R|-D [-o SCOPE | -A XPATH] -X XML | -x FILE | -p
        cibadmin -D|--delete-all -A XPATH
-       cibadmin -P -x PATCH    cibadmin -B    cibadmin -a    cibadmin -5|-6 -x FILE
+       cibadmin -P -x PATCH    cibadmin -B    cibadmin -a [SCHEMA]    cibadmin -5|-6 -x FILE
        cibadmin -E|-u --force    (an empty configuration; the newest schema)
+-U USER applies the ACLs of that user, and -t SECONDS limits the wait for the cluster.
 SCOPE: configuration, nodes, resources, constraints, crm_config, rsc_defaults, op_defaults, acls,
 fencing-topology, tags, alerts, status";
 
@@ -95,13 +100,13 @@ const SECTIONS: &[&str] = &[
 const LAST_CHILD: usize = usize::MAX;
 
 pub fn run(words: &[String]) -> Outcome {
-    let args = Args::parse(OPTIONS, words)?;
+    let args = parse(words)?;
     if args.has("help") {
         say!("{HELP}");
         return Ok(Exit::Ok);
     }
     if args.has("empty") {
-        print_empty_cib();
+        print_empty_cib(args.rest.first());
         return Ok(Exit::Ok);
     }
     if args.has("md5-sum") || args.has("md5-sum-versioned") {
@@ -111,17 +116,45 @@ pub fn run(words: &[String]) -> Outcome {
         let text = "This can destroy the cluster's configuration. Add --force to do it anyway.";
         return Err(Problem::new(Exit::Unsafe, text));
     }
+    if let Some(user) = args.value("user") {
+        super::store::act_as(user);
+    }
+    let timer = super::timeout::start("cibadmin", &args);
     let mut store = Store::open("cibadmin")?;
+    if !store.is_file() {
+        args.warn_ignored(&["node"], "this node answers for the cluster");
+    }
     // XML input without a command is a usage error, and must not be treated as a query.
-    if args.has("query") || !args.has_any(CHANGE_OPTIONS) {
-        return print_query_result(words, &query::run(&mut store, &args)?);
+    if args.has("query") || !(args.has_any(COMMANDS) || args.has_any(INPUTS)) {
+        let text = query::run(&mut store, &args)?;
+        // A slow reader of the output is no timeout.
+        drop(timer);
+        return print_query_result(words, &text);
     }
     change::run(&mut store, &args)?;
     if xml::is_requested(words) { print_xml_result("cibadmin", words, |_, _| {}) } else { Ok(Exit::Ok) }
 }
 
-fn print_empty_cib() {
+fn parse(words: &[String]) -> Result<Args, Problem> {
+    let args = Args::parse(OPTIONS, words)?.last_of_each(&[COMMANDS]);
+    // A deletion without input can only mean its path.
+    if args.has_any(&["delete", "delete-all"]) && !args.has_any(INPUTS) {
+        return Ok(args);
+    }
+    let had_path = args.has("xpath");
+    let args = args.last_of_each(&[&["scope", "obj_type", "xpath"]]);
+    if had_path && !args.has("xpath") {
+        eprintln!("Warning: --xpath is ignored, because --scope follows it");
+    }
+    Ok(args)
+}
+
+fn print_empty_cib(schema: Option<&String>) {
     let mut cib = Cib::empty();
+    if let Some(schema) = schema {
+        let root = cib.root();
+        cib.set_attr(root, "validate-with", schema);
+    }
     let mut version = cib.version();
     version.epoch = 1;
     cib.set_version(version);
@@ -152,15 +185,15 @@ fn print_query_result(words: &[String], text: &str) -> Outcome {
     Ok(Exit::Ok)
 }
 
-/// Returns the XML of `--xml-text`, `--xml-file` or `--xml-pipe`.
+/// Returns the XML of `--xml-file`, or else of `--xml-text` or `--xml-pipe`.
 fn input_text(args: &Args) -> Result<String, Problem> {
-    if let Some(text) = args.value("xml-text") {
-        return input::stream(text.as_bytes(), Kind::Cib).map_err(invalid_xml);
-    }
     if let Some(path) = args.value("xml-file") {
         return input::file(path, Kind::Cib).map_err(|error| {
             Problem::new(Exit::NoSuch, format!("Couldn't read input file '{path}': {error}"))
         });
+    }
+    if let Some(text) = args.value("xml-text") {
+        return input::stream(text.as_bytes(), Kind::Cib).map_err(invalid_xml);
     }
     if args.has("xml-pipe") {
         return input::stdin(Kind::Cib)
@@ -175,6 +208,11 @@ fn input_document(args: &Args) -> Result<Document, Problem> {
 
 fn scope(args: &Args) -> Option<&str> {
     args.value("scope").or(args.value("obj_type"))
+}
+
+/// Returns the matches of the path of a change.
+fn select(cib: &Cib, path: &str) -> Result<Vec<Element>, Problem> {
+    xpath::select(cib, path).map_err(|error| Problem::usage(format!("'{path}' is not understood: {error}")))
 }
 
 fn is_section(name: &str) -> bool {

@@ -87,9 +87,13 @@ fn delete_from_cib(store: &mut Store, selection: &Selection, format: Format) -> 
     let targets = if selection.pattern.is_some() {
         selection.read(store)?
     } else {
-        // Of several attributes with the name, only the first is deleted.
-        selection.required_name()?;
-        selection.read(store)?.into_iter().take(1).collect()
+        let (name, matching) = (selection.required_name()?, selection.read(store)?);
+        // As in Pacemaker, this is no failure.
+        if let Err(ambiguity) = refuse_ambiguous(name, &matching, format) {
+            eprintln!("Warning: Nothing is deleted. {}", ambiguity.text);
+            return Ok(());
+        }
+        matching
     };
     if targets.is_empty() {
         return Ok(());

@@ -45,6 +45,15 @@ const OPTIONS: &[Opt] = &[
     ('$', "version", Arg::No),
 ];
 
+/// The commands, and the names of each option that has several. In each group the last one counts.
+pub(super) const ALTERNATIVES: &[&[&str]] = &[
+    &["query", "get-value", "update", "attr-value", "delete", "delete-attr", "list-options"],
+    &["name", "attr-name"],
+    &["id", "attr-id"],
+    &["node", "uname"],
+    &["type", "lifetime"],
+];
+
 const HELP: &str =
     "Usage: crm_attribute [-N NODE] [-l reboot|forever] [-t SECTION] [-p [RESOURCE]] [-z] [-s SET]
        -n NAME | -P PATTERN  -G | -v VALUE | -D  [-i ID] [-d DEFAULT] [-q] [--output-as=text|xml]
@@ -52,15 +61,16 @@ const HELP: &str =
 Query and change cluster options and node attributes.
 SECTION: crm_config, rsc_defaults, op_defaults, nodes, status";
 
-/// The value of `--output-as`.
+/// The value of `--output-as`, or `--quiet` for text.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Format {
     Text,
+    Quiet,
     Xml,
 }
 
 pub fn run(words: &[String]) -> Outcome {
-    let args = Args::parse(OPTIONS, words)?;
+    let args = Args::parse(OPTIONS, words)?.last_of_each(ALTERNATIVES);
     if args.has("help") || args.has("help-all") {
         say!("{HELP}");
         return Ok(Exit::Ok);
@@ -70,7 +80,19 @@ pub fn run(words: &[String]) -> Outcome {
     }
     let mut store = Store::open("crm_attribute")?;
     let selection = Selection::parse(&args, &mut store)?;
-    let format = if args.value("output-as") == Some("xml") { Format::Xml } else { Format::Text };
+    let format = if args.value("output-as") == Some("xml") {
+        Format::Xml
+    } else if args.has_any(&["quiet", "Quiet"]) {
+        Format::Quiet
+    } else {
+        Format::Text
+    };
+    if selection.pattern.is_some() {
+        args.warn_ignored(&["name", "attr-name"], "--pattern selects the attributes");
+    }
+    if selection.live_node(&store).is_some() {
+        args.warn_ignored(&["set-name", "id", "attr-id"], "a transient attribute has only its name here");
+    }
     if let Some(value) = args.value("update").or(args.value("attr-value")) {
         change::update(&mut store, &selection, value, format)
             .map_err(|problem| explain_denied_update(problem, &selection, value))?;
@@ -80,7 +102,7 @@ pub fn run(words: &[String]) -> Outcome {
         return query(&mut store, &selection, &args, format, words);
     }
     match format {
-        Format::Text => Ok(Exit::Ok),
+        Format::Text | Format::Quiet => Ok(Exit::Ok),
         Format::Xml => print_xml_result("crm_attribute", words, |_, _| {}),
     }
 }
@@ -91,7 +113,7 @@ fn list_options(kind: &str, args: &Args, words: &[String]) -> Outcome {
             "Invalid --list-options value '{kind}'. Allowed values: cluster"
         )));
     }
-    option_lists::print("crm_attribute", words, Described::ClusterProperties, args.has("all"))
+    option_lists::print("crm_attribute", words, Described::ClusterProperties, args)
 }
 
 /// Adds the attribute and its location to the error of an update that was not permitted.
@@ -119,10 +141,11 @@ fn query(store: &mut Store, selection: &Selection, args: &Args, format: Format, 
         });
     }
     for (name, value) in &values {
-        if args.has("quiet") || args.has("Quiet") {
+        if format == Format::Quiet {
             say!("{value}");
         } else {
-            say!("scope={scope} name={name} value={value}");
+            let id = selection.id.as_ref().map(|id| format!(" id={id}")).unwrap_or_default();
+            say!("scope={scope}{id} name={name} value={value}");
         }
     }
     Ok(Exit::Ok)

@@ -129,12 +129,9 @@ fn parse_location(args: &Args, store: &mut Store) -> Result<Location, Problem> {
         None | Some("" | "localhost" | "auto") => store.local_node()?,
         Some(node) => node.to_owned(),
     };
-    let is_transient = match (lifetime, section_lifetime) {
-        (Some(Lifetime::Reboot), _) | (_, Some(Lifetime::Reboot)) => true,
-        // Promotion scores are transient by default.
-        (None, None) => args.has("promotion"),
-        _ => false,
-    };
+    // Promotion scores are transient by default.
+    let is_transient =
+        lifetime.or(section_lifetime).map_or(args.has("promotion"), |given| given == Lifetime::Reboot);
     // Utilization is always permanent.
     let utilization = args.has("utilization");
     Ok(if is_transient && !utilization {

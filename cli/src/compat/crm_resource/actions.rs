@@ -17,6 +17,7 @@ const WAIT_DEFAULT_MS: u64 = 24 * 3600 * 1000;
 
 /// Runs an action of the resource's agent on this node, as `rhapsody resource debug-start` does.
 pub(super) fn run_agent_action(call: &Call, action: &str) -> Outcome {
+    call.args.warn_ignored(&["timeout"], "the configured timeout of the operation applies");
     let words = match &call.store {
         Store::File(path) => vec!["-f".to_owned(), path.to_string_lossy().into_owned()],
         Store::Engine(_) | Store::Pcsd(_) => Vec::new(),
@@ -51,11 +52,16 @@ pub(super) fn fail(call: &mut Call, cib: &Cib) -> Outcome {
         value: Some(now().to_string()),
         dampen_ms: None,
     })?;
-    Ok(Exit::Ok)
+    call.print_success()
 }
 
 /// Runs `rhapsody resource restart`, which prints its own output.
 pub(super) fn restart(call: &Call) -> Outcome {
+    call.args.warn_ignored(&["lifetime"], "a restart leaves no constraint");
+    call.args.warn_ignored(&["promoted", "master"], "an instance restarts whatever its role");
+    if call.is_xml() {
+        call.args.warn_ignored(&["output-as"], "a restart prints only text");
+    }
     let mut words = vec!["resource".to_owned(), "restart".to_owned(), call.resource()?.to_owned()];
     words.extend(call.node().map(str::to_owned));
     if let Some(timeout_ms) = duration_ms(call, "timeout")? {
@@ -71,7 +77,7 @@ pub(super) fn restart(call: &Call) -> Outcome {
 pub(super) fn wait(call: &mut Call) -> Outcome {
     let timeout_ms = duration_ms(call, "timeout")?.unwrap_or(WAIT_DEFAULT_MS);
     call.store.request(Request::Wait { timeout_ms })?;
-    Ok(Exit::Ok)
+    call.print_success()
 }
 
 /// Clears the failures of the selected resources.
@@ -103,16 +109,16 @@ fn clear_history(call: &mut Call, build_request: fn(&Call) -> Result<Request, Pr
     if call.store.is_file() {
         let resource = call.args.value("resource").map(|id| format!("{id} on ")).unwrap_or_default();
         let nodes = call.node().unwrap_or("all nodes");
-        say!("Dry run: skipping clean-up of {resource}{nodes} due to CIB_file");
-        return Ok(Exit::Ok);
+        call.inform(&format!("Dry run: skipping clean-up of {resource}{nodes} due to CIB_file"));
+        return call.print_success();
     }
     let cib = call.store.cib()?;
     let request = build_request(call)?;
     call.store.request(request)?;
     for line in cleanup_lines(&cib, call.args.value("resource"), call.node()) {
-        say!("{line}");
+        call.inform(&line);
     }
-    Ok(Exit::Ok)
+    call.print_success()
 }
 
 /// Returns a line for each primitive and node, in the wording that scripts search for. Without `node`, all online nodes

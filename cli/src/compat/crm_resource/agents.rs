@@ -45,7 +45,7 @@ fn list_options(kind: &str, args: &Args, words: &[String]) -> Outcome {
             return Err(Problem::unparsed(text));
         }
     };
-    option_lists::print(TOOL, words, what, args.has("all"))
+    option_lists::print(TOOL, words, what, args)
 }
 
 /// The form of a list of names. The text output has one name on each line.
@@ -174,6 +174,12 @@ fn named_agent(args: &Args) -> Result<NamedAgent<'_>, Problem> {
 /// Runs `--validate` for an agent and its options, without a configured resource.
 fn validate(args: &Args, words: &[String]) -> Outcome {
     let agent = named_agent(args)?;
+    // The success of a validation must not pass for that of a stop.
+    if args.has_any(&["force-start", "force-stop", "force-check", "force-promote", "force-demote"]) {
+        return Err(Problem::usage(
+            "only --validate is implemented with --class; name a configured resource with -r",
+        ));
+    }
     let name = AgentName::new(agent.class, agent.provider, agent.agent_type);
     if target_file::agents().metadata(&name).is_err() {
         return Err(Problem::usage(format!("{name} is not a known resource agent")));

@@ -8,6 +8,7 @@ mod options;
 mod placement;
 mod query;
 mod settings;
+mod template;
 mod update;
 mod why;
 
@@ -49,9 +50,9 @@ impl Call<'_> {
         print_xml_result(TOOL, self.words, fill)
     }
 
-    /// Prints a message, unless the output is XML.
+    /// Prints a message, unless the output is XML or quiet.
     fn inform(&self, message: &str) {
-        if !self.is_xml() {
+        if !self.is_xml() && !self.args.has("quiet") {
             say!("{message}");
         }
     }
@@ -63,7 +64,7 @@ impl Call<'_> {
 }
 
 pub fn run(words: &[String]) -> Outcome {
-    let args = Args::parse(OPTIONS, words)?;
+    let args = options::parse(words)?;
     if args.has("help") {
         say!("{HELP}\n\n{}", long_options(OPTIONS));
         return Ok(Exit::Ok);
@@ -100,7 +101,7 @@ fn run_on_resource(call: &mut Call, command: ResourceCommand) -> Outcome {
     let cib = call.store.cib()?;
     if let Err(problem) = check_exists(&cib, &id) {
         // Deleting a missing resource succeeds.
-        return if command == ResourceCommand::Delete { Ok(Exit::Ok) } else { Err(problem) };
+        return if command == ResourceCommand::Delete { call.print_success() } else { Err(problem) };
     }
     match command {
         ResourceCommand::Locate => query::locate(call, &cib),

@@ -1,6 +1,7 @@
 //! The options of `crm_resource`, and the command that they select.
 
 use crate::compat::args::{Arg, Args, NO_LETTER, Opt};
+use crate::compat::exit::Problem;
 
 pub const OPTIONS: &[Opt] = &[
     (NO_LETTER, "output-as", Arg::Yes),
@@ -80,7 +81,7 @@ Queries:
                   -a, --constraints   -A, --stack (also those of colocated resources)
                   --digests -N NODE [NAME=VALUE]... (the hashes of its parameters)
 Settings of a resource (-m: meta attributes, -z: utilization, --element: XML attributes):
-    -r RESOURCE   -g, --get-parameter=NAME   -d, --delete-parameter=NAME
+    -r RESOURCE   -g, --get-parameter=NAME   -d, --delete-parameter=NAME [-s SET] [-i ID]
                   -p, --set-parameter=NAME -v VALUE [-s SET] [-i ID] [--recursive] [--force]
     -r RESOURCE   -D, --delete -t TYPE
 Placement:
@@ -97,6 +98,31 @@ Recovery:
     -C, --cleanup | -R, --refresh [-r RESOURCE] [-N NODE] [-n OPERATION [-I INTERVAL]] [--force]
     -F, --fail -r RESOURCE [-N NODE]   (records a failure, so that the cluster recovers it)
     --wait [-T TIMEOUT]   --restart -r RESOURCE [-N NODE] [-T TIMEOUT]";
+
+/// The commands that need no CIB, and so are no [`Command`].
+const AGENT_COMMANDS: &[&str] = &[
+    "list-options",
+    "list-standards",
+    "list-ocf-providers",
+    "list-ocf-alternatives",
+    "list-agents",
+    "show-metadata",
+];
+
+/// Parses the command line. Of several commands, kinds of settings or nodes, the last one counts.
+pub fn parse(words: &[String]) -> Result<Args, Problem> {
+    let is_command = |name: &&str| AGENT_COMMANDS.contains(name) || Command::from_option(name).is_some();
+    let commands: Vec<&str> = OPTIONS.iter().map(|(_, name, _)| *name).filter(is_command).collect();
+    let args = Args::parse(OPTIONS, words)?.last_of_each(&[
+        &commands,
+        &["meta", "utilization", "element"],
+        &["node", "host"],
+    ]);
+    if !args.has("clear") {
+        args.warn_ignored(&["expired"], "it is only for --clear");
+    }
+    Ok(args)
+}
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Command {

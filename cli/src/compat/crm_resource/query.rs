@@ -1,10 +1,10 @@
 //! The `crm_resource` commands that list resources, and show their locations, configuration and constraints.
 
-use super::{Call, ancestors, find_resource, is_clone_or_bundle};
+use super::{Call, ancestors, find_resource, is_clone_or_bundle, template};
 use crate::compat::exit::{Exit, Outcome, Problem};
 use crate::compat::now;
 use crate::compat::xml::{add, add_text};
-use rhapsody_cib::{Cib, Element};
+use rhapsody_cib::{Cib, Document, Element};
 use rhapsody_status::relations::Relations;
 use rhapsody_status::{Bundle, Entry, Resource, Section, Sections, Show, Status};
 use std::cmp::Reverse;
@@ -23,6 +23,7 @@ pub(super) fn list(call: &mut Call) -> Outcome {
 /// Runs `--list-raw`, which prints the id of each instance of each primitive.
 pub(super) fn list_raw(call: &mut Call) -> Outcome {
     let status = Status::new(&call.store.cib()?, now());
+    let mut names = Vec::new();
     for entry in &status.resources {
         let primitives = match entry {
             // Only the history of a removed resource remains.
@@ -30,10 +31,16 @@ pub(super) fn list_raw(call: &mut Call) -> Outcome {
             Entry::Bundle(bundle) => bundle_primitives(bundle),
             other => other.primitives(),
         };
-        for primitive in primitives {
-            say!("{}", primitive.instance);
-        }
+        names.extend(primitives.into_iter().map(|primitive| primitive.instance.as_str()));
     }
+    if call.is_xml() {
+        return call.print_xml(|doc, root| {
+            let list =
+                add(doc, root, "list", &[("name", "resource names"), ("count", &names.len().to_string())]);
+            names.iter().for_each(|name| add_text(doc, list, "item", &[("name", "resource")], name));
+        });
+    }
+    names.iter().for_each(|name| say!("{name}"));
     Ok(Exit::Ok)
 }
 
@@ -121,7 +128,9 @@ pub(super) fn configuration(call: &Call, cib: &Cib) -> Outcome {
     };
     let status = Status::new(cib, now());
     let instance = instance_number(cib, id);
-    let xml = resource_xml(cib, element, instance);
+    let copy =
+        if call.args.has("query-xml-raw") { cib.extract(element) } else { template::expanded(cib, element) };
+    let xml = resource_xml(copy, instance);
     if call.is_xml() {
         return call.print_xml(|doc, root| {
             let config = add(doc, root, "resource_config", &[]);
@@ -144,8 +153,7 @@ pub(super) fn configuration(call: &Call, cib: &Cib) -> Outcome {
 }
 
 /// Returns the XML of a resource. In a clone, it and its members get the instance number as their `clone` attribute.
-fn resource_xml(cib: &Cib, element: Element, instance: Option<u32>) -> String {
-    let mut copy = cib.extract(element);
+fn resource_xml(mut copy: Document, instance: Option<u32>) -> String {
     let root = copy.root();
     if let Some(number) = instance {
         let members: Vec<Element> = copy.children_named(root, "primitive").collect();
@@ -171,7 +179,8 @@ fn first_instance_lines(cib: &Cib, status: &Status, element: Element, id: &str) 
 
 /// Runs `--constraints`, or with `recursive`, `--stack`.
 pub(super) fn constraints(call: &Call, cib: &Cib, recursive: bool) -> Outcome {
-    let relations = Relations::of(cib, now(), call.resource()?, recursive);
+    let find = if call.args.has("force") { Relations::of_member } else { Relations::of };
+    let relations = find(cib, now(), call.resource()?, recursive || call.args.has("recursive"));
     let relations = relations.ok_or_else(Problem::no_such_attribute)?;
     if call.is_xml() {
         return call.print_xml(|doc, root| {

@@ -18,10 +18,6 @@ enum Change {
 struct Assignment<'a> {
     setting: Setting<'a>,
     value: &'a str,
-    /// The id of the set, from `--set-name`.
-    set_id: Option<String>,
-    /// The id of the `nvpair`, from `--nvpair`.
-    pair_id: Option<String>,
 }
 
 /// The place where an [`Assignment`] was stored for one resource.
@@ -51,12 +47,7 @@ pub(super) fn set(call: &mut Call) -> Outcome {
         call.inform(&format!("Set attribute: name={name} value={value}"));
         return call.print_success();
     }
-    let assignment = Assignment {
-        setting: Setting::new(&call.args, &name),
-        value: &value,
-        set_id: call.args.value("set-name").map(str::to_owned),
-        pair_id: call.args.value("nvpair").map(str::to_owned),
-    };
+    let assignment = Assignment { setting: Setting::new(&call.args, &name), value: &value };
     let cib = call.store.cib()?;
     let ids = resources_to_update(call, &cib, &id, assignment.setting)?;
     let stored: Vec<Stored> =
@@ -79,16 +70,23 @@ pub(super) fn delete(call: &mut Call) -> Outcome {
     }
     let setting = Setting::new(&call.args, &name);
     let cib = call.store.cib()?;
-    let target_id = id_of(&cib, choose_and_print_target(call, &cib, &id, setting, Change::Delete)?);
-    let pair_id = call.store.change(|cib| {
-        let pair = setting
-            .find_in(cib, existing_resource(cib, &target_id)?)
-            .ok_or_else(|| Problem::new(Exit::NoSuch, "Error performing operation: No such object"))?;
-        let pair_id = id_of(cib, pair);
-        cib.remove(pair);
-        Ok(pair_id)
+    let target = choose_and_print_target(call, &cib, &id, setting, Change::Delete)?;
+    let ids = with_overriding_members(call, &cib, target, setting);
+    let set = setting.set_id.map(|id| format!(" set={id}")).unwrap_or_default();
+    let lines = call.store.change(|cib| {
+        let mut lines = Vec::new();
+        for id in &ids {
+            if let Some(pair) = setting.only_in(cib, existing_resource(cib, id)?)? {
+                lines.push(format!("Deleted '{id}' option: id={}{set} name={name}", id_of(cib, pair)));
+                cib.remove(pair);
+            }
+        }
+        if lines.is_empty() {
+            return Err(Problem::new(Exit::NoSuch, "Error performing operation: No such object"));
+        }
+        Ok(lines)
     })?;
-    call.inform(&format!("Deleted '{target_id}' option: id={pair_id} name={name}"));
+    call.inform(&lines.join("\n"));
     call.print_success()
 }
 
@@ -108,30 +106,36 @@ pub(super) fn delete_resource(call: &mut Call) -> Outcome {
 }
 
 /// Returns the ids of all resources that get the new value: the target, the members of a group that would override
-/// it, and with `--recursive` the colocated resources. Prints the notices of [`choose_and_print_target`].
+/// it, and for a meta attribute with `--recursive` the colocated resources.
+/// Prints the notices of [`choose_and_print_target`].
 fn resources_to_update(call: &Call, cib: &Cib, id: &str, setting: Setting) -> Result<Vec<String>, Problem> {
     let target = choose_and_print_target(call, cib, id, setting, Change::Update)?;
-    let mut ids = Vec::new();
-    if cib.name(target) == "group" && setting.kind == SetKind::Meta {
-        // A member's own value would override that of the group, so it is updated too.
-        let members = cib.children_named(target, "primitive");
-        ids.extend(
-            members.filter(|member| setting.find_in(cib, *member).is_some()).map(|member| id_of(cib, member)),
-        );
-    }
-    ids.push(id_of(cib, target));
+    let mut ids = with_overriding_members(call, cib, target, setting);
     if call.args.has("recursive")
-        && let Some(relations) = Relations::of_itself(cib, now(), id)
+        && setting.kind == SetKind::Meta
+        && let Some(relations) = Relations::of_itself(cib, now(), &id_of(cib, target))
     {
-        ids.extend(relations.dependents());
+        for dependent in relations.dependents() {
+            ids.extend(with_overriding_members(call, cib, existing_resource(cib, &dependent)?, setting));
+        }
     }
     Ok(ids)
+}
+
+/// Returns the id of `target`, after those of the members whose own meta attribute would override that of their group.
+/// `--force` leaves the members alone.
+fn with_overriding_members(call: &Call, cib: &Cib, target: Element, setting: Setting) -> Vec<String> {
+    let includes_members =
+        cib.name(target) == "group" && setting.kind == SetKind::Meta && !call.args.has("force");
+    let members = cib.children_named(target, "primitive");
+    let overriding = members.filter(|member| includes_members && setting.find_in(cib, *member).is_some());
+    overriding.chain([target]).map(|resource| id_of(cib, resource)).collect()
 }
 
 /// Returns the resource that a change of resource `id` applies to, and prints a notice if that is another one.
 ///
 /// Users often confuse a clone with its child, so the change is redirected to the child if that has the setting, or to
-/// the parent as [`parent_to_change`] describes. It is never redirected with `--force` or `--recursive`, or for a
+/// the parent as [`parent_to_change`] describes. It is never redirected with `--force`, or for a
 /// utilization value. Without `--force`, a setting that occurs several times in the resource's tree is listed first.
 fn choose_and_print_target(
     call: &Call,
@@ -145,7 +149,7 @@ fn choose_and_print_target(
         return Ok(resource);
     }
     print_duplicates(call, cib, resource, setting);
-    if call.args.has("recursive") || setting.kind == SetKind::Utilization {
+    if setting.kind == SetKind::Utilization {
         return Ok(resource);
     }
     let (name, resource_id) = (setting.name, id_of(cib, resource));
@@ -195,12 +199,11 @@ fn parent_to_change(cib: &Cib, resource: Element, setting: Setting, change: Chan
 fn print_duplicates(call: &Call, cib: &Cib, resource: Element, setting: Setting) {
     let top_level =
         ancestors(cib, resource).take_while(|e| Some(*e) != cib.resources()).last().unwrap_or(resource);
-    let duplicates: Vec<Element> = cib
-        .descendants(top_level)
-        .filter(|e| cib.name(*e) == "nvpair" && cib.attr(*e, "name") == Some(setting.name))
-        .filter(|pair| cib.parent(*pair).is_some_and(|set| cib.name(set) == setting.kind.element_name()))
-        .collect();
-    if call.is_xml() || duplicates.len() < 2 {
+    let matching: Vec<Element> =
+        cib.descendants(top_level).flat_map(|owner| setting.all_in(cib, owner)).collect();
+    // They are listed in the order of the document.
+    let duplicates: Vec<Element> = cib.descendants(top_level).filter(|e| matching.contains(e)).collect();
+    if call.is_xml() || call.args.has("quiet") || duplicates.len() < 2 {
         return;
     }
     say!("Multiple attributes match name={}", setting.name);
@@ -211,20 +214,20 @@ fn print_duplicates(call: &Call, cib: &Cib, resource: Element, setting: Setting)
 }
 
 impl Assignment<'_> {
-    /// Stores the value in the resource `id`. Without `--set-name`, an existing `nvpair` is updated where it is.
+    /// Stores the value in the resource `id`. An existing `nvpair` is updated where it is.
     fn store(&self, cib: &mut Cib, id: &str) -> Result<Stored, Problem> {
         let resource = existing_resource(cib, id)?;
-        let (pair, set_id) = match self.setting.find_in(cib, resource) {
-            Some(pair) if self.set_id.is_none() => {
+        let (pair, set_id) = match self.setting.only_in(cib, resource)? {
+            Some(pair) => {
                 cib.set_attr(pair, "value", self.value);
-                (pair, None)
+                (pair, self.setting.set_id.map(str::to_owned))
             }
-            _ => {
+            None => {
                 let set = self.ensure_set(cib, resource, id);
                 nvpair::set(cib, set, self.setting.name, self.value);
                 let pair =
                     nvpair::find(cib, set, self.setting.name).ok_or_else(Problem::no_such_attribute)?;
-                if let Some(pair_id) = &self.pair_id {
+                if let Some(pair_id) = self.setting.pair_id {
                     cib.set_attr(pair, "id", pair_id);
                 }
                 (pair, Some(id_of(cib, set)))
@@ -241,7 +244,7 @@ impl Assignment<'_> {
     /// Returns the set of `--set-name`, or else the resource's default set, and creates it if it is missing.
     fn ensure_set(&self, cib: &mut Cib, resource: Element, resource_id: &str) -> Element {
         let kind = self.setting.kind.element_name();
-        let set_id = self.set_id.clone().unwrap_or_else(|| format!("{resource_id}-{kind}"));
+        let set_id = self.setting.set_id.map_or_else(|| format!("{resource_id}-{kind}"), str::to_owned);
         let existing =
             cib.children_named(resource, kind).find(|set| cib.attr(*set, "id") == Some(set_id.as_str()));
         existing.unwrap_or_else(|| nvpair::new_block(cib, resource, kind, &set_id))
@@ -262,7 +265,7 @@ impl Assignment<'_> {
         }
         for Stored { resource_id, set_id, pair_id, .. } in stored {
             let set = set_id.as_ref().map(|id| format!(" set={id}")).unwrap_or_default();
-            say!("Set '{resource_id}' option: id={pair_id}{set} name={name} value={value}");
+            call.inform(&format!("Set '{resource_id}' option: id={pair_id}{set} name={name} value={value}"));
         }
         Ok(Exit::Ok)
     }

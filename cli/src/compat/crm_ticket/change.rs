@@ -9,9 +9,8 @@ use crate::compat::{now, xml};
 use rhapsody_api::core::Request;
 use rhapsody_cib::Cib;
 
-/// Returns the changes of the ticket's attributes that the options request. If options contradict each other, their
-/// order does not matter: `--revoke` overrides `--grant`, `--activate` overrides `--standby`, `--set-attr` overrides
-/// those four, and `--delete-attr` overrides all others.
+/// Returns the changes of the ticket's attributes that the options request. In any order, `--set-attr` overrides
+/// options such as `--grant`, and `--delete-attr` overrides all others.
 pub(super) fn requested_changes(args: &Args) -> Result<Changes, Problem> {
     let mut changes = Changes::new();
     for (option, name, value) in [
@@ -26,6 +25,9 @@ pub(super) fn requested_changes(args: &Args) -> Result<Changes, Problem> {
     }
     let (names, values) = (args.values("set-attr"), args.values("attr-value"));
     check_pairing(&names, &values)?;
+    if names.is_empty() {
+        args.warn_ignored(&["attr-value"], "no --set-attr names its attribute");
+    }
     changes.extend(names.into_iter().zip(values.into_iter().map(Some)));
     changes.extend(args.values("delete-attr").into_iter().map(|name| (name, None)));
     Ok(changes)

@@ -38,6 +38,9 @@ const OPTIONS: &[Opt] = &[
     ('$', "version", Arg::No),
 ];
 
+/// Of these commands, the last one counts. The others change attributes, and can be combined.
+const COMMANDS: &[&str] = &["info", "details", "raw", "query-xml", "constraints", "get-attr", "cleanup"];
+
 const HELP: &str = "Usage: crm_ticket [-t TICKET] --info | --details | --raw
        crm_ticket -t TICKET --query-xml | --constraints
        crm_ticket -t TICKET --grant | --revoke | --standby | --activate | --cleanup  [--force]
@@ -76,7 +79,11 @@ impl<'a> Ticket<'a> {
 }
 
 pub fn run(words: &[String]) -> Outcome {
-    let args = Args::parse(OPTIONS, words)?;
+    let args = Args::parse(OPTIONS, words)?.last_of_each(&[
+        COMMANDS,
+        &["grant", "revoke"],
+        &["standby", "activate"],
+    ]);
     if args.has("help") {
         say!("{HELP}");
         return Ok(Exit::Ok);
@@ -89,8 +96,13 @@ pub fn run(words: &[String]) -> Outcome {
     if args.has("constraints") {
         return print_constraints(&cib, args.value("ticket"), words);
     }
-    let changes = change::requested_changes(&args)?;
-    if changes.is_empty() && !args.has_any(&["query-xml", "get-attr", "cleanup"]) {
+    if args.has("query-xml") && !args.has("ticket") {
+        let section = cib.status().and_then(|status| cib.child(status, "tickets"));
+        return print_state(&cib, section.as_slice(), words);
+    }
+    let changes =
+        if args.has_any(COMMANDS) { tickets::Changes::new() } else { change::requested_changes(&args)? };
+    if changes.is_empty() && !args.has_any(COMMANDS) {
         return Err(Problem::usage("Must supply a command"));
     }
     let Some(id) = args.value("ticket") else { return Err(Problem::usage("Must supply ticket ID with -t")) };
@@ -99,7 +111,7 @@ pub fn run(words: &[String]) -> Outcome {
         say!("Multiple ticket_states match ticket={id}");
     }
     if args.has("query-xml") {
-        print_state(&ticket, words)
+        print_state(&cib, &ticket.states, words)
     } else if let Some(name) = args.value("get-attr") {
         print_attribute(&ticket, name, args.value("default"), words)
     } else if args.has("cleanup") {
@@ -110,11 +122,11 @@ pub fn run(words: &[String]) -> Outcome {
     }
 }
 
-fn print_state(ticket: &Ticket, words: &[String]) -> Outcome {
-    if !ticket.exists() {
+fn print_state(cib: &Cib, states: &[Element], words: &[String]) -> Outcome {
+    if states.is_empty() {
         return Err(Problem::new(Exit::NoSuch, "Could not query ticket XML: No such device or address"));
     }
-    let text = elements_as_xml(ticket.cib, &ticket.states);
+    let text = elements_as_xml(cib, states);
     if xml::is_requested(words) {
         return xml::print_text(TOOL, words, "ticket", &text);
     }

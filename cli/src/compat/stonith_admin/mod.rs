@@ -12,8 +12,7 @@ use super::xml::{self, add, add_text, print_xml_result};
 use devices::Device;
 use rhapsody_api::core::{FenceAction, Request};
 
-/// `--tag` and `--broadcast` are accepted for existing scripts, and have no effect. `--timeout` limits only the
-/// queries to devices, and not a fence action.
+/// `--broadcast` has no effect, because all nodes have the same history.
 const OPTIONS: &[Opt] = &[
     (NO_LETTER, "output-as", Arg::Yes),
     (NO_LETTER, "output-to", Arg::Yes),
@@ -87,6 +86,8 @@ pub fn run(words: &[String]) -> Outcome {
 fn run_cluster_command(store: &mut Store, args: &Args, words: &[String]) -> Outcome {
     for (option, action) in FENCE_OPTIONS {
         if let Some(node) = args.value(option) {
+            args.warn_ignored(&["timeout"], "the timeouts of the cluster and its devices apply");
+            args.warn_ignored(&["tag"], "the history does not record it");
             fence::request(store, node, action, args)?;
             return xml::print_success(TOOL, words);
         }

@@ -23,6 +23,7 @@ use rhapsody_rest as rest;
 use rhapsody_rest::state::Asked;
 use rhapsody_text::input::{self, Kind};
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 use std::time::Duration;
 
 /// Long enough for requests that wait, such as `crm_resource --wait`.
@@ -72,7 +73,7 @@ impl Store {
         if !acl::concern(&cib, &user) {
             return Ok(text);
         }
-        let visible = acl::visible(&cib, Who { user: &user, groups: &system_groups(&user) });
+        let visible = acl::visible(&cib, Who { user: &user, groups: &system_groups(&user)? });
         visible.map(|doc| doc.to_xml()).ok_or_else(Problem::denied)
     }
 
@@ -179,16 +180,23 @@ pub fn unexpected(response: &Response) -> Problem {
     Problem::new(Exit::Unavailable, format!("unexpected response from the cluster core: {response:?}"))
 }
 
-/// Returns the user whose ACLs apply, from `CIB_user`.
+/// The user of `cibadmin --user`.
+static NAMED_USER: OnceLock<String> = OnceLock::new();
+
+/// Has the effect of `CIB_user` for the rest of this process.
+pub fn act_as(user: &str) {
+    NAMED_USER.get_or_init(|| user.to_owned());
+}
+
+/// Returns the user whose ACLs apply, from [`act_as`] or `CIB_user`.
 fn acl_user() -> Option<String> {
-    std::env::var("CIB_user").ok().filter(|name| !name.is_empty())
+    NAMED_USER.get().cloned().or_else(|| std::env::var("CIB_user").ok()).filter(|name| !name.is_empty())
 }
 
 /// Returns the user's system groups, because ACLs may refer to groups.
-fn system_groups(user: &str) -> Vec<String> {
-    let result = std::process::Command::new("id").args(["-Gn", "--", user]).output();
-    let text = result.ok().filter(|output| output.status.success()).map(|output| output.stdout);
-    String::from_utf8_lossy(&text.unwrap_or_default()).split_whitespace().map(str::to_owned).collect()
+fn system_groups(user: &str) -> Result<Vec<String>, Problem> {
+    rhapsody_host::accounts::groups_of(user)
+        .map_err(|error| Problem::new(Exit::Unavailable, error.to_string()))
 }
 
 pub fn parse_cib(text: &str) -> Result<Cib, Problem> {

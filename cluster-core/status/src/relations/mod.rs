@@ -65,6 +65,12 @@ impl Relations {
         Self::collect(cib, now, id, Subject::Requested, recursive)
     }
 
+    /// Like [`Relations::of`], but for the resource itself even if it is in a group or clone.
+    #[doc(hidden)]
+    pub fn of_member(cib: &Cib, now: i64, id: &str, recursive: bool) -> Option<Relations> {
+        Self::collect(cib, now, id, Subject::Requested, recursive)
+    }
+
     fn collect(cib: &Cib, now: i64, id: &str, subject: Subject, recursive: bool) -> Option<Relations> {
         let cib = cib.upgraded();
         let input = Input::new(&cib, now);
