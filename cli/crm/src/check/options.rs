@@ -143,6 +143,8 @@ fn check_enumerated_values(cib: &Cib, set: Element, id: &str, metadata: &Metadat
         if let (Some(option), Some(value)) = (cib.attr(pair, "name"), cib.attr(pair, "value"))
             && let Some(allowed) = metadata.parameter(option).and_then(|option| option.enum_values.as_ref())
             && !allowed.iter().any(|word| word.eq_ignore_ascii_case(value))
+            // The cluster reads this older name of `off`.
+            && !matches!((option, value), ("stonith-action" | "fencing-action", "poweroff"))
         {
             findings.error(format!("{id}: {option} is one of {}, not {value}", allowed.join(", ")));
         }

@@ -21,7 +21,7 @@ pub fn add_monitor(work: &mut WorkingCopy, words: &[String]) -> Result<(), Strin
     };
     let (id, role) = split_at_colon(resource);
     let (interval, timeout) = split_at_colon(times);
-    let interval = normalize::interval_with_unit(interval)?;
+    let interval = normalize::interval(interval, normalize::Spelling::of(&work.cib))?;
     let Some(object) = work.find(id) else { return Err(format!("object {id} does not exist")) };
     if !matches!(object.kind, Kind::Primitive | Kind::Template) {
         return Err(format!("{id} is not a primitive"));
@@ -159,6 +159,10 @@ fn operations_mut(cib: &mut Cib, resource: Element) -> Element {
 fn find_operations(cib: &Cib, operations: Element, name: &str, interval: Option<&str>) -> Vec<Element> {
     cib.children_named(operations, "op")
         .filter(|op| cib.attr(*op, "name") == Some(name))
-        .filter(|op| interval.is_none() || cib.attr(*op, "interval") == interval)
+        .filter(|op| {
+            interval.is_none()
+                || cib.attr(*op, "interval").map(normalize::interval_key)
+                    == interval.map(normalize::interval_key)
+        })
         .collect()
 }

@@ -3,13 +3,10 @@
 use super::property;
 use super::xml::parse_objects;
 use crate::check::find_agent;
-use crate::language::normalize::{self, RoleNames};
+use crate::language::normalize::{self, Spelling};
 use crate::language::{self, Fragment, ParseContext};
 use crate::shell::{CommandResult, Failure, Shell};
 use crate::work::node_names;
-
-/// The first schema that has the roles `Promoted` and `Unpromoted`.
-const SCHEMA_WITH_CURRENT_ROLES: (u32, u32) = (3, 7);
 
 /// Adds the object that `words` define to the working copy. `property` without arguments lists the cluster options.
 pub fn run(shell: &mut Shell, words: &[String]) -> CommandResult {
@@ -25,15 +22,11 @@ pub fn run(shell: &mut Shell, words: &[String]) -> CommandResult {
 
 /// Parses a definition, using this cluster's agents and schema version.
 pub fn parse(shell: &mut Shell, words: &[String], nodes: &[String]) -> Result<Fragment, Failure> {
-    let cib = &shell.work()?.cib;
-    let role_names = match cib.schema_number() {
-        Some(schema) if schema < SCHEMA_WITH_CURRENT_ROLES => RoleNames::Keep,
-        _ => RoleNames::Modernize,
-    };
+    let spelling = Spelling::of(&shell.work()?.cib);
     let agents = shell.host.agents();
     let context = ParseContext { nodes, agent: &|text| find_agent(agents, text) };
     let mut fragment = language::read(words, &context).map_err(Failure::Syntax)?;
-    normalize::apply(&mut fragment, role_names)?;
+    normalize::apply(&mut fragment, spelling)?;
     Ok(fragment)
 }
 

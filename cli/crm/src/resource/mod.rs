@@ -107,6 +107,9 @@ fn restart(shell: &mut Shell, words: &[String]) -> CommandResult {
 
 /// `cleanup` and `refresh`, which run the `rhapsody resource` command of the same name.
 fn cleanup_or_refresh(shell: &mut Shell, words: &[String]) -> CommandResult {
+    if shell.host.file().is_some() {
+        return Err(format!("resource.{}: this needs a running cluster, not a file", words[0]).into());
+    }
     let mut positional = words[1..].iter().map(String::as_str).filter(|word| *word != "force");
     let resource = positional.next();
     let node = positional.next().map(|node| format!("node={node}"));

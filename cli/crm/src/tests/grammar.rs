@@ -59,7 +59,6 @@ fn each_spelling_means_the_same_as_a_command_and_in_a_file() {
         ("Primitive d ocf:x:A\nmonitor d 45s:25s", "primitive d ocf:x:A op monitor interval=45s timeout=25s"),
         ("alert o /x to {y meta timeout=5s} to z", "alert o /x to { y meta timeout=5s } to { z }"),
         ("master m a", "ms m a"),
-        ("clone m a", "clone m a meta interleave=true"),
         ("acl_group g r", "xml <acl_group id='g'><role id='r'/></acl_group>"),
     ] {
         let expected = configured(Cib::empty(), &format!("{base}{plain}")).map(contents).expect(plain);
@@ -72,6 +71,23 @@ fn each_spelling_means_the_same_as_a_command_and_in_a_file() {
     {
         assert!(loaded(Cib::empty(), "update", &format!("{base}{wrong}")).is_none(), "{wrong}");
     }
+}
+
+/// Configuration management compares what it has loaded with what is stored.
+#[test]
+fn a_loaded_text_is_stored_as_written_before_pacemaker_3() {
+    let text = "primitive a ocf:x:A op start interval=0 op monitor interval=5 role=Master\nclone m a";
+    let cib = loaded(Cib::empty(), "update", text).unwrap();
+    let xml = cib.to_xml();
+    assert!([r#"interval="0""#, r#"interval="5""#, "Master"].iter().all(|part| xml.contains(part)), "{xml}");
+    assert!(!xml.contains("interleave"), "{xml}");
+    assert!(configured(cib, "monitor a 5s").is_none());
+
+    let mut modern = Cib::empty();
+    let root = modern.root();
+    modern.set_attr(root, "validate-with", "pacemaker-4.0");
+    let xml = configured(modern, text).unwrap().to_xml();
+    assert!([r#"interval="0s""#, "Promoted", "interleave"].iter().all(|part| xml.contains(part)), "{xml}");
 }
 
 #[test]

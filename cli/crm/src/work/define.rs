@@ -98,7 +98,7 @@ fn insert(cib: &mut Cib, fragment: &Fragment, name: &str) -> Result<Element, Str
 
 /// Defaults a clone of a primitive to `interleave=true`. An instance then waits only for the instance of
 /// another clone on its own node, and not for those on all nodes, which is what most users want.
-pub(super) fn default_to_interleave(cib: &mut Cib, object: Object) {
+fn default_to_interleave(cib: &mut Cib, object: Object) {
     let clone = object.element;
     let is_set = !nvpairs::find_all(cib, clone, "meta_attributes", "interleave").is_empty();
     if object.kind != Kind::Clone || is_set || cib.child(clone, "primitive").is_none() {

@@ -151,7 +151,7 @@ fn identity(doc: &Document, e: Element) -> Identity {
     let tag = doc.name(e);
     let key = match tag {
         "nvpair" => attr("name").to_owned(),
-        "op" => format!("{} {}", attr("name"), attr("interval")),
+        "op" => format!("{} {}", attr("name"), crate::language::normalize::interval_key(attr("interval"))),
         "fencing-level" => format!("{} {}", attr("target"), attr("index")),
         _ => String::new(),
     };

@@ -1,7 +1,6 @@
 //! Applies the objects of a loaded or edited text to the working copy, replacing those that exist.
 
 use super::container::{adopt_members, release_members};
-use super::define::default_to_interleave;
 use super::extend::is_extensible;
 use super::fragment::{complete, matching_node};
 use super::object::find_of_kind;
@@ -34,8 +33,6 @@ impl WorkingCopy {
             .filter(|fragment| fragment.kind.is_constraint())
             .map(|fragment| (fragment.kind, name_in(fragment)))
             .collect();
-        // A text with nodes is a dump, which must come back as it was.
-        let is_dump = fragments.iter().any(|fragment| fragment.kind == Kind::Node);
         let mut objects = Vec::new();
         for fragment in fragments {
             let old = old_version(&self.cib, &fragment);
@@ -45,9 +42,6 @@ impl WorkingCopy {
                 }
                 _ => self.add(fragment)?,
             };
-            if old.is_none() && !is_dump {
-                default_to_interleave(&mut self.cib, object);
-            }
             objects.push(object);
         }
         ids::complete(&mut self.cib, &objects)?;
