@@ -159,6 +159,14 @@ mod long {
         c.ok("n1", "systemctl is-active corosync pacemaker pcsd && systemctl is-enabled pacemaker");
         let journal = c.ok("n1", "journalctl -o cat -t rhapsody-core -p info RHAPSODY_RESOURCE=nginx");
         assert!(journal.contains("Resource nginx started on n1. (rc=0"), "{journal}");
+        for units in ["-u pacemaker", "-u corosync", "-u pacemaker -u corosync", ""] {
+            let journal = c.ok("n1", &format!("journalctl -o cat {units}"));
+            assert_eq!(
+                journal.matches("Resource nginx started on n1. (rc=0").count(),
+                1,
+                "{units}: {journal}"
+            );
+        }
         let file = c.ok("n1", "cat /var/log/corosync/corosync.log");
         assert!(file.contains(" n1 info: Resource nginx started on n1. (rc=0"), "{file}");
 
