@@ -14,6 +14,9 @@ Requires: pam
 Requires: coreutils findutils grep sed systemd
 Requires(post): coreutils grep sed
 OrderWithRequires: policycoreutils selinux-policy-targeted
+# A removal stops the services, which takes their agents. These only order it, because zypper ignores OrderWithRequires.
+Requires(preun): (resource-agents if resource-agents)
+Requires(preun): (pacemaker-cli if pacemaker-cli)
 Recommends: resource-agents
 
 %description
@@ -83,8 +86,7 @@ touch /run/rhapsody-rpm/new
 cp /usr/lib/firewalld/services/high-availability.xml /run/rhapsody-rpm 2> /dev/null || :
 # pcs takes this for an upgrade, and would leave its daemons running without their files.
 if [ -f /usr/sbin/pcsd ] && [ ! -L /usr/sbin/pcsd ] || [ -e /usr/lib64/pcsd/pcsd.rb ]; then
-  systemctl --quiet is-enabled pcsd.service rhapsody-pcsd.service 2> /dev/null \
-    || echo "pcsd is enabled from now on, because Rhapsody's commands need it. See /usr/share/doc/rhapsody/docs/install.md."
+  touch /run/rhapsody-replaces-pcs
   systemctl stop pcsd.service 2> /dev/null || :
   systemctl --quiet disable --now pcsd-ruby.service 2> /dev/null || :
 fi
