@@ -68,6 +68,18 @@ impl Memory {
         // The best description of a cluster comes last, and so stays.
         answers.sort_by_key(|it| (it.summary.quorate == Some(true), it.summary.conf_version));
         answers.into_iter().for_each(|answer| self.record(answer));
+        // A node that was away while its cluster got a new name or UUID is still of that cluster.
+        for Answer { host, summary } in
+            survey.answers.iter_mut().filter(|it| it.summary.quorate != Some(true))
+        {
+            if let Some(cluster) = self
+                .cluster_of(host)
+                .filter(|it| !summary.nodes.is_empty() && it.conf_version > summary.conf_version)
+            {
+                (summary.cluster_name, summary.cluster_uuid) =
+                    (Some(cluster.name.clone()), cluster.uuid.clone());
+            }
+        }
     }
 
     /// Like [`Memory::learn`], but accepts any cluster, because the user has just logged in or put the hosts there.

@@ -55,3 +55,12 @@ fn a_moved_host_is_refused_until_a_new_login_and_takes_no_choice_along() {
     assert!(memory.context_named("web").is_none());
     assert_eq!(memory.context_named("web@b").unwrap().hosts, ["b"]);
 }
+
+#[test]
+fn a_node_that_has_missed_a_new_uuid_stays_in_its_cluster() {
+    let (mut memory, mut both) = (memory(), survey("a", "web 2 a b", 2));
+    both.answers.extend(survey("b", "web 1 a b", 1).answers);
+    memory.learn(&mut both);
+    assert_eq!(listed(&memory), ["*web a,b"]);
+    assert_eq!(both.answers[1].summary.cluster_uuid.as_deref(), Some("2"));
+}
