@@ -2,12 +2,12 @@
 
 function __rhapsody_words
     set -l typed (commandline -opc)
-    rhapsody completion words -- $typed[2..-1] (commandline -ct) 2>/dev/null | while read -l line
-        if test "$line" = @files
-            __fish_complete_path (commandline -ct)
-        else
-            echo $line
-        end
+    set -l current (commandline -ct)
+    set -l found (rhapsody completion words -- $typed[2..-1] "$current" 2>/dev/null)
+    string match -v -- @files @files $found
+    if not set -q found[1]; or contains -- @files $found
+        # For a command that it does not know, fish completes files, also behind `=`.
+        complete -C "__rhapsody_files $current"
     end
 end
 

@@ -3,12 +3,13 @@
 
 _rhapsody() {
     local -a found names
-    local line
+    local line files result=1
     # pcs ignores the variable, so its completion does too.
     [[ ${words[1]:t} != pcs ]] || local -x RHAPSODY_HOST=
     for line in ${(f)"$(rhapsody completion words -- ${(@)words[2,CURRENT-1]} "${words[CURRENT]}" 2>/dev/null)"}; do
+        [[ ${words[1]:t} == pcs && $line == --(json|context)* ]] && continue
         if [[ $line == @files ]]; then
-            _files
+            files=1
             continue
         fi
         if [[ ${line%%$'\t'*} == *= ]]; then
@@ -18,8 +19,13 @@ _rhapsody() {
         fi
     done
     # The value follows `name=` without a space.
-    (( $#names )) && _describe parameter names -S ''
-    (( $#found )) && _describe rhapsody found
+    (( $#names )) && _describe parameter names -S '' && result=0
+    (( $#found )) && _describe rhapsody found && result=0
+    if (( files || $#names + $#found == 0 )); then
+        compset -P 1 '*='
+        _files && result=0
+    fi
+    return result
 }
 
 if [[ $funcstack[1] == _rhapsody ]]; then
