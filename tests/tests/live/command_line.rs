@@ -25,7 +25,7 @@ fn a_person_and_a_script_read_the_same_cluster() {
     c.shows("n1", "rhapsody status --exit-code && echo is-sound", &["is-sound"]);
 
     let json = |line: &str| serde_json::from_str::<Value>(&c.ok("n1", line)).expect(line);
-    let token = json("rhapsody token create view --json")["token"].to_string();
+    let token = json("rhapsody token create view --json")["secret"].to_string();
     let ca = "/var/lib/rhapsody/pcsd/pcsd.crt";
     let reader = format!("RHAPSODY_HOST=n1 RHAPSODY_TOKEN={token} RHAPSODY_CA_FILE={ca} rhapsody");
     for (words, route) in [

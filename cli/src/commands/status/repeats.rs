@@ -33,10 +33,11 @@ fn without_repeats(shown: &Shown<Value>) -> Option<String> {
     Some([before, if kept.is_empty() { "" } else { TITLE }, &kept, after].concat())
 }
 
-/// The resource in the key of an operation, which is `RESOURCE[:INSTANCE]_TASK_INTERVAL`.
+/// The resource in the key of an operation, which is `RESOURCE[:INSTANCE]_TASK_INTERVAL`. A record without a key has only its id.
 fn resource(failure: &Value) -> Option<&str> {
     let suffix = format!("_{}_{}", failure["task"].as_str()?, failure["interval_ms"]);
-    failure["op_key"].as_str()?.strip_suffix(&suffix)?.split(':').next()
+    let key = failure["op_key"].as_str().or(failure["id"].as_str())?;
+    key.strip_suffix(&suffix).or(key.strip_suffix("_last_failure_0"))?.split(':').next()
 }
 
 #[cfg(test)]

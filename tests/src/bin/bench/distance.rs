@@ -19,6 +19,7 @@ struct Run {
 pub fn measure(table: &mut Table, runs: usize) {
     // Its nodes have loopback addresses, which a proxy in this process can reach.
     let cluster = Cluster::boot_plain("bench-distance", 3, &["--cluster"]);
+    cluster.ok("n1", "rhapsody property set stonith-enabled=false");
     cluster
         .ok("n1", &format!("seq -f 'resource create r%g ocf:rhapsody:Dummy' {RESOURCES} | rhapsody batch"));
     cluster.ok("n1", "rhapsody status wait 300");
@@ -37,10 +38,11 @@ pub fn measure(table: &mut Table, runs: usize) {
             stdout: String::from_utf8_lossy(&output.stdout).into_owned(),
         }
     };
+    let password = cluster.ok("n1", "cat lab-password");
     let addresses = cluster.ok("n1", "rhapsody cluster config get nodelist.node.ring0_addr");
     for (node, address) in cluster.nodes().iter().zip(addresses.lines()) {
         let proxy = network.proxy(format!("{address}:2224"));
-        run(&format!("host auth {node} addr={proxy} -u hacluster -p rhapsody"));
+        run(&format!("host auth {node} addr={proxy} -u hacluster -p {}", password.trim()));
     }
 
     let tabs = Vec::from_iter((0..TAB_TRIES).map(|_| run("completion words -- resource disable r")));
