@@ -245,6 +245,9 @@ fn new_host_problem(response: &str) -> Option<Message> {
 
 /// Gives the hosts the key, and starts their service. If the cluster has no key yet, its nodes get the new one too.
 async fn set_up(ctx: &Ctx, hosts: &[String], skip_offline: bool) -> Done {
+    // Each member sends secrets and probes, but a host that was authenticated before the setup is known only here.
+    let known = super::hosts::load(ctx)?.known_hosts.into_iter().filter(|(name, _)| hosts.contains(name));
+    super::hosts::distribute(ctx, &known.map(|(name, host)| (name, Some(host))).collect()).await?;
     let path = ctx.app.paths.pacemaker_authkey();
     let existing = rhapsody_host::files::read_optional(&path).map_err(|error| {
         ctx.stop(messages::file_distribution_error_unreadable(&path.to_string_lossy(), &error.to_string()))
