@@ -94,11 +94,14 @@ impl Controller {
             cover!(RecordAcknowledgedUnstored, goes_on);
             return goes_on.then_some(Response::Done);
         }
-        let error = if cx.view()?.version < RECORDS_VERSION {
+        let text = "the view changed while the change was made; check whether it took effect".to_owned();
+        let error = if !cx.is_member(call.origin.node) {
+            // The agent's own node would not get the records.
+            CoreError::Uncertain { text }
+        } else if cx.view()?.version < RECORDS_VERSION {
             // The tool makes the change again, and it then takes the ordinary way.
             CoreError::Stale { now: config_version(&committed.stamp) }
         } else if let Some(refusal) = cx.decision_refusal() {
-            let text = "the view changed while the change was made; check whether it took effect".to_owned();
             if call.position.is_some() { CoreError::Uncertain { text } } else { refusal }
         } else {
             cx.emit(Effect::SequenceConfirmed(

@@ -172,3 +172,15 @@ fn one_way_link_costs_at_most_one_node_its_quorum() {
         assert!(lost.len() <= 1, "{text}\n{}", report.log.join("\n"));
     }
 }
+
+/// Only a sixth of all runs have records, and few of those a second fault while they are not stored.
+#[test]
+fn runs_with_agents_records_keep_the_invariants() {
+    let has_records = |seed: &u64| {
+        Plan::new(*seed).injections.iter().any(|injection| injection.name == "disks fail under the agents")
+    };
+    let seeds = (from_env("RHAPSODY_FIRST_SEED").unwrap_or(1001)..).filter(has_records);
+    let failure = |seed| Some((seed, run(seed, Plan::new(seed), false).failure?.violations));
+    let failures: Vec<_> = seeds.take(seed_count(500) as usize / 5).filter_map(failure).collect();
+    assert!(failures.is_empty(), "{failures:#?}");
+}

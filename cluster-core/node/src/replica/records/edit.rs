@@ -179,7 +179,7 @@ mod tests {
             assert_eq!(edits.iter().map(Edit::to_string).collect::<Vec<_>>(), ["score of n1"]);
             assert!(!edits[0].is_in(&edited) && edits[0].is_in(&after));
             edits[0].apply(&mut edited);
-            assert_eq!(edited.to_xml(), after.to_xml());
+            assert_eq!(edited.compact(edited.root()), after.compact(after.root()));
         }
     }
 
@@ -203,6 +203,6 @@ mod tests {
         let mut changed = cib(&set(&SCORE.replace("score", "other")), "");
         edits[0].apply(&mut changed);
         assert!(edits[0].is_in(&changed));
-        assert_eq!(changed.to_xml().matches("id=\"p\"").count(), 1);
+        assert_eq!(changed.compact(changed.root()).matches("id=\"p\"").count(), 1);
     }
 }

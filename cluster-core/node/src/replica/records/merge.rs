@@ -13,40 +13,40 @@ use crate::replica::merge::{self, Rule};
 use crate::wire::FlushState;
 use std::collections::BTreeMap;
 
-/// How recent a member's knowledge is. The fields are compared in this order, and the greater wins.
-#[derive(Default, PartialEq, Eq, PartialOrd, Ord)]
-struct Rank {
-    was_active: bool,
-    /// It comes first, because view numbers that no quorum of disks has can be used again after a power cut.
-    since: ViewId,
-    quorate_view: ViewId,
+/// The latest quorate view that the member knows to be on a quorum of disks.
+fn durable_view(flush: &FlushState) -> ViewId {
+    flush.others.tickets.records.since.max(flush.persistent.since)
 }
 
-impl Rank {
-    fn new(rule: Rule, flush: &FlushState) -> Rank {
-        if rule != Rule::LatestQuorum {
-            return Rank { was_active: flush.was_active, ..Rank::default() };
-        }
-        let table = &flush.others.tickets.records;
-        let since = table.since.max(flush.persistent.since);
-        Rank { since, quorate_view: table.quorate_view.max(since), ..Rank::default() }
-    }
+fn quorate_view(flush: &FlushState) -> ViewId {
+    flush.others.tickets.records.quorate_view.max(durable_view(flush))
 }
 
-/// The records of the members with the highest rank.
+/// Whether `other` has gone on without the member, even if its view has a lower number. Numbers that no quorum of disks
+/// has can be used again after a power cut.
+fn is_left_behind(flush: &FlushState, other: &FlushState) -> bool {
+    durable_view(other) > durable_view(flush)
+        && (!flush.lineage.descends_from(&other.stamp) || (other.was_quorate && !flush.was_quorate))
+}
+
+/// The records of the members that come from the latest quorate view, or were active if views are not ordered.
 pub(crate) fn tables(rule: Rule, flushes: &BTreeMap<NodeId, FlushState>) -> Table {
     let mut merged = Table::default();
     let Some(winner) = merge::winner(rule, flushes).and_then(|id| flushes.get(&id)) else { return merged };
     let related = || flushes.values().filter(|flush| merge::has_same_history(flush, winner));
-    let best = related().map(|flush| Rank::new(rule, flush)).max().unwrap_or_default();
+    let rank = |flush: &FlushState| match rule {
+        Rule::LatestQuorum => (!related().any(|other| is_left_behind(flush, other)), quorate_view(flush)),
+        Rule::LastActive | Rule::LastActiveWithoutQuorum => (flush.was_active, ViewId::default()),
+    };
+    let best @ (_, latest_view) = related().map(rank).max().unwrap_or_default();
     // Both sides of a split were active, and the other one may have acknowledged changes.
     let has_lost_split = |flush: &FlushState| {
-        Rank::new(rule, winner) == best
+        rank(winner) == best
             && winner.was_active
             && winner.last_view != flush.last_view
             && winner.stamp != flush.stamp
     };
-    let is_current = |flush: &&FlushState| Rank::new(rule, flush) == best && !has_lost_split(flush);
+    let is_current = |flush: &&FlushState| rank(flush) == best && !has_lost_split(flush);
     for flush in related().filter(|flush| is_current(flush) || planted!(RevivesRecords)) {
         for mut record in flush.others.tickets.records.records.iter().cloned() {
             if planted!(RevivesRecords) {
@@ -59,7 +59,11 @@ pub(crate) fn tables(rule: Rule, flushes: &BTreeMap<NodeId, FlushState>) -> Tabl
         merged.records.clear();
     }
     cover!(RecordsMerged, !merged.records.is_empty() && flushes.len() > 1);
-    Table { since: best.since, quorate_view: best.quorate_view, ..merged }
+    Table {
+        since: related().map(durable_view).max().unwrap_or_default(),
+        quorate_view: latest_view,
+        ..merged
+    }
 }
 
 impl Table {
