@@ -212,7 +212,7 @@ fn only_the_logins_of_new_nodes_are_forwarded() {
     assert!(!knows("n1", "n2"));
     desk.ok("rhapsody host auth n2 -u hacluster -p rhapsody && rhapsody cluster node add n2 --start --wait");
     c.see("n2", "both nodes online", 30, |view| view.all_online(2));
-    desk.shows("rhapsody context list", &["web@n1  n1,n2", "web@n3  n3"]);
+    desk.shows("rhapsody context list", &["web@n1 n1,n2", "web@n3 n3"]);
 
     // Another administrator puts n3 into another cluster.
     c.ok("n3", "rhapsody cluster destroy && rhapsody host auth n3 -u hacluster -p rhapsody && rhapsody cluster setup db n3");
