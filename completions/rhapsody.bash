@@ -6,7 +6,7 @@ _rhapsody() {
     # pcs ignores the variable, so its completion does too.
     [[ ${COMP_WORDS[0]##*/} != pcs ]] || local -x RHAPSODY_HOST=
     # Without candidates, bash completes files and variables itself.
-    compopt -o default -o bashdefault 2>/dev/null
+    compopt -o default -o bashdefault 2>/dev/null || true
     COMPREPLY=()
     # bash splits at '=' and ':'; join what stood together on the line.
     for ((i = 0; i <= COMP_CWORD; i++)); do
