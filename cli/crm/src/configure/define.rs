@@ -8,6 +8,9 @@ use crate::language::{self, Fragment, ParseContext};
 use crate::shell::{CommandResult, Failure, Shell};
 use crate::work::node_names;
 
+/// The first schema that has the roles `Promoted` and `Unpromoted`.
+const SCHEMA_WITH_CURRENT_ROLES: (u32, u32) = (3, 7);
+
 /// Adds the object that `words` define to the working copy. `property` without arguments lists the cluster options.
 pub fn run(shell: &mut Shell, words: &[String]) -> CommandResult {
     if words[0] == "property" && words.len() == 1 {
@@ -15,7 +18,14 @@ pub fn run(shell: &mut Shell, words: &[String]) -> CommandResult {
         return Ok(());
     }
     let nodes = node_names(&shell.work()?.cib);
-    let fragment = parse(shell, words, &nodes)?;
+    let mut fragment = parse(shell, words, &nodes)?;
+    // Only a loaded text keeps its roles, because configuration management compares it with what is stored.
+    if shell.work()?.cib.schema_number().is_none_or(|schema| schema >= SCHEMA_WITH_CURRENT_ROLES) {
+        let doc = &mut fragment.doc;
+        for element in doc.descendants(doc.root()).collect::<Vec<_>>() {
+            normalize::modernize_roles(doc, element);
+        }
+    }
     shell.work()?.attempt(|work| work.define(fragment))?;
     Ok(())
 }

@@ -49,7 +49,7 @@ pub fn apply(fragment: &mut Fragment, spelling: Spelling) -> Result<(), String> 
     Ok(())
 }
 
-fn modernize_roles(doc: &mut Document, element: Element) {
+pub fn modernize_roles(doc: &mut Document, element: Element) {
     for attribute in ROLE_ATTRIBUTES {
         if let Some((old, new)) =
             ROLES.into_iter().find(|(old, _)| doc.attr(element, attribute) == Some(*old))
