@@ -50,14 +50,15 @@ pub struct Backup {
 }
 
 /// Packs this host's files into a tarball. It fails if one is damaged, because a restore would spread that to all nodes.
-pub fn create(app: &App) -> anyhow::Result<Vec<u8>> {
+/// The configuration `in_force` replaces the stored one.
+pub fn create(app: &App, mut in_force: Option<String>) -> anyhow::Result<Vec<u8>> {
     const ADVICE: &str = "repair it, or make the backup on another node";
     crate::state_files::scan::check_for_backup(app).map_err(|damage| anyhow!("{damage}; {ADVICE}"))?;
     let mut tar = Tar::new();
     tar.add(VERSION_FILE, VERSION.to_string().as_bytes(), 0o644)?;
     for item in ITEMS {
         let bytes = match item.target {
-            None => app.engine().stored_cib()?.map(String::into_bytes),
+            None => in_force.take().or(app.engine().stored_cib()?).map(String::into_bytes),
             Some(Target::CorosyncConf) => crate::corosync::text(&app.paths)?.map(String::into_bytes),
             Some(target) => {
                 let path = target.path(app);

@@ -3,7 +3,7 @@
 use super::hosts::unreachable_report;
 use super::quorum_view::{self, QuorumView};
 use super::start_progress::until_overdue;
-use super::{Ctx, Done, runner, sbd, stop_unless};
+use super::{Ctx, Done, runner, sbd, stop_unless, unstored};
 use crate::peers::{self, PeerError, PeerRequest};
 use crate::{cluster_files, local_node};
 use futures_util::StreamExt;
@@ -12,7 +12,6 @@ use futures_util::stream::FuturesUnordered;
 use indexmap::IndexSet;
 use rhapsody_api::{Report, messages};
 use rhapsody_engine::corosync_conf;
-use rhapsody_procedures::View;
 use rhapsody_rest::cluster::Where;
 use rhapsody_rest::wait::Wait;
 use rhapsody_rest::{Nothing, declared};
@@ -196,25 +195,12 @@ pub async fn stop(ctx: &Ctx, params: Where) -> Done {
     if cluster_files::node_names(&ctx.app).iter().any(|name| !leaving.contains(name)) {
         runner::admit(ctx, &declared::CLUSTER_STOP, &leaving, params.force_flags.force()).await?;
     }
-    warn_of_unstored_records(ctx, &leaving).await;
+    unstored::warn_before_stop(ctx, &leaving).await;
     if nodes.is_empty() {
         return stop_locally(ctx, &params).await;
     }
     stop_unless(stop_resources(ctx, &nodes).await)?;
     stop_unless(stop_membership(ctx, &nodes).await)
-}
-
-/// Warns if only the nodes that stop hold the agents' latest attributes. A stop does not depend on this read, and each
-/// core also logs what it loses.
-async fn warn_of_unstored_records(ctx: &Ctx, leaving: &[String]) {
-    if !ctx.app.engine().capabilities().external_daemons
-        && let Ok(snapshot) = ctx.app.engine().snapshot().await
-        && let Ok(view) = View::parse(snapshot.cib, rhapsody_host::unix_seconds() as i64)
-        && rhapsody_status::has_unstored_records(&view.cluster)
-        && view.members().all(|node| !view.is_online(node) || leaving.iter().any(|name| name == node))
-    {
-        ctx.report(Report::warning(messages::stop_loses_records()));
-    }
 }
 
 /// Refuses a stop that would cost the remaining nodes their quorum, or that is not safe with sbd.

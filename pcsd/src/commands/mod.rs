@@ -61,6 +61,7 @@ pub mod tickets;
 mod tokens;
 mod transitions;
 mod units;
+mod unstored;
 pub mod versions;
 mod wait;
 mod workstation;

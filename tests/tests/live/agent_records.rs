@@ -42,6 +42,7 @@ fn read_only_disks_refuse_a_daemons_write_and_keep_an_operations() {
     c.ok("n2", "grep -qx 0 /run/monitor.code && ! grep -qx 0 /run/daemon.code");
     c.ok("n1", "crm_attribute -G -n by-monitor && ! crm_attribute -G -n by-daemon");
     wait_for(&c, "n1", "rhapsody status | grep 'configuration is not stored'");
+    c.ok("n1", "rhapsody config backup /run/backup && tar xOf /run/backup.tar.bz2 cib.xml | grep by-monitor");
 
     let stop = c.ok("n1", "rhapsody cluster stop --all 2>&1");
     assert!(stop.contains("this stop can lose"), "{stop}");

@@ -396,7 +396,7 @@ fn a_pair_outlives_wrong_records_and_starts_nothing_while_it_cannot_meet() {
     c.ok("n1", "rhapsody cluster setup own n1 addr=hb1 n2 addr=hb2 --start --wait=60");
     c.ok("n1", "rhapsody property set stonith-enabled=false no-quorum-policy=ignore --force");
     c.ok("n1", "rhapsody resource create r ocf:rhapsody:Dummy");
-    c.on_each(|node| _ = c.shows(node, "cat /var/lib/rhapsody/addresses.json", &["hb1", "hb2"]));
+    c.on_each(|node| c.shows(node, "cat /var/lib/rhapsody/addresses.json", &["hb1", "hb2"]));
 
     stop_and_set_hosts("10.77.0.21 hb1\\n10.77.0.22 hb2");
     c.ok("n1", "rhapsody cluster start --all");

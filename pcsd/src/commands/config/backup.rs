@@ -3,7 +3,7 @@
 
 use super::cib_file;
 use crate::backup::{self, Backup};
-use crate::commands::{Ctx, Done, runner};
+use crate::commands::{Ctx, Done, runner, unstored};
 use crate::peers;
 use anyhow::anyhow;
 use base64::prelude::{BASE64_STANDARD, Engine};
@@ -17,7 +17,8 @@ use rhapsody_rest::{Nothing, declared};
 
 /// Returns the tarball in base64.
 pub async fn backup(ctx: &Ctx, _: Nothing) -> Done<String> {
-    let bytes = backup::create(&ctx.app).map_err(|error| ctx.stop(messages::config_backup_failed(error)))?;
+    let bytes = backup::create(&ctx.app, unstored::configuration(ctx).await)
+        .map_err(|error| ctx.stop(messages::config_backup_failed(error)))?;
     Ok(BASE64_STANDARD.encode(bytes))
 }
 
