@@ -178,11 +178,9 @@ mod long {
         assert_eq!(log.matches(" n1 info: Resource nginx started on n1. (rc=0").count(), 1, "{log}");
 
         // Purging the empty packages, which have inherited the originals' files in /etc,
-        // removes nothing of ours, and their unit names keep working.
-        c.ok(
-        "n2",
-        "dpkg --purge corosync pcs && test -s /etc/corosync/corosync.conf && systemctl is-enabled rhapsody-pcsd",
-    );
+        // removes only corosync.conf, and their unit names keep working.
+        c.ok("n2", "dpkg --purge corosync pcs && systemctl is-enabled rhapsody-pcsd");
+        c.ok("n2", "$(rhapsody status | grep -o 'install -D .*conf') && test -s /etc/corosync/corosync.conf");
         let ended =
             "test $(systemctl show -P ActiveState rhapsody-core) = inactive && ! rhapsody cluster start";
         c.ok("n2", &format!("systemctl mask --now pacemaker && {ended}"));
@@ -213,7 +211,7 @@ mod long {
         let output =
             c.ok("n1", "systemctl mask corosync && /var/lib/dpkg/info/rhapsody.postinst configure 0");
         assert_eq!(core(), old, "{output}");
-        c.ok("n1", output.lines().last().unwrap_or_default());
+        c.ok("n1", output.lines().find(|line| line.contains("detach")).unwrap_or_default());
         assert_ne!(core(), old, "{output}");
         both("n1");
         assert_eq!(process(), before, "nginx was restarted");
