@@ -62,6 +62,14 @@ mod tests {
     /// Prefixes of upper-case strings that are not report codes, such as environment variables and enum values.
     const NOT_CODES: &[&str] = &[
         "DRBD_RESOURCE",
+        "COROSYNC_INIT_TIMEOUT",
+        "COROSYNC_MAIN_CONFIG_FILE",
+        "PCSD_DEBUG",
+        "PCSD_DISABLE_GUI",
+        "PCSD_SESSION_LIFETIME",
+        "PCSD_SSL_CERT_SYNC_ENABLED",
+        "RACK_ENV",
+        "VALGRIND_OPTS",
         "AGREE_",
         "CARGO_",
         "CRM_",

@@ -4,6 +4,8 @@ use crate::commands::{NOUNS, Verb};
 
 /// The verbs of each noun that change nothing. An empty verb is the noun alone.
 const READ_ONLY: &[(&str, &[&str])] = &[
+    ("context", &["", "list"]),
+    ("host", &["list"]),
     ("acl", &["", "config", "list"]),
     ("alert", &["", "config", "show"]),
     ("booth", &["config", "status"]),
@@ -188,6 +190,8 @@ const WITHOUT_DRY_RUN: &[(&str, &str)] = &[
     ("permission remove", ACCESS_CONTROL),
     ("token create", ACCESS_CONTROL),
     ("token revoke", ACCESS_CONTROL),
+    ("context use", WRITES_A_LOCAL_FILE),
+    ("context unset", WRITES_A_LOCAL_FILE),
     ("host auth", ACCESS_CONTROL),
     ("host deauth", ACCESS_CONTROL),
     ("resource safe-disable", "has --simulate"),
