@@ -7,7 +7,7 @@ fn prefix(option: &str) -> String {
     format!("rhapsody {option} ")
 }
 
-/// Adds the reader's `--host` or `--context` to the commands of the problems in `text`.
+/// Adds the reader's `--host` or `--context` to the commands of the problems and fixes in `text`.
 pub fn for_reader(context: &Context, text: &str) -> String {
     match context.remote.as_ref().and_then(|remote| remote.option()) {
         Some(option) => with_option(text, &option),
@@ -18,7 +18,11 @@ pub fn for_reader(context: &Context, text: &str) -> String {
 fn with_option(text: &str, option: &str) -> String {
     let line = |line: &str| match line.get(.."  next: ".len()) {
         Some("  next: ") => line.replacen("rhapsody ", &prefix(option), 1),
-        Some("  then: ") => line.replace("'rhapsody ", &format!("'{}", prefix(option))),
+        _ if line.starts_with("  then: ") || line.trim_start().starts_with("fix: ") => {
+            ["'", ": "].iter().fold(line.to_owned(), |line, before| {
+                line.replace(&format!("{before}rhapsody "), &format!("{before}{}", prefix(option)))
+            })
+        }
         _ => line.to_owned(),
     };
     text.split_inclusive('\n').map(line).collect()
@@ -54,5 +58,9 @@ mod tests {
         let expected = "Stack: rhapsody (embedded)\n  next: rhapsody --host a,b log\n  \
                         then: If so, run 'rhapsody --host a,b node unstandby n2'\n";
         assert_eq!(with_option(text, "--host a,b"), expected);
+        assert_eq!(
+            with_option("    fix: rhapsody log", "--context web"),
+            "    fix: rhapsody --context web log"
+        );
     }
 }
