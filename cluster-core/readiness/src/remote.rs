@@ -3,7 +3,7 @@
 pub mod secrets;
 
 use rhapsody_cib::{Cib, Role};
-use rhapsody_scheduler::config::{Config, NodeIdx};
+use rhapsody_scheduler::config::{Config, NodeIdx, Task};
 use rhapsody_scheduler::{Cluster, Input};
 
 const DEFAULT_PORT: u16 = 3121;
@@ -44,6 +44,12 @@ fn indices(config: &Config) -> impl Iterator<Item = NodeIdx> {
     })
 }
 
+/// The scheduler counts a node as online from the beginning of each attempt to connect, which can last a minute.
+pub(crate) fn is_connected(Cluster { config, observed, .. }: &Cluster, node: NodeIdx) -> bool {
+    let pending = config[node].connection.and_then(|connection| observed[connection].pending);
+    observed[node].online && pending.is_none_or(|pending| pending.task != Task::Start)
+}
+
 pub fn names(config: &Config) -> Vec<String> {
     indices(config).map(|node| config[node].name.to_string()).collect()
 }
@@ -60,7 +66,8 @@ pub fn nodes(cib: &Cib, now: i64) -> Vec<RemoteNode> {
     }
     let cib = cib.upgraded();
     let input = Input::new(&cib, now);
-    let Cluster { config, observed, .. } = &Cluster::read(&input);
+    let cluster = Cluster::read(&input);
+    let Cluster { config, observed, .. } = &cluster;
     let describe = |node: NodeIdx| {
         let (name, connection, machine) =
             (config[node].name.to_string(), config[node].connection?, config[node].container);
@@ -71,7 +78,7 @@ pub fn nodes(cib: &Cib, now: i64) -> Vec<RemoteNode> {
             port: parameter("port").and_then(|port| port.parse().ok()).unwrap_or(DEFAULT_PORT),
             name,
             is_guest: machine.is_some(),
-            is_online: observed[node].online,
+            is_online: is_connected(&cluster, node),
             is_expected: config[connection].target_role != Some(Role::Stopped)
                 && machine.is_none_or(|machine| !observed[machine].active.is_empty()),
         })

@@ -59,7 +59,9 @@ pub(super) fn add<'a>(list: &mut List<'a>, facts: Facts<'a>) {
         }
         let found = match node.unclean && status.summary.stonith_enabled {
             true => Some(unfenced(facts, node, may_confirm(node))),
-            false if node.is_remote() && !node.online => remote::offline(list, facts, &node.name),
+            false if node.is_remote() && (!node.online || remote::is_tried_in_vain(facts, &node.name)) => {
+                remote::offline(list, facts, &node.name)
+            }
             false => unavailable(list, node, status.summary.maintenance_mode),
         };
         if let Some(mut problem) = found {

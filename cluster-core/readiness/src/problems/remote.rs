@@ -5,6 +5,12 @@ use crate::remote::{self, Reach, RemoteNode};
 use rhapsody_cib::Role;
 use rhapsody_scheduler::Cluster;
 
+/// Whether the cluster is trying to connect to a node that was found unfit for that.
+pub(super) fn is_tried_in_vain(facts: Facts, name: &str) -> bool {
+    facts.remote.iter().any(|(node, reach)| node.name == name && !matches!(reach, Reach::Ready | Reach::Open))
+        && facts.cluster.config.node(name).is_some_and(|node| !remote::is_connected(facts.cluster, node))
+}
+
 /// The problem of a node that has no connection. The caller adds it to the list.
 pub(super) fn offline<'a>(list: &mut List<'a>, facts: Facts<'a>, name: &'a str) -> Option<Problem> {
     let Cluster { config, observed, .. } = facts.cluster;

@@ -44,7 +44,7 @@ pub fn needs(cib: &Cib, now: i64) -> BTreeMap<String, Needs> {
         |&it: &ResourceIdx| services::name(config, it).is_some() && config.bundle_of(it).is_none();
     let with_secrets: Vec<_> = config.units().filter(is_service).filter_map(parameters_of).collect();
     let of_node = |node: NodeIdx| {
-        let mut needs = Needs { is_online: observed[node].online, ..Needs::default() };
+        let mut needs = Needs { is_online: super::is_connected(&cluster, node), ..Needs::default() };
         needs.active.extend(observed[node].active.iter().map(|&it| config[it].name.to_string()));
         for (primitive, names) in
             with_secrets.iter().filter(|(it, _)| may_operate(&cluster, &facts, *it, node))

@@ -117,3 +117,19 @@ fn the_problem_of_an_offline_node_names_its_cause() {
     };
     assert!(names_guest(&nowhere("svc", &["n1", "n2", "edge"])) && !names_guest(""));
 }
+
+#[test]
+fn a_node_is_offline_while_its_connection_starts() {
+    let mut cib = on_edge("n1,n2,edge");
+    assert!(!shown(&cib, Reach::Closed).contains("offline"), "that finding is outdated");
+    let find =
+        |cib: &Cib, key| cib.descendants(cib.root()).find(|it| cib.attr(*it, "operation_key") == Some(key));
+    let monitor = find(&cib, "edge_monitor_5000").unwrap();
+    cib.remove(monitor);
+    let start = find(&cib, "edge_start_0").unwrap();
+    for (name, value) in [("call-id", "-1"), ("rc-code", "193"), ("op-status", "-1")] {
+        cib.set_attr(start, name, value);
+    }
+    assert!(!secrets::needs(&cib, NOW)["edge"].is_online);
+    assert!(shown(&cib, Reach::Closed).contains("Node edge is offline: its port"));
+}
