@@ -40,4 +40,3 @@ pub struct Outcome {
     pub result: Value,
     pub reports: Vec<Report>,
 }
-

@@ -190,7 +190,7 @@ fn output_format(args: &Args) -> Result<Format, Problem> {
     if args.has("as-xml") {
         return Ok(Format::LegacyXml);
     }
-    if args.has_any(&["as-html", "web-cgi"]) {
+    if args.has_any(&["as-html", "web-cgi", "html-cgi"]) {
         return Ok(Format::Html);
     }
     match args.value("output-as") {
