@@ -3,7 +3,15 @@
 
 _rhapsody() {
     local -a found names
-    local line files result=1
+    local line word assigned files result=1
+    # `words` lacks the assignments before the command.
+    for word in ${(z)LBUFFER}; do
+        case $word in
+            RHAPSODY_HOST=*) assigned=$word ;;
+            ';' | '|' | '||' | '&' | '&&') assigned= ;;
+        esac
+    done
+    [[ -z $assigned ]] || local -x RHAPSODY_HOST=${(Q)assigned#*=}
     # pcs ignores the variable, so its completion does too.
     [[ ${words[1]:t} != pcs ]] || local -x RHAPSODY_HOST=
     for line in ${(f)"$(rhapsody completion words -- ${(@)words[2,CURRENT-1]} "${words[CURRENT]}" 2>/dev/null)"}; do

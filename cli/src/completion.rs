@@ -136,6 +136,18 @@ mod tests {
 
     #[test]
     #[ignore = "needs zsh and fish: make test-system"]
+    fn zsh_takes_the_host_that_is_assigned_before_the_command() {
+        let Some(path) = checked_script("zsh") else { return };
+        let script =
+            "compdef() { : }; _describe() { print ${${(P)2}%%:*} }; rhapsody() { print $RHAPSODY_HOST }
+            source $1; RHAPSODY_HOST=n1; LBUFFER=\"$2 rhapsody n\"; words=(rhapsody n); CURRENT=2; _rhapsody";
+        for (before, host) in [("RHAPSODY_HOST='n4'", "n4\n"), ("RHAPSODY_HOST=n4 true;", "n1\n")] {
+            assert_eq!(stdout_of(Command::new("zsh").args(["-fc", script, "zsh", &path, before])), host);
+        }
+    }
+
+    #[test]
+    #[ignore = "needs zsh and fish: make test-system"]
     fn fish_loads_the_script_and_asks_the_program() {
         let Some(path) = checked_script("fish") else { return };
         let directory = fake_program();

@@ -286,11 +286,7 @@ fn next_value(name: &str, line: &mut impl Iterator<Item = String>) -> Result<Str
 fn find_long(name: &str) -> Result<(&'static str, Takes), String> {
     const PREFIX_LEN_MIN: usize = "--ab".len();
 
-    let known = || {
-        OPTIONS.iter().filter(|(full_name, _)| {
-            !["--json", "--context"].contains(full_name) || !crate::version::is_called_pcs()
-        })
-    };
+    let known = || OPTIONS.iter().filter(|(full_name, _)| crate::commands::is_offered(&[*full_name]));
     if let Some((full_name, takes)) = known().find(|(full_name, _)| *full_name == name) {
         return Ok((full_name, *takes));
     }

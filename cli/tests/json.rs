@@ -111,6 +111,12 @@ fn refusals_name_their_cause() {
         ("pcs -f cib.xml resource config --json", "not recognized"),
         ("pcs -f cib.xml status nodes --output-format json", "not supported"),
         ("pcs status --exit-code", "not supported"),
+        ("pcs context list", "unknown command 'context'\n"),
+        ("pcs host list", "unknown command 'host list'\n"),
+        ("pcs -f cib.xml constraint --full --output-format json", "not compatible"),
+        ("pcs -f cib.xml property config a --output-format json", "Cannot specify"),
+        ("pcs -f cib.xml node attribute n1 --output-format json", "not supported"),
+        ("rhapsody -f cib.xml --context nope resource disable web", "only one of -f"),
         ("pcs version", "unknown command"),
     ] {
         let output = site.run(line);
@@ -118,4 +124,49 @@ fn refusals_name_their_cause() {
         assert_eq!((output.status.code(), output.stdout.len()), (Some(1), 0), "{line}");
     }
     site.assert_unchanged();
+}
+
+#[test]
+fn a_read_with_a_filter_prints_json() {
+    let site = Site::new();
+    assert!(site.run("rhapsody -f cib.xml node attribute n2 rack=a room=b").status.success());
+    for (words, pointer, expected) in [
+        ("constraint location config nodes", "/location/0/resource_id", json!("mail")),
+        ("constraint location config nodes n1", "/location/0/resource_id", json!("mail")),
+        ("constraint location config nodes n2", "/location", json!([])),
+        ("constraint location config resources", "/location/0/resource_id", json!("mail")),
+        ("constraint location config resources web", "/location", json!([])),
+        ("constraint --full", "/location/0/resource_id", json!("mail")),
+        ("resource defaults --full", "/meta_attributes", json!([])),
+        ("property config stonith-enabled", "/nvsets/0/nvpairs/0/value", json!("false")),
+        ("property config no-quorum-policy", "/nvsets/0/nvpairs", json!([])),
+        ("property config no-quorum-policy", "/defaults", json!({"no-quorum-policy": "stop"})),
+        ("property --defaults", "/no-quorum-policy", json!("stop")),
+        ("node attribute n2 --name room", "/nodes/0/instance_attributes/0/nvpairs/0/value", json!("b")),
+        ("node utilization n2", "/nodes/0/uname", json!("n2")),
+    ] {
+        assert_eq!(site.json(&format!("-f cib.xml {words}")).pointer(pointer), Some(&expected), "{words}");
+    }
+    let described = site.json("property describe stonith-action");
+    assert_eq!(described["properties_metadata"][0]["name"], "stonith-action");
+    let of_pcs = site.run("pcs -f cib.xml constraint location config nodes --output-format json");
+    assert!(of_pcs.stdout.starts_with(b"Location Constraints:"), "{of_pcs:?}");
+}
+
+#[test]
+fn the_help_of_pcs_has_only_what_pcs_takes() {
+    let site = Site::new();
+    let has = |line: String, text: &str| String::from_utf8_lossy(&site.run(&line).stdout).contains(text);
+    for (topic, text) in [
+        ("", "\n  context "),
+        ("", "context use"),
+        ("", "--context"),
+        ("", "--json"),
+        ("host", "\n  list "),
+        ("status", "--exit-code"),
+    ] {
+        let found = ["rhapsody", "pcs"].map(|name| has(format!("{name} {topic} --help"), text));
+        assert_eq!(found, [true, false], "{text}");
+    }
+    assert!(has("pcs plan --help".to_owned(), "\n  --exit-code"));
 }

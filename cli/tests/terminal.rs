@@ -24,6 +24,10 @@ fn in_terminal(site: &Site, command: &str, keys: &str) -> String {
 const LINES: &[(&str, &str)] = &[
     ("quor", "um"),
     ("-f cib.xml resource disable prox", "y"),
+    ("-f ~/cib.xml resource disable prox", "y"),
+    ("-f at.xml node standby web@n", "2"),
+    ("-f at.xml node standby web@", "n2"),
+    ("-f at.xml resource cleanup node=web@n", "2"),
     ("-f cib.xml constraint colocation add vip ", "with"),
     ("-f cib.xml token create a resources=web,prox", "y"),
     ("resource create-service a unit=dae", "mon"),
@@ -64,6 +68,7 @@ fn tab_completes_in_each_shell() {
             continue;
         }
         std::fs::write(site.0.path().join(file), settings).unwrap();
+        assert!(site.run("sed s/n2/web@n2/ cib.xml > at.xml").status.success());
         // Without this directory, fish reads all manual pages in the background.
         std::fs::create_dir_all(site.0.path().join(".local/share/fish/generated_completions")).unwrap();
         // Ctrl-A and Ctrl-E turn the completed line into the argument of `echo`.

@@ -1,6 +1,6 @@
 //! Error messages for unknown commands, and for commands of pcs that are not implemented.
 
-use super::{NOUNS, Noun, Verb, begins_with, find_noun};
+use super::{Noun, Verb, begins_with, find_noun, offered_nouns};
 use crate::failure::Failure;
 use crate::suggest;
 
@@ -86,19 +86,18 @@ pub fn error(words: &[String]) -> Failure {
 
 /// Finds the command that has these two words after its noun, as `cluster node add-remote` has.
 fn with_missing_noun(first: &str, second: &str) -> Option<String> {
-    let noun = NOUNS.iter().find(|noun| spellings(noun).any(|spelling| spelling == [first, second]))?;
+    let noun = offered_nouns().find(|noun| spellings(noun).any(|spelling| spelling == [first, second]))?;
     Some(format!("{} {first} {second}", noun.name))
 }
 
 fn unknown_noun(word: &str) -> Failure {
     // The word may be a verb that needs a noun before it, such as `why` or `check`.
-    let commands: Vec<String> = NOUNS
-        .iter()
+    let commands: Vec<String> = offered_nouns()
         .filter(|noun| spellings(noun).any(|spelling| spelling == [word]))
         .map(|noun| format!("{} {word}", noun.name))
         .collect();
     let suggestion = if commands.is_empty() {
-        let nouns = NOUNS.iter().map(|noun| noun.name).chain(PCS_COMMANDS.iter().map(|(noun, _)| *noun));
+        let nouns = offered_nouns().map(|noun| noun.name).chain(PCS_COMMANDS.iter().map(|(noun, _)| *noun));
         suggest::nearest(word, nouns.chain(OTHER_COMMANDS)).map(str::to_owned)
     } else {
         Some(commands.join("' or '"))
@@ -172,7 +171,7 @@ fn nearest_verb(noun: &Noun, word: &str) -> Option<&'static str> {
 
 /// Returns every spelling of every verb of the noun.
 fn spellings(noun: &Noun) -> impl Iterator<Item = Vec<&'static str>> {
-    noun.verbs.iter().flat_map(Verb::spellings)
+    noun.offered_verbs().flat_map(Verb::spellings)
 }
 
 fn unknown(command: &str, suggestion: Option<&str>, help_command: &str) -> Failure {

@@ -78,6 +78,25 @@ pub struct Noun {
     pub verbs: &'static [Verb],
 }
 
+impl Noun {
+    /// The verbs that exist under the program's name.
+    pub fn offered_verbs(&self) -> impl Iterator<Item = &'static Verb> {
+        self.verbs.iter().filter(|verb| is_offered(&[self.name, verb.words]))
+    }
+}
+
+/// Whether a noun, a global option, or a noun's verb or option exists under the program's name.
+pub fn is_offered(words: &[&str]) -> bool {
+    const NOT_IN_PCS: &[&[&str]] =
+        &[&["context"], &["host", "list"], &["status", "--exit-code"], &["--context"], &["--json"]];
+    !NOT_IN_PCS.contains(&words) || !crate::version::is_called_pcs()
+}
+
+/// The nouns that exist under the program's name.
+pub fn offered_nouns() -> impl Iterator<Item = &'static Noun> {
+    NOUNS.iter().filter(|noun| is_offered(&[noun.name]))
+}
+
 /// Every noun that has commands.
 pub const NOUNS: &[Noun] = &[
     acl::NOUN,
@@ -139,6 +158,11 @@ pub fn dispatch(context: &mut Context, words: &[String]) -> Done {
         context.options.unsupported(&verb.accepted()).filter(|name| !(forces_own_copy && *name == "--force")),
     )?;
     verb.check_format(context)?;
+    if context.options.has("-f") && context.options.has("--context") {
+        return Err(Failure::message(
+            "give only one of -f, which names a file, and --context, which names a cluster",
+        ));
+    }
     let Some(remote) = context.remote.clone() else { return run_verb(context, noun, verb, arguments) };
     verb.acts.check(&verb.command(noun), &remote, &context.options, arguments)?;
     let result = run_verb(context, noun, verb, arguments);
@@ -185,7 +209,7 @@ pub fn find(words: &[String]) -> Option<&'static Verb> {
 }
 
 fn find_noun(name: &str) -> Option<&'static Noun> {
-    NOUNS.iter().find(|noun| noun.name == name)
+    offered_nouns().find(|noun| noun.name == name)
 }
 
 /// Returns the longest verb that `words` begin with, and the arguments that follow it.
@@ -199,8 +223,7 @@ fn longest_match<'a>(noun: &Noun, words: &'a [String]) -> Option<(&'static Verb,
         }
     };
     let (verb, spelling) = noun
-        .verbs
-        .iter()
+        .offered_verbs()
         .flat_map(|verb| verb.spellings().map(move |spelling| (verb, spelling)))
         .filter(|(_, spelling)| is_match(spelling.as_slice()))
         .max_by_key(|(_, spelling)| spelling.len())?;

@@ -12,6 +12,7 @@ use rhapsody_rest::state::CibOf;
 use rhapsody_rest::{self as rest, Call};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use std::path::PathBuf;
 
 /// The file given with `-f`, or else the live cluster. Every error is `None`, so that nothing disturbs the prompt.
 pub struct Source<'a> {
@@ -29,7 +30,7 @@ impl<'a> Source<'a> {
 
     pub fn names(&self, request: &NamesOf) -> Option<Names> {
         let cib = if let Some(path) = self.file {
-            rhapsody_host::text_file::read(path.as_ref()).ok()?
+            rhapsody_host::text_file::read(&expand_home(path)).ok()?
         } else if let Some(cib) = self.cib_of_engine() {
             cib
         } else {
@@ -64,5 +65,13 @@ impl<'a> Source<'a> {
             Some(remote) => remote.run_for(call, request, REMOTE_TIMEOUT).ok(),
             None => Live::local().ok()?.run_for(call, request, TIMEOUT).ok(),
         }
+    }
+}
+
+/// The shells pass the words as they are typed.
+fn expand_home(path: &str) -> PathBuf {
+    match (path.strip_prefix("~/"), std::env::var_os("HOME")) {
+        (Some(rest), Some(home)) => PathBuf::from(home).join(rest),
+        _ => path.into(),
     }
 }

@@ -29,6 +29,8 @@ _rhapsody() {
     done
     # bash replaces only what follows the last of them.
     typed=${current%"${current##*[=:]}"}
+    # With its option `hostcomplete` it also splits at '@', which it replaces too.
+    [[ ${COMP_WORDBREAKS-} != *@* || ${current#"$typed"} != *@* ]] || typed=${current%@*}
     # Candidates come from the CIB. They are quoted and never expanded, which `compgen -W` would do.
     while IFS=$'\t' read -r word _; do
         if [[ ${COMP_WORDS[0]##*/} == pcs && $word =~ ^--(json|context)$ ]]; then

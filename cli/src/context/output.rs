@@ -92,6 +92,11 @@ impl Context {
         self.options.value("--output-format") == Some("json")
     }
 
+    /// Like [`Context::wants_json`], for the forms of a command in which pcs refuses or ignores JSON.
+    pub fn wants_own_json(&self) -> bool {
+        self.wants_json() && !crate::version::is_called_pcs()
+    }
+
     /// Adds the command's result to stdout as JSON.
     pub fn json(&mut self, value: &impl Serialize) -> crate::Done {
         self.line(crate::output::json::pretty(value));

@@ -12,7 +12,7 @@ mod source;
 mod tests;
 pub mod text;
 
-use crate::commands::{NOUNS, Noun, Verb};
+use crate::commands::{Noun, Verb, is_offered, offered_nouns};
 use source::{Entry, File, Term};
 
 /// The help of one command.
@@ -37,9 +37,11 @@ impl Topic {
         let command = full_command(noun.name, verb.words);
         let file = File::named(noun.name);
         let entry = file.entry(verb.words).cloned().unwrap_or_default();
+        let mut options = verb.described();
+        options.retain(|option| is_offered(&[noun.name, *option]));
         match entry.same_as {
-            Some(reference) => Topic::alias(command, noun, reference, &verb.described()),
-            None => Topic::new(command, &entry, file, &verb.described()),
+            Some(reference) => Topic::alias(command, noun, reference, &options),
+            None => Topic::new(command, &entry, file, &options),
         }
     }
 
@@ -119,7 +121,7 @@ fn description(name: &str, entry: &Entry, file: &File) -> &'static str {
 /// Returns the arguments that follow a command, without options.
 #[cfg(test)]
 pub fn synopsis(noun_name: &str, verb: &Verb) -> &'static str {
-    NOUNS.iter().find(|noun| noun.name == noun_name).map_or("", |noun| Topic::of(noun, verb).synopsis)
+    offered_nouns().find(|noun| noun.name == noun_name).map_or("", |noun| Topic::of(noun, verb).synopsis)
 }
 
 /// Returns the one-line description of a noun.
@@ -129,7 +131,7 @@ pub fn about(noun: &Noun) -> &'static str {
 
 /// The commands of a noun, in the order of its help file.
 pub fn topics(noun: &Noun) -> Vec<Topic> {
-    let verb_of = |entry: &Entry| noun.verbs.iter().find(|verb| verb.words == entry.words);
+    let verb_of = |entry: &Entry| noun.offered_verbs().find(|verb| verb.words == entry.words);
     File::named(noun.name).entries.iter().filter_map(verb_of).map(|verb| Topic::of(noun, verb)).collect()
 }
 
@@ -154,7 +156,7 @@ fn topics_of_file(name: &str, command_name: fn(&str) -> String) -> Vec<(&'static
 
 /// Returns every word that can begin a command line, with its description, in alphabetical order.
 pub fn first_words() -> Vec<Term> {
-    let mut terms: Vec<Term> = NOUNS.iter().map(|noun| (noun.name, about(noun))).collect();
+    let mut terms: Vec<Term> = offered_nouns().map(|noun| (noun.name, about(noun))).collect();
     for (name, topic) in self_parsing_commands() {
         terms.push((name, topic.summary().trim_end_matches('.')));
     }
@@ -184,7 +186,7 @@ pub fn global_options() -> Vec<Term> {
         "--help",
         "--version",
     ];
-    NAMES.iter().filter_map(|name| option(name)).collect()
+    NAMES.iter().filter(|name| is_offered(&[**name])).filter_map(|name| option(name)).collect()
 }
 
 /// Returns an option's spelling and its general description, which a command may override.

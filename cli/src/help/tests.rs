@@ -1,6 +1,7 @@
 //! Checks that the help texts are complete, agree with the command tables, and are formatted correctly.
 
 use super::*;
+use crate::commands::NOUNS;
 use crate::options::{OPTIONS, Options};
 use std::io::Write;
 use std::process::{Command, Stdio};

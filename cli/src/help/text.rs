@@ -1,7 +1,7 @@
 //! Help as plain text, wrapped for a terminal.
 
 use super::{Topic, about, first_words, global_options, self_parsing_commands, topics};
-use crate::commands::{self, NOUNS, Noun};
+use crate::commands::{self, Noun};
 use std::fmt::Write;
 use textwrap::{Options, WordSeparator, WordSplitter};
 
@@ -40,7 +40,9 @@ pub fn help(words: &[&str]) -> String {
     if let Some((_, topic)) = self_parsing_commands().into_iter().find(|(name, _)| name == first_word) {
         return command_help(&topic);
     }
-    let Some(noun) = NOUNS.iter().find(|noun| noun.name == *first_word) else { return overview() };
+    let Some(noun) = commands::offered_nouns().find(|noun| noun.name == *first_word) else {
+        return overview();
+    };
     let command_line: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();
     // A noun alone gets the list of its commands, unless it has no others.
     match commands::find(&command_line).filter(|verb| !verb.words.is_empty() || noun.verbs.len() == 1) {
@@ -75,7 +77,9 @@ pub fn example_lines(example: &str, width: usize) -> Vec<String> {
 fn overview() -> String {
     let mut text = usage_line("rhapsody [-f FILE] [-h] [options] <command> ...");
     text.push_str("\nConfigure and watch a high-availability cluster.\n");
-    let _ = write!(text, "\nFirst steps:\n{FIRST_STEPS}");
+    text.push_str("\nFirst steps:\n");
+    let steps = FIRST_STEPS.split_inclusive('\n');
+    text.extend(steps.filter(|step| step.split_whitespace().all(|word| commands::is_offered(&[word]))));
     let described_words = first_words();
     let find_term = |name: &str| described_words.iter().copied().find(|(word, _)| *word == name);
     for (task, names) in TASKS {

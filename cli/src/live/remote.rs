@@ -161,9 +161,13 @@ impl Remote {
         }
     }
 
-    /// The line that names the cluster, for a caller that prints it. One `--host` has none.
+    /// The line that names the cluster, for a caller that prints it.
     pub(super) fn heading(&self) -> Result<Option<String>, LiveError> {
-        if self.chosen().is_none() && !self.names_one_node() {
+        if self.names_one_node() {
+            let summary = self.host(&self.names()?.concat()).and_then(|host| survey::ask(&host, true));
+            return Ok(Some(heading_of_host(&self.list, summary.map(|summary| summary.cluster_name))));
+        }
+        if self.chosen().is_none() {
             self.choose(Need::Nothing)?;
         }
         let line = self.cluster_line();
@@ -308,6 +312,15 @@ impl Remote {
 
     fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// One `--host` is the way to repair a broken cluster, so a host that cannot name it does not prevent the question.
+fn heading_of_host(host: &str, cluster: Result<Option<String>, LiveError>) -> String {
+    match cluster {
+        Ok(Some(name)) => format!("Cluster: {} ({host})", name.escape_debug()),
+        Ok(None) => format!("Cluster: not known ({host})"),
+        Err(error) => format!("Warning: {error}\nCluster: not known ({host})"),
     }
 }
 

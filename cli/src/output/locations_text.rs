@@ -48,7 +48,7 @@ pub fn by_node(constraints: &[Location], requested: &[String], ids: Ids) -> Vec<
 }
 
 /// Returns whether the constraint's resource or pattern is in `requested`, perhaps with a prefix such as `regexp%`.
-fn is_requested(constraint: &Location, requested: &[String]) -> bool {
+pub fn is_requested(constraint: &Location, requested: &[String]) -> bool {
     let Some(name) = constraint.resource_id.as_ref().or(constraint.resource_pattern.as_ref()) else {
         return false;
     };

@@ -9,15 +9,14 @@ use crate::output::nvset_text::Ids;
 use crate::output::{cmd, constraints_cmd, constraints_text, json, locations_text};
 use crate::settings;
 use rhapsody_ops::constraint::config::Request;
-use rhapsody_ops::dto::constraints::Constraints;
+use rhapsody_ops::dto::constraints::{Constraints, Location};
 use rhapsody_ops::table;
 
 pub fn all(context: &mut Context, words: &[String]) -> Done {
     print_selected(context, words, |all| all)
 }
 
-/// Lists the location constraints. After `resources` or `nodes` they are grouped, and the output is always text:
-/// `--output-format` has no effect on those two forms.
+/// Lists the location constraints. After `resources` or `nodes` the text is grouped, and JSON is only filtered.
 pub fn location(context: &mut Context, words: &[String]) -> Done {
     match words {
         [keyword, ids @ ..] if keyword == "resources" => print_by_resource(context, ids),
@@ -58,7 +57,7 @@ pub fn ticket(context: &mut Context, words: &[String]) -> Done {
 fn print_selected(context: &mut Context, words: &[String], select: fn(Constraints) -> Constraints) -> Done {
     no_arguments(words)?;
     let format = context.format(&["cmd", "json", "text"])?;
-    if format != "text" && context.options.has("--full") {
+    if format != "text" && !context.wants_own_json() && context.options.has("--full") {
         return Err(Failure::Message(format!(
             "option '--full' is not compatible with '{format}' output format."
         )));
@@ -95,6 +94,11 @@ fn ids(constraints: &Constraints) -> Vec<&String> {
 /// Prints the location constraints of the given resources, or of all, grouped by resource.
 fn print_by_resource(context: &mut Context, ids: &[String]) -> Done {
     let constraints = read(context)?;
+    if context.wants_own_json() {
+        return print_locations(context, constraints, |it| {
+            ids.is_empty() || locations_text::is_requested(it, ids)
+        });
+    }
     let lines = locations_text::by_resource(&constraints.location, ids, full_option(context));
     lines.iter().for_each(|line| context.line(line));
     Ok(())
@@ -103,12 +107,23 @@ fn print_by_resource(context: &mut Context, ids: &[String]) -> Done {
 /// Prints the location constraints on the given nodes, or on all, grouped by node.
 fn print_by_node(context: &mut Context, names: &[String]) -> Done {
     let constraints = read(context)?;
-    let lines = locations_text::by_node(&constraints.location, names, full_option(context));
     if constraints.location.iter().any(|constraint| !constraint.attributes.rules.is_empty()) {
         eprintln!("Warning: Constraints with rules are not displayed.");
     }
+    if context.wants_own_json() {
+        return print_locations(context, constraints, |it| {
+            it.attributes.node.as_ref().is_some_and(|node| names.is_empty() || names.contains(node))
+        });
+    }
+    let lines = locations_text::by_node(&constraints.location, names, full_option(context));
     lines.iter().for_each(|line| context.line(line));
     Ok(())
+}
+
+/// Prints some location constraints as JSON, in the shape of the whole list.
+fn print_locations(context: &mut Context, all: Constraints, keep: impl Fn(&Location) -> bool) -> Done {
+    let location = all.location.into_iter().filter(keep).collect();
+    context.json(&Constraints { location, ..Constraints::default() })
 }
 
 /// Reads the constraints. Without `--all`, those whose rules have all expired are left out.

@@ -103,12 +103,13 @@ fn set_attributes(context: &mut Context, request: &Request) -> Done {
 }
 
 fn show(context: &mut Context, format: &str, node_name: Option<&str>, kind: NodeValues) -> Done {
-    if format != "text" && (context.options.has("--name") || node_name.is_some()) {
+    if format != "text" && !context.wants_own_json() && (context.options.has("--name") || node_name.is_some())
+    {
         return Err(Failure::message("filtering is not supported with --output-format=cmd|json"));
     }
     let config: Nodes = context.run_for_display(table::NODE_CONFIG, &Default::default())?;
     match format {
-        "json" => context.line(json::line(&config)),
+        "json" => context.line(json::line(&only_named(config, node_name, context.options.value("--name"))?)),
         "cmd" => {
             omissions::warn(context, &Scope::Section("nodes"), &[])?;
             context.commands(&commands(&config, kind));
@@ -116,6 +117,19 @@ fn show(context: &mut Context, format: &str, node_name: Option<&str>, kind: Node
         _ => print_text(context, &select_nodes(&config, node_name)?, kind),
     }
     Ok(())
+}
+
+/// Keeps only the node and the values with the given names.
+fn only_named(mut config: Nodes, node_name: Option<&str>, name: Option<&str>) -> Result<Nodes, Failure> {
+    if node_name.is_some() {
+        config.nodes = select_nodes(&config, node_name)?.into_iter().cloned().collect();
+    }
+    for node in &mut config.nodes {
+        for set in node.instance_attributes.iter_mut().chain(&mut node.utilization) {
+            set.nvpairs.retain(|pair| name.is_none_or(|name| pair.name == name));
+        }
+    }
+    Ok(config)
 }
 
 /// Returns the commands that set the nodes' attributes or utilization.

@@ -1,6 +1,6 @@
 //! `property config`: shows the cluster properties as text, JSON or a command.
 
-use super::describe::{print_defaults, read_metadata};
+use super::describe::{defaults_by_name, print_defaults, read_metadata};
 use crate::Done;
 use crate::commands::config::omissions::{self, Scope};
 use crate::context::Context;
@@ -31,7 +31,7 @@ struct Row {
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     let format = context.format(&["cmd", "json", "text"])?;
-    if format != "text" && !words.is_empty() {
+    if format != "text" && !context.wants_own_json() && !words.is_empty() {
         return Err(Failure::Message(format!(
             "Cannot specify properties when using '--output-format={format}'"
         )));
@@ -52,6 +52,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         block.nvpairs.sort_by(|left, right| left.name.cmp(&right.name));
     }
     match format {
+        "json" if !words.is_empty() => print_named_json(context, properties, words)?,
         "json" => context.line(json::line(&properties)),
         "cmd" => {
             // pcs exports only the first set of properties, and prints nothing on standard error.
@@ -63,6 +64,16 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         _ => print_text(context, properties.nvsets.first(), &remarks, words)?,
     }
     Ok(())
+}
+
+/// Prints the named properties that are set. Their defaults are apart, so that none passes for a setting.
+fn print_named_json(context: &mut Context, mut properties: Properties, names: &[String]) -> Done {
+    for set in &mut properties.nvsets {
+        set.nvpairs.retain(|pair| names.contains(&pair.name));
+    }
+    let known = read_metadata(context)?.properties_metadata;
+    let defaults = defaults_by_name(known.iter().filter(|it| names.contains(&it.name)));
+    context.json(&serde_json::json!({"nvsets": properties.nvsets, "defaults": defaults}))
 }
 
 /// Gives the first set the values that are in force, and adds the cluster properties that only other sets have.

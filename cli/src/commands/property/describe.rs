@@ -10,6 +10,7 @@ use rhapsody_ops::property::config::Metadata;
 use rhapsody_ops::table;
 use rhapsody_ops::work::Nothing;
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
 
 pub fn read_metadata(context: &mut Context) -> Result<Metadata, Failure> {
     context.run_local(table::CLUSTER_PROPERTY_GET_PROPERTIES_METADATA, &Nothing {})
@@ -19,16 +20,21 @@ pub fn defaults(context: &mut Context, names: &[String]) -> Done {
     let mut parameters = read_metadata(context)?.properties_metadata;
     parameters.retain(|parameter| parameter.default.is_some());
     let selected = select(context, &parameters, names, "No default value")?;
-    if context.wants_json() {
-        let defaults = selected.iter().map(|parameter| (&parameter.name, &parameter.default));
-        return context.json(&std::collections::BTreeMap::from_iter(defaults));
-    }
     print_defaults(context, selected);
     Ok(())
 }
 
+pub fn defaults_by_name<'a>(
+    parameters: impl IntoIterator<Item = &'a Parameter>,
+) -> BTreeMap<&'a str, &'a str> {
+    parameters.into_iter().filter_map(|it| Some((it.name.as_str(), it.default.as_deref()?))).collect()
+}
+
 /// Prints `name=value` for each property that has a default, sorted by name.
 pub fn print_defaults(context: &mut Context, mut parameters: Vec<&Parameter>) {
+    if context.wants_own_json() {
+        return context.line(json::pretty(&defaults_by_name(parameters)));
+    }
     parameters.sort_by(|left, right| left.name.cmp(&right.name));
     for parameter in parameters {
         if let Some(value) = &parameter.default {
@@ -39,22 +45,23 @@ pub fn print_defaults(context: &mut Context, mut parameters: Vec<&Parameter>) {
 
 pub fn run(context: &mut Context, names: &[String]) -> Done {
     let format = context.format(&["json", "text"])?;
-    if format == "json" && !names.is_empty() {
+    if format == "json" && !context.wants_own_json() && !names.is_empty() {
         return Err(Failure::message("property filtering is not supported with --output-format=json"));
     }
     let Metadata { properties_metadata: mut parameters, readonly_properties } = read_metadata(context)?;
     for parameter in &mut parameters {
         parameter.longdesc = long_description(parameter);
     }
+    let known = Vec::from_iter(parameters.iter().map(|parameter| parameter.name.as_str()));
+    names.iter().for_each(|name| crate::misspelt::among(name, &known));
+    let mut selected = select(context, &parameters, names, "No description")?;
     if format == "json" {
-        let parameters: Vec<Value> = parameters.iter().map(parameter_json).collect();
+        let named = parameters.iter().filter(|it| names.is_empty() || names.contains(&it.name));
+        let parameters: Vec<Value> = named.map(parameter_json).collect();
         let document = json!({"properties_metadata": parameters, "readonly_properties": readonly_properties});
         context.line(json::line(&document));
         return Ok(());
     }
-    let known = Vec::from_iter(parameters.iter().map(|parameter| parameter.name.as_str()));
-    names.iter().for_each(|name| crate::misspelt::among(name, &known));
-    let mut selected = select(context, &parameters, names, "No description")?;
     selected.sort_by(|left, right| left.name.cmp(&right.name));
     selected.dedup_by(|left, right| left.name == right.name);
     for parameter in selected {

@@ -51,7 +51,7 @@ pub fn config(context: &mut Context, words: &[String], kind: Kind) -> Done {
     no_arguments(words)?;
     let format = context.format(&["cmd", "json", "text"])?;
     let full = context.options.has("--full");
-    if format != "text" && full {
+    if format != "text" && !context.wants_own_json() && full {
         return Err(Failure::Message(format!(
             "option '--full' is not compatible with '{format}' output format."
         )));

@@ -32,3 +32,11 @@ fn nothing_is_sent_after_a_missed_answer() {
     let answer = remote.run_for(rest::CLUSTER_KILL, &rest::Nothing {}, survey::TIMEOUT);
     assert_eq!(answer.err().map(|error| error.to_string()).as_deref(), Some("no agents"));
 }
+
+#[test]
+fn a_question_through_one_host_has_a_heading() {
+    assert_eq!(heading_of_host("n1", Ok(Some("web".to_owned()))), "Cluster: web (n1)");
+    let remote =
+        Remote { connect: |_| Err(LiveError::Unusable("down".to_owned())), ..Remote::logged_in("n1") };
+    assert_eq!(remote.heading().unwrap().as_deref(), Some("Warning: down\nCluster: not known (n1)"));
+}
