@@ -56,7 +56,7 @@ pub fn run(context: &mut Context, verb: &Verb, words: &[String]) -> Done {
                 Report::warning(messages::service_at_risk(format!("After this change: {risk}")))
             }));
     }
-    context.json(&Outcome { reports, ..outcome })
+    context.json(&Outcome::with_reports(outcome, reports))
 }
 
 /// Prints one thing that a command would do, or adds it to the JSON.

@@ -29,6 +29,7 @@ pub struct Preview {
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 // Each route describes its own outcome, with the type of its result.
 #[schemars(rename = "TaskOutcome")]
+#[non_exhaustive]
 pub struct Outcome {
     /// Something was changed, or in a dry run would be.
     pub changed: bool,
@@ -39,4 +40,14 @@ pub struct Outcome {
     /// As in the response of the route that started the task.
     pub result: Value,
     pub reports: Vec<Report>,
+}
+
+impl Outcome {
+    pub fn new(changed: bool, version: Option<String>, preview: Option<Preview>, result: Value) -> Outcome {
+        Outcome { changed, version, preview, result, reports: Vec::new() }
+    }
+
+    pub fn with_reports(self, reports: Vec<Report>) -> Outcome {
+        Outcome { reports, ..self }
+    }
 }

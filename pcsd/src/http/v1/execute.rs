@@ -157,7 +157,7 @@ impl Execution<'_> {
 
     fn outcome(&self, changed: bool, preview: Option<Preview>, result: Value) -> Outcome {
         let version = self.sink.versions().produced.clone();
-        Outcome { changed, version, preview, result, reports: self.sink.list() }
+        Outcome::new(changed, version, preview, result).with_reports(self.sink.list())
     }
 
     /// The problem that the reports so far describe.

@@ -210,7 +210,7 @@ impl Claim {
                 lock(&self.store().secrets).insert(self.key.id, (Instant::now(), outcome));
                 Answer::Withheld
             }
-            Ok(outcome) if is_long => Answer::Outcome(Box::new(Outcome { reports: Vec::new(), ..outcome })),
+            Ok(outcome) if is_long => Answer::Outcome(Box::new(outcome.with_reports(Vec::new()))),
             Ok(outcome) => Answer::Outcome(Box::new(outcome)),
             Err(problem) if is_long => {
                 Answer::Problem(Box::new(Problem { reports: Box::default(), ..problem }))
