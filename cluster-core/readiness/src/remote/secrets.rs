@@ -1,7 +1,7 @@
 //! Decides which secret parameters each remote or guest node needs. Its executor reads them from its own files.
 
 use crate::services;
-use rhapsody_cib::{Cib, Element};
+use rhapsody_cib::{Cib, Element, Role};
 use rhapsody_scheduler::config::{INFINITY, NodeIdx, ResourceIdx};
 use rhapsody_scheduler::lower::{self, Effect, Facts, Source};
 use rhapsody_scheduler::{Cluster, Input};
@@ -15,6 +15,10 @@ const FIXED_ATTRIBUTES: [&str; 4] = ["#uname", "#id", "#kind", "#cluster-name"];
 #[non_exhaustive]
 pub struct Needs {
     pub is_online: bool,
+    /// The change only takes the node back into use. It may have missed a new value meanwhile.
+    pub is_returning: bool,
+    is_disabled: bool,
+    is_in_standby: bool,
     /// The resource and the parameter of each secret that an operation on the node may read.
     pub secrets: BTreeSet<(String, String)>,
     /// The resources that may be active there, also deleted ones. They stop with the parameters of their start.
@@ -45,6 +49,9 @@ pub fn needs(cib: &Cib, now: i64) -> BTreeMap<String, Needs> {
     let with_secrets: Vec<_> = config.units().filter(is_service).filter_map(parameters_of).collect();
     let of_node = |node: NodeIdx| {
         let mut needs = Needs { is_online: super::is_connected(&cluster, node), ..Needs::default() };
+        needs.is_disabled =
+            config[node].connection.is_some_and(|it| config[it].target_role == Some(Role::Stopped));
+        needs.is_in_standby = observed[node].standby;
         needs.active.extend(observed[node].active.iter().map(|&it| config[it].name.to_string()));
         for (primitive, names) in
             with_secrets.iter().filter(|(it, _)| may_operate(&cluster, &facts, *it, node))
@@ -58,7 +65,7 @@ pub fn needs(cib: &Cib, now: i64) -> BTreeMap<String, Needs> {
     super::indices(config).map(of_node).collect()
 }
 
-/// The secrets that nodes need only after a change. A node that needs no further one is left out.
+/// The secrets that nodes need only after a change, or all of them for a node that returns. Other nodes are left out.
 pub fn new_needs(old: &Cib, new: &Cib, now: i64) -> BTreeMap<String, Needs> {
     if placeholders(new, new.resources()).next().is_none() {
         return BTreeMap::new();
@@ -67,7 +74,13 @@ pub fn new_needs(old: &Cib, new: &Cib, now: i64) -> BTreeMap<String, Needs> {
     after.retain(|node, needs| {
         if let Some(before) = before.get(node) {
             // The new document may have no status.
-            (needs.is_online, needs.secrets) = (before.is_online, &needs.secrets - &before.secrets);
+            needs.is_online = before.is_online;
+            let further = &needs.secrets - &before.secrets;
+            if (before.is_disabled && !needs.is_disabled) || (before.is_in_standby && !needs.is_in_standby) {
+                needs.is_returning = further.is_empty();
+            } else {
+                needs.secrets = further;
+            }
         }
         !needs.secrets.is_empty()
     });

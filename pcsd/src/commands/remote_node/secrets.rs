@@ -43,6 +43,12 @@ pub async fn before_change(ctx: &Ctx, old: &Cib, new: &Cib, force: bool) -> Done
     }
     let nodes =
         simulate(ctx, move || Ok(new_needs(&before, &after, rhapsody_host::unix_seconds() as i64))).await?;
+    let (returning, nodes): (ByNode, ByNode) = nodes.into_iter().partition(|(_, needs)| needs.is_returning);
+    // Such a node usually has its secrets, and the repair of an outage must not depend on its pcsd.
+    if !returning.is_empty() && !cluster_files::is_remote_node(&ctx.app) {
+        let warnings = send(ctx, &returning, Lack::Warns).await?;
+        ctx.report_all(warnings);
+    }
     if !nodes.is_empty() && cluster_files::is_remote_node(&ctx.app) {
         let reason =
             "a remote node needs a secret for this change, and only a cluster node can send it; run it there";
@@ -58,6 +64,16 @@ pub async fn before_change(ctx: &Ctx, old: &Cib, new: &Cib, force: bool) -> Done
 pub async fn prepare_for_tool(ctx: &Ctx, request: Json<String>) -> Done {
     let new = Cib::parse(&request.json).map_err(|error| ctx.stop(messages::request_refused(error)))?;
     before_change(ctx, &cib::current(ctx).await?, &new, true).await
+}
+
+/// Refuses the planned return of an online node that cannot be sent its secrets.
+pub async fn before_return(ctx: &Ctx, node: &str) -> Done {
+    if !ctx.app.secrets.are_used() || cluster_files::is_remote_node(&ctx.app) {
+        return Ok(());
+    }
+    let mut nodes = present_needs(ctx).await?;
+    nodes.retain(|name, needs| name == node && needs.is_online && !needs.secrets.is_empty());
+    if nodes.is_empty() { Ok(()) } else { send(ctx, &nodes, Lack::Forceable).await.map(drop) }
 }
 
 /// The needs of the nodes in the live CIB. A stopped cluster has none, and the duty sends its secrets at its start.

@@ -40,6 +40,9 @@ pub async fn return_node(ctx: &Ctx, params: NodeReturn) -> Done {
     let view = background_ctx(&ctx.app).view().await;
     if view.is_ok() {
         authorize(ctx).await?;
+        if !force {
+            remote_node::secrets::before_return(ctx, &node).await?;
+        }
     }
     // After a reboot the cluster is stopped, unless it is enabled at boot.
     let is_stopped = match view {
@@ -78,7 +81,11 @@ async fn reconnect(ctx: &Ctx, node: &str) -> Done {
 pub async fn reboot(ctx: &Ctx, request: RebootRequest) -> Done<Vec<NodeReboot>> {
     authorize(ctx).await?;
     if request.nodes.is_empty() {
-        remote_node::name_as_left_out(ctx, "drain, reboot and return them yourself").await;
+        remote_node::name_as_left_out(
+            ctx,
+            "drain each one, disable its connection resource while it reboots, and return it",
+        )
+        .await;
     }
     procedures::start_reboot(ctx, request).await
 }
