@@ -10,7 +10,8 @@ start) touch /run/writer; setsid -f "$0" daemon > /dev/null 2>&1 ;;
 daemon) while [ -e /run/writer ]; do write daemon; sleep 0.2; done ;;
 stop) rm -f /run/writer ;;
 monitor) [ -e /run/writer ] || exit 7; write monitor ;;
-meta-data) echo '<resource-agent name="writer"><parameters/><actions/></resource-agent>' ;;
+meta-data) echo '<resource-agent name="writer"><parameters/>
+  <actions><action name="monitor" timeout="60s" interval="1s"/></actions></resource-agent>' ;;
 esac
 exit 0
 "#;

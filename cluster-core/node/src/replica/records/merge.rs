@@ -25,8 +25,11 @@ fn quorate_view(flush: &FlushState) -> ViewId {
 /// Whether `other` has gone on without the member, even if its view has a lower number. Numbers that no quorum of disks
 /// has can be used again after a power cut.
 fn is_left_behind(flush: &FlushState, other: &FlushState) -> bool {
+    // A change of a view that the member knows is ordered against its records by the horizon.
+    let has_unknown_change =
+        other.stamp.made_in > durable_view(flush) && !flush.lineage.descends_from(&other.stamp);
     durable_view(other) > durable_view(flush)
-        && (!flush.lineage.descends_from(&other.stamp) || (other.was_quorate && !flush.was_quorate))
+        && (has_unknown_change || (other.was_quorate && !flush.was_quorate))
 }
 
 /// The records of the members that come from the latest quorate view, or were active if views are not ordered.
