@@ -142,6 +142,15 @@ pub fn works(state: &State, local_id: NodeId, (id, link): Link) -> bool {
     state.up.keys().any(|peer| (*peer == id || id == local_id) && state.is_up((*peer, link)))
 }
 
+/// Whether the link has worked at this address. A peer may have come and gone between two looks at the links.
+pub fn has_worked(state: &State, local_id: NodeId, link: Link, address: &SocketAddr) -> bool {
+    if link.0 == local_id {
+        works(state, local_id, link)
+    } else {
+        state.sources.get(&link) == Some(&address.ip())
+    }
+}
+
 pub fn set(addresses: &mut Addresses, (id, link): Link, address: Option<SocketAddr>) {
     if let Some(slot) = addresses.get_mut(&id).and_then(|links| links.get_mut(link)) {
         *slot = address;
@@ -181,6 +190,14 @@ mod tests {
         let settled = &BTreeSet::from_iter((!in_use.starts_with(',')).then(|| "n1".to_owned()));
         Choice { local_id: 1, endpoints, resolved, working: &nodes(working), settled }
             .addresses(&nodes(in_use), |link| works(state, 1, link))
+    }
+
+    #[test]
+    fn a_peer_that_has_left_has_worked_where_it_was_last_heard() {
+        let [heard, other] = [12, 99].map(|host| SocketAddr::from(([192, 0, 2, host], 5405)));
+        let state = State { sources: [((2, 0), heard.ip())].into(), ..State::default() };
+        assert!(has_worked(&state, 1, (2, 0), &heard));
+        assert!(!has_worked(&state, 1, (2, 0), &other));
     }
 
     #[test]

@@ -39,6 +39,8 @@ impl Shell {
         if !self.name_resolver.is_current(generation) {
             return;
         }
+        // An address must be on record before an answer replaces it.
+        self.track_working_addresses(&self.links.state());
         let (endpoints, names) = (self.setup.endpoints(), &self.name_resolver);
         let working = names.working.of(&endpoints);
         let choice = Choice {
@@ -62,12 +64,9 @@ impl Shell {
         let (mut next, mut working) = (self.addresses.clone(), BTreeMap::new());
         for (link, name) in endpoints.named_links() {
             let last = address_of(&before, link);
-            let is_proven = |address: &SocketAddr| {
-                works(state, self.setup.id, link)
-                    && (link.0 == self.setup.id || state.sources.get(&link) == Some(&address.ip()))
-            };
+            let is_proven = |address: &SocketAddr| choice::has_worked(state, self.setup.id, link, address);
             let proven = address_of(&next, link).into_iter().chain(last).find(is_proven);
-            if proven.is_some() {
+            if proven.is_some() && works(state, self.setup.id, link) {
                 choice::set(&mut next, link, proven);
                 names.settled.insert(name.to_owned());
             }
