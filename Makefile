@@ -17,7 +17,7 @@ help:
 
 demo: ## boots three nodes on this machine, finds and fixes a broken spare, and cuts the power
 	@tests/setup/toolchain
-	@echo "Building takes a few minutes the first time, the demo itself half a minute."
+	@echo "The first build takes most of the time; README.md has the figures."
 	@# Only root with namespaces installs the lab's tools. Without them, the nodes are plain processes.
 	@if unshare --net true 2> /dev/null; then tests/setup/packages --demo; fi
 	CARGO_INCREMENTAL=0 $(CARGO) build --config tests/unoptimised.toml --workspace $(BINS)
