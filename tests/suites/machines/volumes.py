@@ -24,6 +24,12 @@ DISKS = {"FIRST-DISK": "virtio-first", "SECOND-DISK": "virtio-second", "NEW-DISK
 OLD_ORDER = "0"
 
 
+def connect_to_n2() -> HTTPSConnection:
+    context = ssl.create_default_context()
+    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    return HTTPSConnection("10.77.0.12", 2224, timeout=PATIENCE_S, context=context)
+
+
 class Volume(Recipe):
     """The common part of the scenarios. n2's disk is the larger one, and both have serial numbers of their own."""
 
@@ -94,15 +100,28 @@ class Volume(Recipe):
 
     def request(self, token: str, method: str, path: str, body: object = None) -> tuple[int, str]:
         """Sends a request to n2, as a workstation would."""
-        context = ssl.create_default_context()
-        context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
-        link = HTTPSConnection("10.77.0.12", 2224, timeout=PATIENCE_S, context=context)
+        link = connect_to_n2()
         headers = {"Authorization": f"Bearer {token}", "Content-Type": "application/json"}
         link.request(method, path, None if body is None else json.dumps(body), headers)
         response = link.getresponse()
         text = response.read().decode()
         self.site.log(f"{method} {path}: {response.status}\n{text[:3000]}")
         return response.status, text
+
+    def log_in_to_console(self) -> str:
+        """Returns the session's cookie."""
+        link = connect_to_n2()
+        link.request("POST", "/ui/login", "username=hacluster&password=rhapsody")
+        cookie = link.getresponse().getheader("Set-Cookie", "")
+        check(cookie, "the console has refused the login")
+        return cookie.partition(";")[0]
+
+    def console_shows(self, cookie: str, pattern: str) -> bool:
+        link = connect_to_n2()
+        link.request("GET", "/", headers={"Cookie": cookie})
+        overview = link.getresponse().read().decode()
+        (self.site.work / "overview.html").write_text(overview)
+        return bool(re.search(pattern, overview))
 
     def create_token(self) -> str:
         return str(self.n1.run("rhapsody token create harness scope=full 2>/dev/null").strip())
@@ -327,6 +346,10 @@ class Planned(Volume):
         self.prepare()
         self.run_blocks(page.blocks(self.page, "By hand"))
         self.step("Create the service")
+        # If the resync has ended before the cluster got the volume, either node may have it.
+        self.settle()
+        if not self.n1.shows("cat /proc/drbd", "ro:Primary/"):
+            self.n1.run("rhapsody resource move orders n1")
 
     def run(self) -> None:
         self.begin()
@@ -396,6 +419,7 @@ class Refusals(Volume):
 
     def run(self) -> None:
         n1, n2 = self.n1, self.n2
+        self.site.run_on([n1, n2], COMMON)
         self.form_cluster()
         self.refuse_disks("no power switch or watchdog fences n1|fencing is disabled")
         self.step("Prepare the cluster")
@@ -426,7 +450,10 @@ class Refusals(Volume):
         """The formatting fails. Both disks have been written to, and are refused from then on."""
         n1, n2 = self.n1, self.n2
         n1.run("mount --bind /bin/false /usr/sbin/mke2fs")
-        self.refuse(n2, f"{create.replace('rhapsody', 'rhapsody --host n1')} --yes", "mkfs.ext4(?s:.*)volume abandon data")
+        # This account has nothing but a login, as on a workstation.
+        as_user = "setpriv --reuid nobody --regid nogroup --clear-groups env HOME=/tmp/home"
+        n2.run(f"install -d -o nobody /tmp/home; {as_user} rhapsody host auth n1 -u hacluster -p rhapsody")
+        self.refuse(n2, f"{as_user} RHAPSODY_HOST=n1 {create} --yes", "mkfs.ext4(?s:.*)volume abandon data")
         check(self.listed(n2)["state"] == "unfinished", "the creation is not listed as unfinished")
         n1.run("umount /usr/sbin/mke2fs; rhapsody volume abandon data")
         self.site.run_on([n1, n2], "[ ! -e /etc/drbd.d/data.res ]; [ ! -e /dev/drbd0 ]; [ ! -e /var/lib/rhapsody/volumes.json ]")
@@ -435,15 +462,20 @@ class Refusals(Volume):
         n2.run(erasure)
 
     def create_through_api(self) -> None:
-        token = self.create_token()
+        """The rate leaves time to see the resync."""
+        token, cookie = self.create_token(), self.log_in_to_console()
         disks = {"n1": "/dev/disk/by-id/virtio-first", "n2": "/dev/disk/by-id/virtio-second"}
-        body = {"name": "data", "disks": disks, "mount": "/srv/data"}
+        body = {"name": "data", "disks": disks, "mount": "/srv/data", "rate": 1}
         status, text = self.request(token, "POST", "/v1/volumes", body)
         check(status >= 400 and "VOLUME_NOT_CONFIRMED" in text, f"a request without identities has got: {text}")
         identities = json.loads(self.request(token, "POST", "/v1/volumes?dry_run=true", body)[1])["result"]["identities"]
         self.n1.run("cmp -n 64M /dev/vdb /dev/zero")
         status, text = self.request(token, "POST", "/v1/volumes", body | {"identities": identities})
         check(status == 201, f"the creation has ended with {status}: {text}")
+        progress = r'id="volumes".*Inconsistent, Connected, resync \d+% <progress'
+        self.site.until("the resync in the console", lambda: self.console_shows(cookie, progress))
+        ratio = 'rhapsody_volume_resync_ratio{volume="data",node="n2"}'
+        self.site.until("the resync in the metrics", lambda: ratio in self.request(token, "GET", "/metrics")[1])
         self.site.until("the mirror", lambda: '"mirrored"' in self.request(token, "GET", "/v1/volumes/data")[1])
         metric = 'rhapsody_volume_copy_current{volume="data",node="n2"} 1'
         self.site.until("its metric", lambda: metric in self.request(token, "GET", "/metrics")[1])
