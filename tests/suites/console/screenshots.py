@@ -1,9 +1,10 @@
 """Renders the main views of a sound cluster, of a failover and of two outages, in light, dark and narrow."""
 
+import json
 import sys
 
 from harness import chromium, cluster, log_in, new_page, press, tile
-from lab import Lab
+from lab import Lab, LabError, wait_until
 from playwright.sync_api import Page, expect
 
 SERVICES = """
@@ -29,8 +30,7 @@ SOUND = """
     rhapsody resource create web systemd:website group www
     rhapsody resource create mail-ip ocf:heartbeat:IPaddr2 ip=10.77.0.101 cidr_netmask=24 --wait
     rhapsody cluster enable --all
-    rhapsody cluster rehearse --yes --watch 1s
-    rhapsody cluster check
+    rhapsody property set stonith-action=reboot
 """
 UNIT = """
     mkdir -p /srv/website && echo fine > /srv/website/health
@@ -98,12 +98,24 @@ def tour(page: Page, lab: Lab) -> None:
     shoot(page, "disconnected")
 
 
-def show_a_sound_cluster(page: Page, lab: Lab) -> None:
-    for node in ("n1", "n2", "n3"):
-        lab.ok(node, UNIT)
-    lab.ok("n1", SOUND)
+def prove_the_failovers(lab: Lab) -> None:
+    """Rehearses and fences, as the check advises, until it has nothing left to test."""
+    # A lab's node can be back before its services have moved. That tests no takeover, and needs another round.
+    for _ in range(8):
+        lab.ok("n1", "rhapsody status wait; rhapsody cluster rehearse --yes --watch 1s")
+        tested = json.loads(lab.ok("n1", "rhapsody cluster check --json"))["tested"]
+        if not tested["not_tested"]:
+            return
+        node = tested["next_node"]
+        if not node:
+            raise LabError(f"the check advises no test: {tested['advice']}")
+        lab.ok("n2" if node == "n1" else "n1", f"rhapsody stonith test {node} --really")
+    raise LabError("the check still advises a test")
+
+
+def show_a_sound_cluster(page: Page) -> None:
     log_in(page)
-    expect(page.locator("main")).to_contain_text("Ready for")
+    expect(page.locator("main")).to_contain_text("The takeovers and the fencing worked")
     shoot(page, "ready")
 
 
@@ -133,7 +145,11 @@ def main() -> None:
     with cluster("outages") as lab, chromium() as browser:
         show_outages(new_page(browser, lab), lab)
     with cluster("sound", systemd=True) as lab, chromium() as browser:
-        show_a_sound_cluster(new_page(browser, lab), lab)
+        for node in ("n1", "n2", "n3"):
+            lab.ok(node, UNIT)
+        lab.ok("n1", SOUND)
+        prove_the_failovers(lab)
+        show_a_sound_cluster(new_page(browser, lab))
     with cluster("screenshots", token_ms=1000, systemd=True) as lab, chromium() as browser:
         for node in ("n1", "n2", "n3"):
             lab.ok(node, UNIT)
