@@ -4,7 +4,7 @@ import json
 import sys
 
 from harness import chromium, cluster, log_in, new_page, press, tile
-from lab import Lab, LabError, wait_until
+from lab import Lab, LabError
 from playwright.sync_api import Page, expect
 
 SERVICES = """
