@@ -58,7 +58,8 @@ fn number<T: FromStr>(name: &str, value: &str) -> Result<T, Failure> {
 
 fn create(context: &mut Context, words: &[String]) -> Done {
     let [name, options @ ..] = words else { return Err(usage()) };
-    let mut request = CreateVolume { name: name.clone(), ..CreateVolume::default() };
+    let mut request = CreateVolume::default();
+    request.name = name.clone();
     for (option, value) in grammar::pairs(options)? {
         match (option.as_str(), option.strip_prefix("disk.")) {
             (_, Some(node)) => drop(request.disks.insert(node.to_owned(), value)),
@@ -79,18 +80,19 @@ fn create(context: &mut Context, words: &[String]) -> Done {
     }
     let plan = context.run(rest::VOLUME_CREATE_PLAN, &request)?;
     if is_confirmed(context, &plan)? {
-        context.run(rest::VOLUME_CREATE, &CreateVolume { identities: plan.identities, ..request })?;
+        request.identities = plan.identities;
+        context.run(rest::VOLUME_CREATE, &request)?;
     }
     Ok(())
 }
 
 fn attach(context: &mut Context, words: &[String]) -> Done {
     let [name, node, disk] = words else { return Err(usage()) };
-    let disk = disk.strip_prefix("disk=").ok_or_else(usage)?.to_owned();
-    let request = AttachDisk { name: name.clone(), node: node.clone(), disk, identities: Vec::new() };
+    let mut request = AttachDisk::new(name, node, disk.strip_prefix("disk=").ok_or_else(usage)?);
     let plan = context.run(rest::VOLUME_ATTACH_PLAN, &request)?;
     if is_confirmed(context, &plan)? {
-        context.run(rest::VOLUME_ATTACH, &AttachDisk { identities: plan.identities, ..request })?;
+        request.identities = plan.identities;
+        context.run(rest::VOLUME_ATTACH, &request)?;
     }
     Ok(())
 }
@@ -111,7 +113,7 @@ fn is_confirmed(context: &mut Context, plan: &VolumePlan) -> Result<bool, Failur
 
 fn abandon(context: &mut Context, words: &[String]) -> Done {
     let [name] = words else { return Err(usage()) };
-    let request = AbandonVolume { name: name.clone(), force_flags: context.force_flags() };
+    let request = AbandonVolume::new(name, context.force_flags());
     if context.options.has("--dry-run") {
         return dry_run::run_or_preview(context, rest::VOLUME_ABANDON, &request);
     }

@@ -10,6 +10,7 @@ use rhapsody_xml::{Document, Element};
 
 /// A resource of DRBD's agent.
 #[derive(Debug, Clone, PartialEq)]
+#[non_exhaustive]
 pub struct Mirror {
     /// DRBD's name for it.
     pub name: String,
@@ -78,6 +79,7 @@ impl Mirror {
 }
 
 /// What the CIB says about a new volume.
+#[non_exhaustive]
 pub struct NewVolume<'a> {
     pub name: &'a str,
     /// The first has the data.
@@ -87,7 +89,11 @@ pub struct NewVolume<'a> {
     pub fstype: &'a str,
 }
 
-impl NewVolume<'_> {
+impl<'a> NewVolume<'a> {
+    pub fn new(name: &'a str, nodes: [&'a str; 2], device: &'a str, mount: &'a str, fstype: &'a str) -> Self {
+        NewVolume { name, nodes, device, mount, fstype }
+    }
+
     pub fn filesystem_id(&self) -> String {
         format!("{}-fs", self.name)
     }

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 /// Mirrors an empty disk of each of two nodes with DRBD, formats the mirror, and has the cluster mount it.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
+#[non_exhaustive]
 pub struct CreateVolume {
     pub name: String,
     /// The disk of each of the two nodes, under a name that no boot changes, such as `/dev/disk/by-id/NAME`.
@@ -27,6 +28,7 @@ pub struct CreateVolume {
 /// Gives a node of a volume an empty disk in place of one that it has lost.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
+#[non_exhaustive]
 pub struct AttachDisk {
     pub name: String,
     pub node: String,
@@ -36,17 +38,32 @@ pub struct AttachDisk {
     pub identities: Vec<String>,
 }
 
+impl AttachDisk {
+    /// A request that confirms nothing yet.
+    pub fn new(name: &str, node: &str, disk: &str) -> Self {
+        AttachDisk { name: name.into(), node: node.into(), disk: disk.into(), identities: Vec::new() }
+    }
+}
+
 /// Gives up an unfinished creation. It removes DRBD's file, and leaves the disks as they are.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
+#[non_exhaustive]
 pub struct AbandonVolume {
     pub name: String,
     pub force_flags: ForceFlags,
 }
 
+impl AbandonVolume {
+    pub fn new(name: &str, force_flags: ForceFlags) -> Self {
+        AbandonVolume { name: name.to_owned(), force_flags }
+    }
+}
+
 /// What a command does to a volume, or would do.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[non_exhaustive]
 pub struct VolumePlan {
     /// The disks that are written to.
     pub disks: Vec<PlannedDisk>,
@@ -56,9 +73,16 @@ pub struct VolumePlan {
     pub identities: Vec<String>,
 }
 
+impl VolumePlan {
+    pub fn new(disks: Vec<PlannedDisk>, steps: Vec<String>, identities: Vec<String>) -> Self {
+        VolumePlan { disks, steps, identities }
+    }
+}
+
 /// A disk that a command writes to.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[non_exhaustive]
 pub struct PlannedDisk {
     pub node: String,
     pub path: String,
@@ -69,6 +93,7 @@ pub struct PlannedDisk {
 /// A DRBD resource of the cluster, or an unfinished creation.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[non_exhaustive]
 pub struct Volume {
     /// DRBD's name for it.
     pub name: String,
@@ -82,6 +107,11 @@ pub struct Volume {
 }
 
 impl Volume {
+    /// A volume without a resource, copies or problems.
+    pub fn new(name: &str, mount: Option<String>, state: VolumeState) -> Self {
+        Volume { name: name.to_owned(), mount, state, ..Volume::default() }
+    }
+
     /// The name, the mount point and the state.
     pub fn heading(&self) -> String {
         let place = self.mount.as_ref().map(|mount| format!(" on {mount}")).unwrap_or_default();
@@ -92,6 +122,7 @@ impl Volume {
 /// The state of a volume as a whole.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
+#[non_exhaustive]
 pub enum VolumeState {
     /// All copies are connected and up to date.
     Mirrored,
@@ -133,6 +164,7 @@ impl VolumeState {
 /// One node's copy of a volume. The states are in DRBD's words, and are absent if DRBD is down there or cannot be read.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[non_exhaustive]
 pub struct VolumeCopy {
     pub node: String,
     /// `Primary` or `Secondary`.
@@ -150,6 +182,11 @@ pub struct VolumeCopy {
 }
 
 impl VolumeCopy {
+    /// A copy that is down.
+    pub fn new(node: &str) -> Self {
+        VolumeCopy { node: node.to_owned(), ..VolumeCopy::default() }
+    }
+
     /// The states in one phrase.
     pub fn describe(&self) -> String {
         if self.error.is_some() {
@@ -170,6 +207,10 @@ pub fn size_text(bytes: u64) -> String {
 }
 
 impl PlannedDisk {
+    pub fn new(node: &str, path: &str, size_bytes: u64, serial: Option<String>) -> Self {
+        PlannedDisk { node: node.to_owned(), path: path.to_owned(), size_bytes, serial }
+    }
+
     pub fn describe(&self) -> String {
         let serial =
             self.serial.as_ref().map_or("no serial number".to_owned(), |it| format!("serial number {it}"));

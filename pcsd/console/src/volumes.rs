@@ -34,7 +34,7 @@ fn badge(state: VolumeState) -> State {
         VolumeState::Resyncing => Tone::Busy,
         VolumeState::Stopped => Tone::Idle,
         VolumeState::Split => Tone::Bad,
-        VolumeState::Degraded | VolumeState::Unfinished | VolumeState::Unknown => Tone::Warn,
+        _ => Tone::Warn,
     };
     State { tone, label: state.as_str() }
 }

@@ -9,6 +9,7 @@ use rhapsody_rest::volume::{AttachDisk, VolumePlan, size_text};
 use serde::{Deserialize, Serialize};
 
 /// What the source says about the volume.
+#[non_exhaustive]
 pub struct Replacement {
     /// The node that is promoted and up to date.
     pub source: String,
@@ -19,8 +20,16 @@ pub struct Replacement {
     pub mount: Option<String>,
 }
 
+impl Replacement {
+    /// A volume that nothing mounts.
+    pub fn new(source: &str, source_serial: Option<String>, size: u64, minor: u32) -> Self {
+        Replacement { source: source.to_owned(), source_serial, size, minor, mount: None }
+    }
+}
+
 /// The order for the node that gets the disk.
 #[derive(Debug, Clone, Serialize, Deserialize)]
+#[non_exhaustive]
 pub struct Attachment {
     pub name: String,
     pub mount: Option<String>,
@@ -67,7 +76,7 @@ pub async fn plan_attachment(
         format!("Write DRBD's metadata to the disk, and name it in {}", super::path_of_file(name)),
         format!("Copy the whole volume from {} to {node} in the background", volume.source),
     ];
-    let plan = VolumePlan { identities: vec![identity(&planned)], disks: vec![planned.clone()], steps };
+    let plan = VolumePlan::new(vec![planned.clone()], steps, vec![identity(&planned)]);
     let target = Target { disk: planned, stamp, version: version.ok_or(Stop)?, minor: volume.minor };
     Ok((Attachment { name: name.clone(), mount, target }, plan))
 }

@@ -20,6 +20,7 @@ const LINK_SHARE: u32 = 4;
 const RATE_ON_UNKNOWN_LINK: u32 = 10;
 
 /// What a creation needs to know beside its request.
+#[non_exhaustive]
 pub struct Setting {
     /// The addresses for the replication, in the order of the request's disks.
     pub addresses: [IpAddr; 2],
@@ -29,6 +30,18 @@ pub struct Setting {
     /// Random values, which a repetition does not use.
     pub uuid: String,
     pub secret: String,
+}
+
+impl Setting {
+    pub fn new(
+        addresses: [IpAddr; 2],
+        is_only_link: bool,
+        obstacles: Vec<String>,
+        uuid: String,
+        secret: String,
+    ) -> Self {
+        Setting { addresses, is_only_link, obstacles, uuid, secret }
+    }
 }
 
 /// A creation against which nothing speaks.
@@ -51,7 +64,7 @@ pub async fn plan_creation(site: &impl Site, request: &CreateVolume, setting: &S
             format!("the volume {} exists already, as the resource {}", request.name, mirror.clone_id);
         let record = earlier.ok_or_else(|| refuse(site, &exists))?;
         let plan =
-            VolumePlan { steps: vec!["Remove the record of the creation".to_owned()], ..Default::default() };
+            VolumePlan::new(Vec::new(), vec!["Remove the record of the creation".to_owned()], Vec::new());
         return Ok(Creation { record, plan, is_new: false, is_in_cib: true });
     }
 
@@ -281,7 +294,8 @@ fn describe(record: &Record, has_filesystem: bool) -> VolumePlan {
         format!("Copy the whole disk from {source} to {other} in the background{limit}"),
     ];
     let disks: Vec<_> = record.members.iter().map(|member| member.disk.clone()).collect();
-    VolumePlan { identities: disks.iter().map(identity).collect(), disks, steps }
+    let identities = disks.iter().map(identity).collect();
+    VolumePlan::new(disks, steps, identities)
 }
 
 /// The caller has held the cluster lock since before the plan. `confirmed` has the identities in the request.

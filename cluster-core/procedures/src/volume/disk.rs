@@ -11,6 +11,7 @@ const DRBD: &str = "drbd";
 
 /// One reading of a disk.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
 pub struct Disk {
     pub size: u64,
     /// For a partition it is that of the whole disk.
@@ -30,14 +31,22 @@ pub struct Disk {
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
 pub struct Signature {
     /// As `wipefs` names it.
     pub kind: String,
     pub uuid: String,
 }
 
+impl Signature {
+    pub fn new(kind: &str, uuid: &str) -> Self {
+        Signature { kind: kind.to_owned(), uuid: uuid.to_owned() }
+    }
+}
+
 /// How far a creation has come on a disk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
 pub enum Stage {
     /// It has the metadata, and nothing else.
     Prepared,
@@ -49,9 +58,15 @@ pub enum Stage {
 
 /// Identifies one disk of one creation. With a [`Stage`] in its two lowest bits, it is the device UUID in DRBD's metadata.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
 pub struct Stamp(pub u64);
 
 impl Stamp {
+    /// A stamp as it was read from a disk.
+    pub fn from_bits(bits: u64) -> Stamp {
+        Stamp(bits)
+    }
+
     /// The highest bit keeps it from being 0, which new metadata have.
     pub fn of(seed: &str) -> Stamp {
         let digest = crate::copy::digest(seed.as_bytes());
@@ -153,12 +168,7 @@ impl Disk {
     }
 
     pub(super) fn planned(&self, node: &str, path: &str) -> PlannedDisk {
-        PlannedDisk {
-            node: node.to_owned(),
-            path: path.to_owned(),
-            size_bytes: self.size,
-            serial: self.serial.clone(),
-        }
+        PlannedDisk::new(node, path, self.size, self.serial.clone())
     }
 }
 

@@ -68,6 +68,7 @@ pub trait Site: Sync {
 
 /// What a node is asked before anything changes.
 #[derive(Debug, Clone, Serialize, Deserialize)]
+#[non_exhaustive]
 pub struct Examination {
     pub name: String,
     pub disk: String,
@@ -79,6 +80,7 @@ pub struct Examination {
 
 /// A node's answer to an [`Examination`].
 #[derive(Debug, Clone, Serialize, Deserialize)]
+#[non_exhaustive]
 pub struct Facts {
     pub disk: Reply<Disk>,
     /// The major version of DRBD's module.
@@ -93,6 +95,23 @@ pub struct Facts {
     pub taken_ports: BTreeSet<u16>,
     /// The speed of the interface that has the address.
     pub link_mbit: Option<u32>,
+}
+
+impl Facts {
+    /// A node on which DRBD has nothing yet.
+    pub fn new(disk: Reply<Disk>, version: Reply<u8>, obstacles: Vec<String>) -> Self {
+        let (taken_minors, taken_ports) = Default::default();
+        Facts {
+            disk,
+            version,
+            obstacles,
+            is_defined: false,
+            is_up: false,
+            taken_minors,
+            taken_ports,
+            link_mbit: None,
+        }
+    }
 }
 
 /// Reports an error, and returns the [`Stop`] that ends the command.

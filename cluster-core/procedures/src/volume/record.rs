@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use std::net::SocketAddr;
 
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
 pub struct Record {
     /// The request, without its confirmation.
     pub request: CreateVolume,
@@ -25,6 +26,7 @@ pub struct Record {
 
 /// One of the two nodes.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
 pub struct Member {
     pub disk: PlannedDisk,
     pub address: SocketAddr,
@@ -32,6 +34,7 @@ pub struct Member {
 
 /// A disk that gets DRBD's metadata.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
 pub struct Target {
     pub disk: PlannedDisk,
     pub stamp: Stamp,
@@ -66,8 +69,7 @@ impl Record {
     /// The CIB with the volume's resources. Fails with an id that is taken.
     pub fn added_to(&self, cib: &Cib, now: i64) -> Result<Cib, String> {
         let (name, mount, device, mut cib) = (self.name(), &self.request.mount, &self.device(), cib.clone());
-        NewVolume { name, nodes: self.nodes(), device, mount, fstype: self.fstype() }
-            .add_to(&mut cib, now)?;
+        NewVolume::new(name, self.nodes(), device, mount, self.fstype()).add_to(&mut cib, now)?;
         Ok(cib)
     }
 

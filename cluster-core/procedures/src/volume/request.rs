@@ -66,7 +66,8 @@ fn validate_disk(node: &str, path: &str, nodes: &[String]) -> Reply {
 
 /// Returns the request as a record has it.
 pub fn validate_creation(request: &CreateVolume, nodes: &[String]) -> Reply<CreateVolume> {
-    let mut plain = CreateVolume { identities: Vec::new(), ..request.clone() };
+    let mut plain = request.clone();
+    plain.identities.clear();
     plain.mount.truncate(request.mount.trim_end_matches('/').len());
     validate_name(&plain.name)?;
     if plain.disks.len() != 2 {

@@ -66,23 +66,16 @@ const SEQUELS: [Sequel; 10] = [
 fn request(name: &str, mount: &str) -> CreateVolume {
     // The source is the smaller disk, and not the first.
     let disks = NODES.into_iter().rev().map(|node| (node.to_owned(), format!("/dev/disk/by-id/{node}")));
-    CreateVolume {
-        name: name.to_owned(),
-        disks: disks.collect(),
-        mount: mount.to_owned(),
-        ..CreateVolume::default()
-    }
+    let mut request = CreateVolume::default();
+    (request.name, request.disks, request.mount) = (name.to_owned(), disks.collect(), mount.to_owned());
+    request
 }
 
 fn setting(world: &World) -> Setting {
     world.state().creations += 1;
-    Setting {
-        addresses: ["192.0.2.2", "192.0.2.1"].map(|address| address.parse().unwrap()),
-        is_only_link: true,
-        obstacles: Vec::new(),
-        uuid: format!("uuid-{}", world.state().creations),
-        secret: "secret".to_owned(),
-    }
+    let addresses = ["192.0.2.2", "192.0.2.1"].map(|address| address.parse().unwrap());
+    let uuid = format!("uuid-{}", world.state().creations);
+    Setting::new(addresses, true, Vec::new(), uuid, "secret".to_owned())
 }
 
 /// Nothing in the world waits, except a command whose runner is dead. Returns whether the command has succeeded.
@@ -102,10 +95,7 @@ fn create(world: &World, request: &CreateVolume, kept: &mut Option<Record>) -> b
 }
 
 fn abandon(world: &World) -> bool {
-    run(
-        world,
-        volume::abandon(world, &AbandonVolume { name: "data".to_owned(), ..Default::default() }, false),
-    )
+    run(world, volume::abandon(world, &AbandonVolume::new("data", Default::default()), false))
 }
 
 fn deliver_delayed(world: &World) {
@@ -309,13 +299,8 @@ fn nothing_is_written_without_the_identities_of_these_disks() {
 }
 
 fn attach(world: &World, size: u64) -> bool {
-    let request = AttachDisk {
-        name: "data".into(),
-        node: "n2".into(),
-        disk: "/dev/disk/by-id/new".into(),
-        identities: Vec::new(),
-    };
-    let volume = Replacement { source: "n1".to_owned(), source_serial: None, size, minor: 0, mount: None };
+    let request = AttachDisk::new("data", "n2", "/dev/disk/by-id/new");
+    let volume = Replacement::new("n1", None, size, 0);
     run(world, async {
         let (attachment, plan) = volume::plan_attachment(world, &request, &volume).await?;
         volume::attach_disk(world, &attachment, &plan.identities).await

@@ -159,22 +159,18 @@ impl State {
 
     fn read(&mut self, node: usize) -> Disk {
         let (medium, up) = (self.medium(node).clone(), &self.nodes[node].up);
-        let signature = |kind: &str, uuid| Signature { kind: kind.to_owned(), uuid };
-        let metadata = medium.device_uuid.map(|uuid| signature("drbd", format!("{uuid:x}")));
-        Disk {
-            size: (100 + node as u64) << 20,
-            serial: (!self.is_shared).then(|| format!("serial-{node}")),
-            signatures: metadata
-                .into_iter()
-                .chain(medium.filesystem.map(|uuid| signature("ext4", uuid)))
-                .collect(),
-            mark: medium.mark,
-            is_start_zero: !medium.has_used_start,
-            has_raw_data: medium.has_raw_data,
-            is_end_zero: medium.device_uuid.is_none(),
-            uses: up.iter().map(|_| "is held by drbd0".to_owned()).collect(),
-            flaws: Vec::new(),
-        }
+        let metadata = medium.device_uuid.map(|uuid| Signature::new("drbd", &format!("{uuid:x}")));
+        let filesystem = medium.filesystem.map(|uuid| Signature::new("ext4", &uuid));
+        let mut disk = Disk::default();
+        disk.size = (100 + node as u64) << 20;
+        disk.serial = (!self.is_shared).then(|| format!("serial-{node}"));
+        disk.signatures = metadata.into_iter().chain(filesystem).collect();
+        disk.mark = medium.mark;
+        disk.is_start_zero = !medium.has_used_start;
+        disk.has_raw_data = medium.has_raw_data;
+        disk.is_end_zero = medium.device_uuid.is_none();
+        disk.uses = up.iter().map(|_| "is held by drbd0".to_owned()).collect();
+        disk
     }
 
     /// V3, and V1 for the resync that the cluster begins.
@@ -280,16 +276,12 @@ impl Site for World {
     async fn examine(&self, node: &str, question: &Examination) -> Reply<Facts> {
         let examine = async |node: usize| {
             let mut state = self.state();
-            Ok(Facts {
-                disk: Ok(state.read(node)),
-                version: Ok(8),
-                obstacles: Vec::new(),
-                is_defined: state.nodes[node].files.contains_key(&question.name),
-                is_up: state.nodes[node].up.as_ref() == Some(&question.name),
-                taken_minors: state.nodes[node].records.values().map(|record| record.minor).collect(),
-                taken_ports: Default::default(),
-                link_mbit: Some(1000),
-            })
+            let mut facts = Facts::new(Ok(state.read(node)), Ok(8), Vec::new());
+            facts.is_defined = state.nodes[node].files.contains_key(&question.name);
+            facts.is_up = state.nodes[node].up.as_ref() == Some(&question.name);
+            facts.taken_minors = state.nodes[node].records.values().map(|record| record.minor).collect();
+            facts.link_mbit = Some(1000);
+            Ok(facts)
         };
         self.request(node, "Examine", None, examine).await
     }

@@ -121,13 +121,7 @@ pub(super) fn judge(
     let minor = minor.ok_or_else(|| {
         format!("this needs {name} in /etc/drbd.conf, on {source} and {node} alone, with one volume and internal metadata")
     })?;
-    Ok(Replacement {
-        source: source.to_owned(),
-        source_serial: on_source.serial.clone(),
-        size: state.own.size_bytes,
-        minor,
-        mount: None,
-    })
+    Ok(Replacement::new(source, on_source.serial.clone(), state.own.size_bytes, minor))
 }
 
 /// The source comes first, because a reinstalled target gets its file.

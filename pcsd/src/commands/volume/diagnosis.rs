@@ -68,18 +68,16 @@ pub fn diagnose(
     conditions.extend(
         case.answers().chain(idle).flat_map(|(node, reading)| case.faults_of_configuration(node, reading)),
     );
-    let volume = Volume {
-        name: mirror.name.clone(),
-        resource: Some(mirror.clone_id.clone()),
-        mount: mirror.filesystem(cib).and_then(|filesystem| volume::parameter(cib, filesystem, "directory")),
-        state,
-        copies,
-        problems: conditions
-            .iter()
-            .map(|it| format!("{}; {}", it.text, it.fix.clone().unwrap_or_default()))
-            .collect(),
-    };
+    let mount = mirror.filesystem(cib).and_then(|filesystem| volume::parameter(cib, filesystem, "directory"));
+    let mut volume = Volume::new(&mirror.name, mount, state);
+    (volume.resource, volume.copies) = (Some(mirror.clone_id.clone()), copies);
+    volume.problems = conditions.iter().map(describe).collect();
     Diagnosis { volume, conditions }
+}
+
+/// A condition of a mirror with its advice, as one sentence.
+pub fn describe(condition: &Condition) -> String {
+    format!("{}; {}", condition.text, condition.fix.clone().unwrap_or_default())
 }
 
 impl Case<'_> {
@@ -97,7 +95,7 @@ impl Case<'_> {
     }
 
     fn copy(&self, node: &str) -> VolumeCopy {
-        let mut copy = VolumeCopy { node: node.to_owned(), ..VolumeCopy::default() };
+        let mut copy = VolumeCopy::new(node);
         let reading = self.readings.get(node).map(|reading| reading.as_ref().map(|it| &it.state));
         if let Some(Err(reason) | Ok(Err(reason))) = reading {
             copy.error = Some(reason.clone());

@@ -77,21 +77,21 @@ fn mark_block(stamp: Stamp) -> Vec<u8> {
 fn take_mark(start: &mut [u8]) -> Option<Stamp> {
     let block = start.get_mut(MARK_OFFSET as usize..)?.get_mut(..MARK_BYTES)?;
     let hex = str::from_utf8(&block[MARK_PREFIX.len()..][..16]).ok()?;
-    let stamp =
-        Some(Stamp(u64::from_str_radix(hex, 16).ok()?)).filter(|stamp| mark_block(*stamp) == block)?;
+    let stamp = Some(Stamp::from_bits(u64::from_str_radix(hex, 16).ok()?))
+        .filter(|stamp| mark_block(*stamp) == block)?;
     block.fill(0);
     Some(stamp)
 }
 
 fn signatures(listed: &str, start: &[u8]) -> Vec<Signature> {
     let signature = |line: &str| {
-        let mut words = line.split_whitespace().map(str::to_owned);
-        Some(Signature { kind: words.next()?, uuid: words.next().unwrap_or_default() })
+        let mut words = line.split_whitespace();
+        Some(Signature::new(words.next()?, words.next().unwrap_or_default()))
     };
     let mut found: Vec<Signature> = listed.lines().filter_map(signature).collect();
     found.retain(|it| it.kind != "xfs" || start.get(XFS_IN_PROGRESS).is_none_or(|flag| *flag == 0));
     if start.starts_with(SBD_MAGIC) {
-        found.push(Signature { kind: "sbd".to_owned(), uuid: String::new() });
+        found.push(Signature::new("sbd", ""));
     }
     found
 }
@@ -140,17 +140,11 @@ fn read(paths: &Paths, path: &str, mentions: &[Mention]) -> Reply<(Disk, File, V
     if major(device.number) == DRBD_MAJOR {
         flaws.push("is a device of DRBD".to_owned());
     }
-    let disk = Disk {
-        size,
-        serial: device.serial(),
-        signatures: Vec::new(),
-        mark,
-        is_start_zero,
-        has_raw_data: !start.starts_with(XFS_MAGIC) && start.iter().take(1024).any(|byte| *byte != 0),
-        is_end_zero,
-        uses,
-        flaws,
-    };
+    let mut disk = Disk::default();
+    (disk.size, disk.serial, disk.mark) = (size, device.serial(), mark);
+    (disk.is_start_zero, disk.is_end_zero) = (is_start_zero, is_end_zero);
+    disk.has_raw_data = !start.starts_with(XFS_MAGIC) && start.iter().take(1024).any(|byte| *byte != 0);
+    (disk.uses, disk.flaws) = (uses, flaws);
     Ok((disk, file, start))
 }
 

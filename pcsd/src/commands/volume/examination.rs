@@ -50,8 +50,11 @@ pub async fn examine(app: &App, node: &str, question: Examination) -> Reply<Fact
         let paths = paths.clone();
         obstacles.extend(blocking("the mount point", move || check_mount_point(&paths, &mount)).await.err());
     }
-    let link_mbit = question.address.and_then(link_speed);
-    Ok(Facts { disk, version, obstacles, is_defined, is_up, taken_minors, taken_ports, link_mbit })
+    let mut facts = Facts::new(disk, version, obstacles);
+    (facts.is_defined, facts.is_up) = (is_defined, is_up);
+    (facts.taken_minors, facts.taken_ports) = (taken_minors, taken_ports);
+    facts.link_mbit = question.address.and_then(link_speed);
+    Ok(facts)
 }
 
 pub async fn cib(app: &App) -> Reply<Cib> {

@@ -27,13 +27,13 @@ pub async fn gather(ctx: &Ctx, request: &CreateVolume) -> Done<Setting> {
     let settings = conf.settings();
     let mut secret = [0; SECRET_BYTES];
     getrandom::fill(&mut secret).map_err(|error| refuse(format!("cannot make a secret: {error}")))?;
-    Ok(Setting {
-        addresses: addresses(&settings, request).await.map_err(refuse)?,
-        is_only_link: links(&settings, request).len() == 1,
-        obstacles: obstacles(&view, request, rhapsody_host::unix_seconds() as i64),
-        uuid: uuid::Uuid::new_v4().to_string(),
-        secret: secret.iter().map(|byte| format!("{byte:02x}")).collect(),
-    })
+    Ok(Setting::new(
+        addresses(&settings, request).await.map_err(refuse)?,
+        links(&settings, request).len() == 1,
+        obstacles(&view, request, rhapsody_host::unix_seconds() as i64),
+        uuid::Uuid::new_v4().to_string(),
+        secret.iter().map(|byte| format!("{byte:02x}")).collect(),
+    ))
 }
 
 fn obstacles(view: &View, request: &CreateVolume, now: i64) -> Vec<String> {

@@ -36,6 +36,7 @@ pub struct Reading {
 /// An unfinished creation, without its secret.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Unfinished {
+    pub nodes: [String; 2],
     pub mount: String,
     /// The command that finishes it.
     pub command: String,
@@ -104,6 +105,7 @@ pub fn unfinished(paths: &Paths) -> Reply<BTreeMap<String, Unfinished>> {
             (
                 name,
                 Unfinished {
+                    nodes: it.nodes().map(str::to_owned),
                     command: it.command_line(),
                     description: it.describe(),
                     mount: it.request.mount,
@@ -169,15 +171,11 @@ pub async fn list(ctx: &Ctx, _: Nothing) -> Done<Vec<Volume>> {
         }
     }
     for (name, Unfinished { mount, description, .. }) in unfinished {
-        match volumes.iter_mut().find(|volume| volume.name == name) {
-            Some(volume) => volume.problems.push(description),
-            None => volumes.push(Volume {
-                name,
-                mount: Some(mount),
-                state: VolumeState::Unfinished,
-                problems: vec![description],
-                ..Volume::default()
-            }),
+        if !volumes.iter().any(|volume| volume.name == name) {
+            volumes.push(Volume::new(&name, Some(mount), VolumeState::Unfinished));
+        }
+        if let Some(volume) = volumes.iter_mut().find(|volume| volume.name == name) {
+            volume.problems.push(description);
         }
     }
     Ok(volumes)

@@ -69,13 +69,7 @@ impl Bench {
         let contents = || std::fs::read(self.paths.at(path)).unwrap_or_default();
         let (before, request) = (contents(), super::request([path, "/dev/disk/by-id/blank"]));
         let addresses = ["192.0.2.1", "192.0.2.2"].map(|address| address.parse().unwrap());
-        let setting = Setting {
-            addresses,
-            is_only_link: false,
-            obstacles: Vec::new(),
-            uuid: "u".into(),
-            secret: "s".into(),
-        };
+        let setting = Setting::new(addresses, false, Vec::new(), "u".into(), "s".into());
         let is_refused = plan_creation(self, &request, &setting).await.is_err();
         let errors = std::mem::take(&mut *self.errors.lock().unwrap()).join("\n");
         assert!(is_refused != errors.is_empty() && contents() == before, "{path}: {errors}");
@@ -118,16 +112,8 @@ impl Site for Bench {
         let _opening = OPENING.lock().await;
         let mentions = examination::mentions(&self.paths, &self.cib, &self.drbd, &question.name)?;
         let mount = examination::check_mount_point(&self.paths, question.mount.as_ref().unwrap());
-        Ok(Facts {
-            disk: disks::open(&self.paths, &question.disk, mentions).await.map(|(disk, _)| disk),
-            version: Ok(8),
-            obstacles: mount.err().filter(|_| node == "n1").into_iter().collect(),
-            is_defined: false,
-            is_up: false,
-            taken_minors: Default::default(),
-            taken_ports: Default::default(),
-            link_mbit: None,
-        })
+        let disk = disks::open(&self.paths, &question.disk, mentions).await.map(|(disk, _)| disk);
+        Ok(Facts::new(disk, Ok(8), mount.err().filter(|_| node == "n1").into_iter().collect()))
     }
 
     async fn take_step(&self, _: &str, step: &Step) -> Reply {

@@ -3,32 +3,29 @@ mod loop_devices;
 
 use super::meeting::meet;
 use rhapsody_cib::Cib;
-use rhapsody_procedures::volume::{Member, Record, validate_creation, with_disk};
+use rhapsody_procedures::volume::{Record, validate_creation, with_disk};
 use rhapsody_rest::volume::{CreateVolume, PlannedDisk};
+use serde_json::json;
 use std::net::{SocketAddr, TcpListener};
 use std::time::Duration;
 
 fn request(disks: [&str; 2]) -> CreateVolume {
     let disks = ["n1", "n2"].into_iter().zip(disks).map(|(node, path)| (node.to_owned(), path.to_owned()));
-    CreateVolume {
-        name: "data".into(),
-        disks: disks.collect(),
-        mount: "/srv/data".into(),
-        ..Default::default()
-    }
+    let mut request = CreateVolume::default();
+    (request.name, request.disks, request.mount) = ("data".into(), disks.collect(), "/srv/data".into());
+    request
 }
 
 fn record(version: u8) -> Record {
-    let member = |number: u8| Member {
-        disk: PlannedDisk {
-            node: format!("n{number}"),
-            path: format!("/dev/vg/{number}"),
-            ..Default::default()
-        },
-        address: ([192, 0, 2, number], 7789).into(),
-    };
-    let (request, uuid, secret) = (request(["/dev/vg/1", "/dev/vg/2"]), "uuid".to_owned(), "hush".to_owned());
-    Record { request, members: [1, 2].map(member), version, minor: 3, uuid, secret, rate: Some(10) }
+    let members = [1, 2].map(|number| {
+        let disk = PlannedDisk::new(&format!("n{number}"), &format!("/dev/vg/{number}"), 0, None);
+        json!({"disk": disk, "address": format!("192.0.2.{number}:7789")})
+    });
+    let record = json!({
+        "request": request(["/dev/vg/1", "/dev/vg/2"]), "members": members, "version": version, "minor": 3,
+        "uuid": "uuid", "secret": "hush", "rate": 10,
+    });
+    serde_json::from_value(record).unwrap()
 }
 
 /// The CIB as a creation leaves it.
@@ -40,8 +37,8 @@ fn cib() -> Cib {
 fn a_request_with_text_that_could_reach_drbds_file_is_refused() {
     let nodes = ["n1", "n2", "n3"].map(str::to_owned);
     let good = request(["/dev/vg/1", "/dev/disk/by-path/pci-0000:00:1f.2-ata-1"]);
-    let with_slash =
-        CreateVolume { mount: "/srv/data/".into(), identities: vec!["x".into()], ..good.clone() };
+    let mut with_slash = good.clone();
+    (with_slash.mount, with_slash.identities) = ("/srv/data/".into(), vec!["x".into()]);
     assert_eq!(validate_creation(&with_slash, &nodes).unwrap(), good);
     let edits: [fn(&mut CreateVolume); 13] = [
         |it| it.name = "all".into(),
