@@ -6,6 +6,7 @@ mod disks;
 mod examination;
 mod host;
 mod meeting;
+mod notices;
 mod records;
 mod setting;
 pub mod survey;
@@ -32,7 +33,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// For a read of a disk or a directory, and for a quick program.
 const IO_TIMEOUT: Duration = Duration::from_secs(60);
@@ -48,6 +49,11 @@ pub enum Part {
     Record(String),
     /// The name and the advice of each unfinished creation.
     Unfinished,
+    /// All unfinished creations of the sender.
+    Notice {
+        from: String,
+        creations: notices::Creations,
+    },
     Examine(Examination),
     Step(Box<Step>),
     Read(Vec<survey::Wanted>),
@@ -192,7 +198,9 @@ pub async fn preview_abandon(ctx: &Ctx, old: &Cib, request: AbandonVolume) -> Do
 
 async fn ask<T: DeserializeOwned>(ctx: &Ctx, node: &str, part: Part) -> Reply<T> {
     let timeout = ctx.timeout_at_least(match part {
-        Part::Record(_) | Part::Unfinished | Part::Read(..) | Part::File(_) => READ_TIMEOUT,
+        Part::Record(_) | Part::Unfinished | Part::Notice { .. } | Part::Read(..) | Part::File(_) => {
+            READ_TIMEOUT
+        }
         _ => STEP_TIMEOUT,
     });
     let nodes = [node.to_owned()];
@@ -228,6 +236,11 @@ async fn answer(app: Arc<App>, part: Part) -> Reply<Value> {
     Ok(match part {
         Part::Record(name) => json!(host.record(&name).await?),
         Part::Unfinished => json!(survey::unfinished(&host.app.paths)?),
+        Part::Notice { from, creations } => {
+            host.app.mirrors.notices.receive(from, creations, Instant::now());
+            host.app.status.clear();
+            Value::Null
+        }
         Part::Read(wanted) => json!(survey::read_all(&host.app.paths, &wanted).await),
         Part::File(name) => json!(host.file(&name).await?),
         Part::Examine(question) => {

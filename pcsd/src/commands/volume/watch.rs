@@ -1,6 +1,7 @@
 //! Keeps the last diagnosis of each mirror, because the status and the metrics wait for no peer.
 
 use super::diagnosis::Diagnosis;
+use super::notices::{self, Notices};
 use super::survey;
 use crate::app::App;
 use crate::commands::rolling::background_ctx;
@@ -9,7 +10,7 @@ use crate::duties::{Next, Work};
 use rhapsody_api::conditions::{Advice, Condition, Kind};
 use rhapsody_rest::volume::{Volume, VolumeState};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// It is shorter than the usual monitor interval of DRBD's agent.
 const INTERVAL: Duration = Duration::from_secs(10);
@@ -21,11 +22,16 @@ pub struct Mirrors {
     last: Mutex<Vec<Diagnosis>>,
     /// Keeps an older reading from replacing a newer one.
     reading: tokio::sync::Mutex<()>,
+    pub(super) notices: Notices,
 }
 
 impl Mirrors {
     fn last(&self) -> MutexGuard<'_, Vec<Diagnosis>> {
         self.last.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub fn diagnoses(&self) -> Vec<Diagnosis> {
+        self.last().clone()
     }
 
     pub fn volumes(&self) -> Vec<Volume> {
@@ -94,7 +100,7 @@ fn store(app: &App, mut found: Vec<Diagnosis>) {
     }
 }
 
-/// The unfinished creations of which this node has a record.
+/// The unfinished creations of which this node has a record or a notice.
 pub fn unfinished(app: &App) -> Vec<Condition> {
     let condition = |(name, found): (String, survey::Unfinished)| {
         let advice = Advice::after("; repeat", found.command)
@@ -105,7 +111,12 @@ pub fn unfinished(app: &App) -> Vec<Condition> {
             .sequel(advice)
     };
     match survey::unfinished(&app.paths) {
-        Ok(all) => all.into_iter().map(condition).collect(),
+        Ok(own) => {
+            let mut all =
+                app.mirrors.notices.foreign_to(&crate::cluster_files::own_name(app), Instant::now());
+            all.extend(own);
+            all.into_iter().map(condition).collect()
+        }
         Err(reason) => {
             vec![
                 Kind::VolumeUnfinished.says(format!(
@@ -119,10 +130,12 @@ pub fn unfinished(app: &App) -> Vec<Condition> {
 #[derive(Default)]
 pub struct WatchMirrors {
     interest: Interest,
+    has_records: bool,
 }
 
 impl Work for WatchMirrors {
     async fn step(&mut self, app: &Arc<App>) -> Next {
+        self.has_records = Box::pin(notices::send(app, self.has_records)).await;
         let has_mirror = match observer::version(app).await {
             Some(version) => self.interest.in_any(app, version, &["drbd_resource"]).await,
             None => {
@@ -132,7 +145,7 @@ impl Work for WatchMirrors {
         };
         if has_mirror == Ok(false) {
             store(app, Vec::new());
-            return Next::WHEN_WOKEN;
+            return if self.has_records { Next::after(INTERVAL).resting(REST) } else { Next::WHEN_WOKEN };
         }
         Next::after(INTERVAL).resting(REST).with_error(refresh(app).await.err())
     }
