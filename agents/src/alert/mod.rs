@@ -1,7 +1,7 @@
 //! The alert programs `webhook` and `mail`.
 //!
 //! The engine calls them for every event, as it calls any alert, and they ignore those calls unless `events=all`.
-//! pcsd calls them with the kinds `failover`, `service`, `readiness`, `maintenance` and `test`.
+//! pcsd calls them with the kinds `failover`, `service`, `readiness`, `maintenance`, `fencing-loop`, `volume` and `test`.
 
 mod chat;
 pub mod mail;
@@ -48,7 +48,7 @@ impl Alert {
     fn is_selected(&self) -> bool {
         matches!(
             self.event_field("kind"),
-            "failover" | "service" | "readiness" | "maintenance" | "fencing-loop" | "test"
+            "failover" | "service" | "readiness" | "maintenance" | "fencing-loop" | "volume" | "test"
         ) || self.option("events").is_some_and(|events| events.eq_ignore_ascii_case("all"))
     }
 

@@ -1,5 +1,6 @@
 //! pcsd's additions to the engine's alerts: `alert test`, messages about failovers and outages, and checks of the alert programs.
 
+mod mirrors;
 mod outages;
 mod outbox;
 mod programs;

@@ -1,5 +1,6 @@
 //! Decides which messages are due. Every node keeps this state, so that a new DC continues where the old one ended.
 
+use super::mirrors::MirrorFaults;
 use super::outages::{News, Outages};
 use super::programs::Message;
 use super::services::Services;
@@ -10,8 +11,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// A failover that takes this long may be stuck, for example at fencing, and is reported before its end.
 const OVERDUE_MS: u64 = 60_000;
-/// A change of readiness must last this long.
-const STEADY_MS: u64 = 15_000;
+/// A change of readiness, or a fault of a mirror, must last this long.
+pub const STEADY_MS: u64 = 15_000;
 /// Services whose outages differ by no more than this share one time in a message.
 const SAME_OUTAGE_MS: u64 = 3_000;
 /// The most messages within [`BURST_WINDOW_MS`], so that a service that keeps failing does not flood a channel.
@@ -34,6 +35,7 @@ pub struct Summaries {
     /// The failover that was already reported as overdue.
     overdue_id: Option<String>,
     outages: Outages,
+    pub mirrors: MirrorFaults,
     /// The readiness that the recipients last received.
     announced_ready: Option<bool>,
     /// Since when the readiness has differed from `announced_ready`.
@@ -220,6 +222,19 @@ impl Summaries {
             vec![change.to_owned(), verdict.text],
             json!({"ready": verdict.is_ready}),
         );
+    }
+
+    /// Queues a message with the sentences from [`MirrorFaults::announce`].
+    pub fn handle_mirrors(
+        &mut self,
+        mut sentences: Vec<String>,
+        verdict: Option<ReadinessVerdict>,
+        now_ms: u64,
+    ) {
+        let news = self.outages.announce(false, now_ms);
+        let (outlook, ready) = self.announce_readiness(verdict, &news);
+        sentences.extend(outlook);
+        self.enqueue("volume", news, sentences, json!({"ready": ready}));
     }
 
     /// Queues a message if a maintenance has become overdue. `overdue` describes all that are. Those that already were

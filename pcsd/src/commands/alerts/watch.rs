@@ -99,7 +99,7 @@ impl SendAlerts {
     }
 
     /// Queues a message for a failover that is due. If none is about to be, it does so for an outage or a return, or else
-    /// for a change of readiness.
+    /// for a mirror or a change of readiness.
     async fn summarize(&mut self, app: &Arc<App>, version: VersionKey) {
         let Some(summaries) = &mut self.summaries else { return };
         let failovers = Hub::get(app).await.failovers();
@@ -121,7 +121,11 @@ impl SendAlerts {
             summaries.handle_services(current_verdict(app, version).await, now_ms());
         } else if pending.is_none() && Some(Instant::now()) >= self.readiness_due {
             self.readiness_due = Some(Instant::now() + READINESS_INTERVAL);
-            if let Some(verdict) = current_verdict(app, version).await {
+            let verdict = current_verdict(app, version).await;
+            let sentences = summaries.mirrors.announce(&app.mirrors.diagnoses(), now_ms());
+            if !sentences.is_empty() {
+                summaries.handle_mirrors(sentences, verdict, now_ms());
+            } else if let Some(verdict) = verdict {
                 summaries.handle_readiness(verdict, now_ms());
             }
         }
