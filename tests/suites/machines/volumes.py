@@ -22,6 +22,7 @@ common { net { ping-timeout 30; } disk { c-min-rate 10M; } }
 END"""
 DISKS = {"FIRST-DISK": "virtio-first", "SECOND-DISK": "virtio-second", "NEW-DISK": "virtio-new"}
 OLD_ORDER = "0"
+MAIL = "/var/log/mail"
 
 
 def connect_to_n2() -> HTTPSConnection:
@@ -155,6 +156,10 @@ class Volume(Recipe):
         check(not guest.shows("ip -o address", f" {ADDRESS}/"), f"{guest.name} has the address {when}")
         self.site.say(f"the service stays down {when}")
 
+    def raise_rate(self) -> None:
+        script = "sed -i 's/c-max-rate 1M/c-max-rate 100M/' /etc/drbd.d/data.res; drbdadm adjust data"
+        self.site.run_on([self.n1, self.n2], script)
+
     def check_copies_are_equal(self) -> None:
         """The client's writes are far from the middle of the disk."""
         read = "dd if=$(drbdadm sh-ll-dev data) bs=1M skip=20 count=8 iflag=direct status=none | md5sum"
@@ -244,7 +249,7 @@ class FirstResync(Volume):
         self.await_writes(n1, "after a power cut of the resync's source")
         self.check_is_resyncing()
 
-        self.site.run_on([n1, n2], "sed -i 's/c-max-rate 1M/c-max-rate 100M/' /etc/drbd.d/data.res; drbdadm adjust data")
+        self.raise_rate()
         self.settle()
         self.step("Switch over")
         self.await_writes(n2, "after the resync and a switchover")
@@ -348,28 +353,46 @@ class Planned(Volume):
         self.step("Create the service")
         # If the resync has ended before the cluster got the volume, either node may have it.
         self.settle()
-        if not self.n1.shows("cat /proc/drbd", "ro:Primary/"):
+        if self.primary() is self.n2:
             self.n1.run("rhapsody resource move orders n1")
 
     def run(self) -> None:
         self.begin()
         self.settle()
         self.find_missing_handler()
+        self.collect_mail()
         self.refuse_without_link()
         self.compared("rhapsody node drain n1 --watch 5s")
         self.await_writes(self.n2, "after a drain")
         self.compared("rhapsody node return n1")
         self.settle()
+        primary = self.primary()
         report = self.compared("rhapsody cluster rehearse --yes --watch 5s")
         check("Result: passed" in report, f"the rehearsal has not passed:\n{report}")
-        self.await_writes(self.n2, "after a rehearsal")
+        self.await_writes(primary, "after a rehearsal")
         self.settle()
+
+    def primary(self) -> Guest:
+        guest: Guest = self.n1 if self.n1.shows("cat /proc/drbd", "ro:Primary/") else self.n2
+        return guest
 
     def compared(self, command: str) -> str:
         """Runs a command that must succeed, without the warning that the replica could not be compared."""
         output = str(self.n1.run(command))
         check("is not known" not in output, f"'{command}' has not compared the replica:\n{output}")
         return output
+
+    def collect_mail(self) -> None:
+        sendmail = f"printf '#!/bin/sh\\ncat >>{MAIL}\\n' | install /dev/stdin /usr/sbin/sendmail"
+        self.site.run_on([self.n1, self.n2], f"install -m 666 /dev/null {MAIL}; {sendmail}")
+        self.n1.run("""
+            rhapsody alert create id=mail path=/usr/lib/rhapsody/alerts/mail
+            rhapsody alert recipient add mail id=ops value=ops@example.com""")
+
+    def await_mail(self, text: str) -> None:
+        guests = self.n1, self.n2
+        self.site.until(f"a mail with '{text}'", lambda: any(guest.shows(f"cat {MAIL}", text) for guest in guests))
+        self.site.run_on(guests, f"cat {MAIL}")
 
     def find_missing_handler(self) -> None:
         self.n2.run("sed -i 's/fence-peer \\//#&/' /etc/drbd.d/data.res")
@@ -383,8 +406,10 @@ class Planned(Volume):
         check("on n2 is not connected" in report, f"the check has not found the lost link:\n{report}")
         self.n1.run("if rhapsody node drain n1; then false; fi")
         self.await_writes(self.n1, "after a refused drain")
+        self.await_mail("mirror data on n2 is not connected")
         self.n2.connect(STORAGE)
         self.settle()
+        self.await_mail("data is mirrored again")
 
 
 class Refusals(Volume):
@@ -476,15 +501,20 @@ class Refusals(Volume):
         self.site.until("the resync in the console", lambda: self.console_shows(cookie, progress))
         ratio = 'rhapsody_volume_resync_ratio{volume="data",node="n2"}'
         self.site.until("the resync in the metrics", lambda: ratio in self.request(token, "GET", "/metrics")[1])
+        self.check_report()
+        self.raise_rate()
         self.site.until("the mirror", lambda: '"mirrored"' in self.request(token, "GET", "/v1/volumes/data")[1])
         metric = 'rhapsody_volume_copy_current{volume="data",node="n2"} 1'
         self.site.until("its metric", lambda: metric in self.request(token, "GET", "/metrics")[1])
+
+    def check_report(self) -> None:
+        """The boards' password is "secret", so the report hides that word in "shared-secret" too."""
         self.n1.run("""
             secret=$(sed -n 's/.*shared-secret "\\(.*\\)";/\\1/p' /etc/drbd.d/data.res)
             [ "$(stat -c %a /etc/drbd.d/data.res)" = 600 ]
             rhapsody cluster report /root/report
             mkdir /root/unpacked; tar -C /root/unpacked -xf /root/report.tar*
-            grep -r shared-secret /root/unpacked
+            grep -r --include=drbd.conf shared- /root/unpacked
             if grep -r "$secret" /root/unpacked; then false; fi""")
 
 
