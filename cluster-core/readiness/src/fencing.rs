@@ -18,6 +18,20 @@ use rhapsody_fencing::{FenceAction, bans, topology};
 use rhapsody_scheduler::Cluster;
 use std::collections::BTreeMap;
 
+/// How the names of agents for management boards begin, after `fence_`. Such a board depends on its node's power
+/// supply. This is wider than the list of the power check, which names only agents whose `status` is trusted.
+const BOARD_AGENT_PREFIXES: [&str; 10] =
+    ["ipmilan", "ilo", "idrac", "drac", "imm", "redfish", "amt", "irmc", "rsa", "rsb"];
+
+pub fn has_board_agent(device: &Device) -> bool {
+    let name = device.agent.strip_prefix("fence_");
+    name.is_some_and(|name| BOARD_AGENT_PREFIXES.iter().any(|board| name.starts_with(board)))
+}
+
+pub fn has_fixed_port(device: &Device) -> bool {
+    device.param("plug").or(device.param("port")).is_some()
+}
+
 /// The configured fence devices.
 pub struct Devices {
     /// The enabled devices as each cluster node would run them. Rules can give them other parameters on each node.

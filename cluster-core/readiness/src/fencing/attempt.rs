@@ -1,5 +1,6 @@
 //! Predicts whether the remaining nodes can fence a node, and how long that takes.
 
+use super::{has_board_agent, has_fixed_port};
 use crate::baseline::Baseline;
 use crate::services::Names;
 use crate::state::Broken;
@@ -167,10 +168,13 @@ fn unlisted_target(device: &Device, target: &str) -> Condition {
         }
     };
     let id = &device.id;
-    // A node's own management board would switch its node, and report the target as fenced.
-    let fix = Advice::after(
-        format!("add a device for {target}; only if {id} can switch {target} too, run"),
-        format!("rhapsody stonith update {id} {name}={}", quote(&value)),
-    );
+    let mut fix = Advice::bare(format!("rhapsody stonith update {id} {name}={}", quote(&value)));
+    // Only a port from the map selects another machine. Otherwise a device may switch its own node, and report the target
+    // as fenced.
+    let ignores_map =
+        has_fixed_port(device) || has_board_agent(device) || device.param("pcmk_host_argument").is_some();
+    if name == "pcmk_host_list" || ignores_map {
+        fix = fix.when(format!("add a device for {target}, or only if {id} can switch {target} too:"));
+    }
     Kind::CannotFence.says(format!("it is not in the {name} of the fence device {id}")).fix(fix)
 }

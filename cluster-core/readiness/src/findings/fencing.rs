@@ -1,18 +1,13 @@
 //! Findings about the ways in which each node would be fenced.
 
 use crate::baseline::Baseline;
-use crate::fencing::{Attempt, same_machine};
+use crate::fencing::{Attempt, has_board_agent, has_fixed_port, same_machine};
 use crate::services::Names;
 use crate::state::Broken;
 use crate::text::list;
 use rhapsody_api::conditions::{Advice, Condition, Kind, quote};
 use rhapsody_fencing::devices::Device;
 use std::collections::BTreeMap;
-
-/// How the names of agents for management boards begin, after `fence_`. Such a board depends on its node's power
-/// supply. This is wider than the list of the power check, which names only agents whose `status` is trusted.
-const BOARD_AGENT_PREFIXES: [&str; 10] =
-    ["ipmilan", "ilo", "idrac", "drac", "imm", "redfish", "amt", "irmc", "rsa", "rsb"];
 
 /// The standard actions of fence agents that take a node down.
 const FENCING_ACTIONS: [&str; 2] = ["off", "reboot"];
@@ -109,14 +104,9 @@ fn dependence_on_boards(target: &str, means: &Means) -> Option<Condition> {
     Some(Kind::FenceNeedsPower.says(text).on(target).fix(fix))
 }
 
-fn has_board_agent(device: &Device) -> bool {
-    let name = device.agent.strip_prefix("fence_");
-    name.is_some_and(|name| BOARD_AGENT_PREFIXES.iter().any(|board| name.starts_with(board)))
-}
-
 /// Reports a device whose fixed `plug` or `port` selects the same machine for the target as for another node.
 fn shared_plug(device: &Device, target: &str, means_by_node: &BTreeMap<String, Means>) -> Option<Condition> {
-    if device.param("plug").is_none() && device.param("port").is_none() {
+    if !has_fixed_port(device) {
         return None;
     }
     let nodes: Vec<String> = means_by_node.keys().cloned().collect();

@@ -308,6 +308,24 @@ fn a_command_that_can_do_harm_is_no_bare_fix() {
 }
 
 #[test]
+fn only_a_device_that_takes_its_port_from_the_map_gets_a_bare_entry() {
+    let device = |agent: &str, extra: &str| {
+        format!(
+            r#"<primitive id="f" class="stonith" type="{agent}"><instance_attributes id="i">{extra}
+               <nvpair id="m" name="pcmk_host_map" value="n2:it's;n3:3"/></instance_attributes></primitive>"#
+        )
+    };
+    let plug = r#"<nvpair id="p" name="plug" value="7"/>"#;
+    let line = r#"rhapsody stonith update f pcmk_host_map="n2:it's;n3:3;n1:PORT""#;
+    for (agent, extra, before) in
+        [("fence_apc", "", "fix"), ("fence_apc", plug, "too"), ("fence_ipmilan", "", "too")]
+    {
+        let text = report(&Cluster::with(|c| c.fence = device(agent, extra)));
+        assert!(text.lines().any(|it| it.ends_with(&format!("{before}: {line}"))), "{text}");
+    }
+}
+
+#[test]
 fn an_older_pcsds_answer_gives_the_same_report() {
     for cluster in [banned_everywhere(), lost(&["n1"]), Cluster::with(|c| c.fence = FENCE.replace("n1,", ""))]
     {
