@@ -65,10 +65,9 @@ pub(crate) fn findings(cib: &Cib, now: i64, of_status: &[Condition]) -> Vec<Cond
                 .and(";", format!("rhapsody resource cleanup {id}"))
                 .end(" lets the check restart and move it again");
         }
-        let shared = of_status
-            .iter()
-            .find(|it| it.kind == Kind::CheckFails && it.resource() == id && it.node() == node);
-        findings.extend(shared.map(|it| it.clone().fix(fix)));
+        let is_same =
+            |it: &&Condition| it.kind == Kind::CheckFails && it.resource() == id && it.node() == node;
+        findings.extend(of_status.iter().find(is_same).map(|it| it.clone().fix(fix)));
     }
     for (id, check) in checks(cib) {
         findings.extend(certificate(cib, id, check, now));
@@ -96,10 +95,9 @@ fn certificate(cib: &Cib, id: &str, check: Element, now: i64) -> Option<Conditio
         Some((expiry, cib.attr(state, "uname")?))
     };
     let (expiry, node) = states.filter_map(expiry_on).min()?;
-    let (kind, verb) = if expiry < now {
-        (Kind::CertificateExpired, "has expired")
-    } else {
-        (Kind::CheckCertificate, "expires")
+    let (kind, verb) = match expiry < now {
+        true => (Kind::CertificateExpired, "has expired"),
+        false => (Kind::CheckCertificate, "expires"),
     };
     let date = time::format_utc(expiry);
     let text = format!("The certificate that {id} sees on {node} {verb} at {date}");
@@ -114,19 +112,13 @@ fn services_without_retry(cib: &Cib) -> Vec<Condition> {
         let is_its_unit =
             |member| cib.attr(member, "id") == Some(&unit) && cib.attr(member, "class") == Some("systemd");
         let is_decided = nvpair::value(cib, group, "meta_attributes", "retry-start").and_then(boolean::parse);
-        (is_decided.is_none() && cib.children(group).any(is_its_unit)).then(|| {
-            let text = format!("{id} stays stopped until a cleanup if its start fails on all nodes");
-            Kind::StartNotRetried
-                .says(text)
-                .of(id)
-                .fix(Advice::bare(format!("rhapsody resource meta {id} retry-start=true")))
-        })
+        let text = format!("{id} stays stopped until a cleanup if its start fails on all nodes");
+        let fix = Advice::bare(format!("rhapsody resource meta {id} retry-start=true"));
+        let is_affected = is_decided.is_none() && cib.children(group).any(is_its_unit);
+        is_affected.then(|| Kind::StartNotRetried.says(text).of(id).fix(fix))
     };
-    cib.resources()
-        .into_iter()
-        .flat_map(|section| cib.children_named(section, "group"))
-        .filter_map(finding)
-        .collect()
+    let groups = cib.resources().into_iter().flat_map(|section| cib.children_named(section, "group"));
+    groups.filter_map(finding).collect()
 }
 
 /// The checks of both kinds, with their ids.

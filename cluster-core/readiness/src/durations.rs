@@ -24,14 +24,6 @@ pub struct Durations {
     pub too_slow: BTreeMap<String, Obstacle>,
 }
 
-/// One successful run of an operation.
-struct Measurement<'a> {
-    id: &'a str,
-    task: &'a str,
-    interval_ms: u32,
-    took_ms: u64,
-}
-
 impl Durations {
     pub fn read(cib: &Cib, cluster: &Cluster) -> Durations {
         let Cluster { config, observed, now } = cluster;
@@ -43,47 +35,37 @@ impl Durations {
         for primitive in config.units() {
             let records = observed[primitive].histories.iter().flat_map(|history| observed.records(history));
             for record in records.filter(|record| record.result == Verdict::Done && !record.is_probe()) {
+                let (id, task) = (config[primitive].name.as_str(), record.name(cib));
                 // A check's start lasts for as long as it waits, perhaps for a backend. No start needs that time.
-                if record.name(cib) == "start" && waiting.contains(config[primitive].name.as_str()) {
+                if task == "start" && waiting.contains(id) {
                     continue;
                 }
-                let exec_time = cib.attr(record.element, "exec-time");
-                let Some(took_ms) = exec_time.and_then(|ms| ms.parse::<u32>().ok()) else { continue };
-                let measurement = Measurement {
-                    id: config[primitive].name.as_str(),
-                    task: record.name(cib),
-                    interval_ms: record.interval_ms,
-                    took_ms: took_ms.into(),
-                };
-                durations.update_longest(&measurement);
-                if measurement.took_ms < NOTABLE_MS {
-                    continue;
-                }
-                let meta = config.operation_meta(
-                    &input,
-                    primitive,
-                    measurement.task,
-                    record.interval_ms.into(),
-                    None,
-                );
-                if let Some(timeout_ms) = meta.get("timeout").and_then(|ms| ms.parse::<u64>().ok()) {
-                    durations.compare_with_timeout(&measurement, timeout_ms);
+                let exec_time = cib.attr(record.element, "exec-time").and_then(|ms| ms.parse::<u32>().ok());
+                let Some(took_ms) = exec_time.map(u64::from) else { continue };
+                let by_task = durations.longest_ms.entry(id.to_owned()).or_default();
+                let longest_ms = by_task.entry(task.to_owned()).or_default();
+                *longest_ms = took_ms.max(*longest_ms);
+                if took_ms >= NOTABLE_MS {
+                    let meta =
+                        config.operation_meta(&input, primitive, task, record.interval_ms.into(), None);
+                    let timeout_ms = meta.get("timeout").and_then(|ms| ms.parse().ok()).unwrap_or(0);
+                    durations.compare_with_timeout(id, task, record.interval_ms, took_ms, timeout_ms);
                 }
             }
         }
         durations
     }
 
-    fn update_longest(&mut self, measurement: &Measurement) {
-        let by_task = self.longest_ms.entry(measurement.id.to_owned()).or_default();
-        let longest_ms = by_task.entry(measurement.task.to_owned()).or_default();
-        *longest_ms = measurement.took_ms.max(*longest_ms);
-    }
-
     /// Adds a warning if the operation came close to its timeout, and an obstacle if a start exceeded it. The fix
     /// suggests twice the measured time.
-    fn compare_with_timeout(&mut self, measurement: &Measurement, timeout_ms: u64) {
-        let &Measurement { id, task, interval_ms, took_ms } = measurement;
+    fn compare_with_timeout(
+        &mut self,
+        id: &str,
+        task: &str,
+        interval_ms: u32,
+        took_ms: u64,
+        timeout_ms: u64,
+    ) {
         if timeout_ms == 0 || took_ms * 100 < timeout_ms.saturating_mul(CLOSE_PERCENT) {
             return;
         }

@@ -9,6 +9,7 @@ mod nodes;
 mod replication;
 mod services;
 
+pub use evidence::expiry;
 pub use monitors::{is_stopped_replica, replica_behind, stopped_replica};
 pub(crate) use services::{is_wanted, should_be_promoted, stopped_service};
 

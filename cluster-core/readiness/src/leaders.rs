@@ -57,18 +57,19 @@ pub fn followed(cib: &Cib, cluster: &Cluster) -> Vec<Followed> {
 }
 
 pub(crate) fn findings(base: &Baseline) -> Vec<Condition> {
-    let finding = |Followed { check, leaders, has_results, .. }: &Followed| {
-        match leaders.len() {
-        0 if *has_results => Kind::NoLeader.says(format!("{check} finds the leader on no node that is in service")).fix(
-            "look at the program that elects the leader; if the leader's node is in standby or offline, switch it over",
-        ),
+    let finding = |Followed { check, leaders, has_results, .. }: &Followed| match leaders.len() {
+        0 if *has_results => {
+            Kind::NoLeader.says(format!("{check} finds the leader on no node that is in service")).fix(
+                "look at the program that elects the leader; if the leader's node is in standby or offline, \
+             switch it over",
+            )
+        }
         0 | 1 => Kind::OutsideLeader
             .says(format!("It is not known whether another node can replace the leader that {check} follows"))
             .fix("watch its election and its replicas by other means, and acknowledge this"),
         _ => Kind::SeveralLeaders
             .says(format!("{check} finds a leader on each of {}", list(leaders)))
             .fix("look at the program that elects the leader, and at what the check asks"),
-    }
     };
     base.leaders.iter().map(|it| finding(it).of(&it.check)).collect()
 }

@@ -3,7 +3,7 @@
 mod claims;
 
 #[doc(hidden)]
-pub use claims::{conclusion, doubts, facts};
+pub use {crate::findings::expiry, claims::conclusion, claims::doubts, claims::facts};
 
 use crate::findings::stopped_service;
 use crate::problems;
@@ -80,42 +80,21 @@ fn approximate_time(ms: u64) -> String {
     }
 }
 
-/// The recoveries that have the same action and node.
-struct RecoveryGroup<'a> {
-    action: &'a str,
-    node: &'a str,
-    resources: Vec<&'a str>,
-    /// The time at which the last of them ends.
-    after_ms: u64,
-}
-
-impl RecoveryGroup<'_> {
-    fn line(&self) -> String {
-        let verb = match (self.action, self.resources.len()) {
+/// One line for each combination of action and node, in the order of their first recovery.
+fn recovery_lines(recoveries: &[Recovery]) -> Vec<String> {
+    let mut places = BTreeSet::new();
+    let line = |Recovery { action, node, .. }: &Recovery| {
+        let alike = Vec::from_iter(recoveries.iter().filter(|it| it.action == *action && it.node == *node));
+        let verb = match (action.as_str(), alike.len()) {
             ("promote", 1) => "is promoted".to_owned(),
             ("promote", _) => "are promoted".to_owned(),
             (action, 1) => format!("{action}s"),
             (action, _) => action.to_owned(),
         };
-        format!("{} {verb} on {}, {}", list(&self.resources), self.node, approximate_time(self.after_ms))
-    }
-}
-
-/// One line for each combination of action and node, in the order of their first recovery.
-fn recovery_lines(recoveries: &[Recovery]) -> Vec<String> {
-    let mut groups: Vec<RecoveryGroup> = Vec::new();
-    for recovery in recoveries {
-        let (action, node, after_ms) = (recovery.action.as_str(), recovery.node.as_str(), recovery.after_ms);
-        let resource = recovery.resource.as_str();
-        match groups.iter_mut().find(|group| group.node == node && group.action == action) {
-            Some(group) => {
-                group.resources.push(resource);
-                group.after_ms = group.after_ms.max(after_ms);
-            }
-            None => groups.push(RecoveryGroup { action, node, resources: vec![resource], after_ms }),
-        }
-    }
-    groups.iter().map(RecoveryGroup::line).collect()
+        let time = approximate_time(alike.iter().map(|it| it.after_ms).max().unwrap_or(0));
+        format!("{} {verb} on {node}, {time}", list(alike.iter().map(|it| &it.resource)))
+    };
+    recoveries.iter().filter(|&it| places.insert((&it.action, &it.node))).map(line).collect()
 }
 
 /// The outcome of a failure, with a line for each lost service, cause, fix and recovery.
@@ -402,10 +381,7 @@ fn failure_table(readiness: &Checked, failures: &[(PredictedFailure, &Vec<Condit
 
 /// The failures that lose a service, except link failures that have the same outcome as a node's failure.
 pub fn fatal(readiness: &Readiness) -> impl Iterator<Item = &PredictedFailure> {
-    readiness
-        .failures
-        .iter()
-        .filter(|failure| !unacknowledged(failure).is_empty() && same_as(readiness, failure).is_none())
+    readiness.failures.iter().filter(|it| !unacknowledged(it).is_empty() && same_as(readiness, it).is_none())
 }
 
 /// The sentence that begins with "Ready", "Not proven" or "Not ready".

@@ -39,6 +39,15 @@ pub(crate) fn online_nodes(cib: &Cib) -> Vec<OnlineNode<'_>> {
         .collect()
 }
 
+/// The names of the nodes that pass a test; `None` if there are none.
+pub(crate) fn names_where<'a>(
+    nodes: &[OnlineNode<'a>],
+    test: impl Fn(&OnlineNode) -> bool,
+) -> Option<Vec<&'a str>> {
+    let names: Vec<&str> = nodes.iter().filter(|&node| test(node)).map(|node| node.name).collect();
+    (!names.is_empty()).then_some(names)
+}
+
 /// The version of the embedded core on each online node that runs it.
 pub fn node_versions(cib: &Cib) -> BTreeMap<&str, &str> {
     let mut versions = BTreeMap::new();

@@ -1,14 +1,13 @@
 //! Warnings about settings that do not have their intended effect: unsupported or misread options, and a quorum device,
 //! authkey or sbd disk that some node cannot use.
 
-use crate::node_state::{OnlineNode, online_nodes};
+use crate::node_state::{OnlineNode, names_where, online_nodes};
 use rhapsody_api::conditions::released::parse_sentence;
-use rhapsody_api::conditions::{Advice, Condition, Kind};
+use rhapsody_api::conditions::{Advice, Condition, Kind, by_value};
 use rhapsody_cib::{Cib, misread, sbd, unsupported};
 use rhapsody_options::{
     AUTHKEY_ATTRIBUTE, IGNORED_OPTIONS_ATTRIBUTE, WITNESS_ATTRIBUTE, WITNESS_DISK_ATTRIBUTE, corosync_option,
 };
-use std::collections::BTreeMap;
 
 /// The limit of misread settings that get a warning of their own.
 const MISREAD_MAX: usize = 10;
@@ -18,7 +17,8 @@ pub fn warnings(cib: &Cib) -> Vec<Condition> {
     let mut warnings = unsupported_settings(cib);
     warnings.extend(misread_settings(cib));
     warnings.extend(ignored_corosync_options(&nodes));
-    warnings.extend(missing_witness_votes(&nodes));
+    let reasons = nodes.iter().filter_map(|node| Some((node.name, node.attribute(WITNESS_ATTRIBUTE)?)));
+    warnings.extend(no_witness_vote(reasons));
     warnings.extend(failing_witness_disk(&nodes));
     warnings.extend(differing_authkey(&nodes));
     warnings.extend(sbd::devices(cib).iter().filter_map(|device| unread_sbd_disk(device, &nodes)));
@@ -33,11 +33,8 @@ fn unsupported_settings(cib: &Cib) -> Vec<Condition> {
 
 fn misread_settings(cib: &Cib) -> Vec<Condition> {
     let findings = misread::all(cib);
-    let mut found: Vec<Condition> = findings
-        .iter()
-        .take(MISREAD_MAX)
-        .map(|it| parse_sentence(Kind::SettingMisread, &it.to_string()))
-        .collect();
+    let named = findings.iter().take(MISREAD_MAX);
+    let mut found = Vec::from_iter(named.map(|it| parse_sentence(Kind::SettingMisread, &it.to_string())));
     if let Some(remaining @ 1..) = findings.len().checked_sub(MISREAD_MAX) {
         let verify = Advice::after(";", "rhapsody cluster verify").end(" lists all");
         found
@@ -48,14 +45,12 @@ fn misread_settings(cib: &Cib) -> Vec<Condition> {
 
 /// One warning for each option in corosync.conf that a node ignores.
 fn ignored_corosync_options(nodes: &[OnlineNode]) -> Vec<Condition> {
-    let mut nodes_by_option: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-    for node in nodes {
-        for path in node.attribute(IGNORED_OPTIONS_ATTRIBUTE).unwrap_or_default().split_whitespace() {
-            nodes_by_option.entry(path).or_default().push(node.name);
-        }
-    }
+    let options = nodes.iter().flat_map(|node| {
+        let paths = node.attribute(IGNORED_OPTIONS_ATTRIBUTE).unwrap_or_default().split_whitespace();
+        paths.map(|path| (node.name, path))
+    });
     let mut warnings = Vec::new();
-    for (path, names) in nodes_by_option {
+    for (path, names) in by_value(options) {
         let note =
             corosync_option(path).map_or("No option has this name; check its spelling", |row| row.note);
         let note = note.trim_end_matches('.');
@@ -67,35 +62,22 @@ fn ignored_corosync_options(nodes: &[OnlineNode]) -> Vec<Condition> {
     warnings
 }
 
-fn missing_witness_votes(nodes: &[OnlineNode]) -> Vec<Condition> {
-    no_witness_vote(nodes.iter().filter_map(|node| Some((node.name, node.attribute(WITNESS_ATTRIBUTE)?))))
-}
-
 /// One condition for each reason why the witness gives no vote, from pairs of a node and its reason.
 pub fn no_witness_vote<'a>(reasons: impl Iterator<Item = (&'a str, &'a str)>) -> Vec<Condition> {
-    let mut nodes_by_reason: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-    reasons.for_each(|(node, reason)| nodes_by_reason.entry(reason).or_default().push(node));
     let condition = |(reason, nodes): (&str, Vec<&str>)| {
         let text = format!("The quorum device gives no vote to {}: {reason}", nodes.join(", "));
-        Kind::WitnessVote
-            .says(text)
-            .item(reason)
-            .on_all(nodes)
-            .fix(Advice::bare("rhapsody quorum device status"))
+        let found = Kind::WitnessVote.says(text).item(reason).on_all(nodes);
+        found.fix(Advice::bare("rhapsody quorum device status"))
     };
-    nodes_by_reason.into_iter().map(condition).collect()
+    by_value(reasons).into_iter().map(condition).collect()
 }
 
 fn failing_witness_disk(nodes: &[OnlineNode]) -> Option<Condition> {
     let names = names_where(nodes, |node| node.attribute(WITNESS_DISK_ATTRIBUTE).is_some())?;
     let text = "The disk of the quorum device (the witness) is full, read-only or hung. Nodes that need its \
                 vote may be unable to change the configuration, and it may give no vote after a restart";
-    Some(
-        Kind::WitnessDisk
-            .says(text)
-            .on_all(names)
-            .fix("make room in /var/lib/rhapsody-witness on the witness"),
-    )
+    let fix = "make room in /var/lib/rhapsody-witness on the witness";
+    Some(Kind::WitnessDisk.says(text).on_all(names).fix(fix))
 }
 
 fn differing_authkey(nodes: &[OnlineNode]) -> Option<Condition> {
@@ -123,12 +105,6 @@ fn unread_sbd_disk(device: &sbd::Device, nodes: &[OnlineNode]) -> Option<Conditi
     let enable = Advice::after(". Run", "rhapsody stonith sbd enable")
         .end(" with the same disks, and restart the cluster");
     Some(Kind::SbdDiskNotRead.says(text).on_all(names).sequel(enable))
-}
-
-/// The names of the nodes that pass a test; `None` if there are none.
-fn names_where<'a>(nodes: &[OnlineNode<'a>], test: impl Fn(&OnlineNode) -> bool) -> Option<Vec<&'a str>> {
-    let names: Vec<&str> = nodes.iter().filter(|&node| test(node)).map(|node| node.name).collect();
-    (!names.is_empty()).then_some(names)
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! Evaluates what the nodes announce about their watchdogs and sbd disks, for the status and for checks before a
 //! command.
 
-use crate::node_state::{OnlineNode, online_nodes};
+use crate::node_state::{OnlineNode, names_where, online_nodes};
 use crate::types::{Entry, Resource, Status, Warning};
 use rhapsody_api::conditions::{Advice, Condition, Kind};
 use rhapsody_cib::{Cib, sbd};
@@ -16,12 +16,8 @@ pub fn warnings(cib: &Cib) -> Vec<Warning> {
 pub(crate) fn conditions(cib: &Cib) -> Vec<Condition> {
     let nodes = online_nodes(cib);
     let mut warnings: Vec<Condition> = nodes.iter().flat_map(reported_problems).collect();
-    let has_watchdog_timeout = !sbd::watchdog_waits(cib).is_empty();
-    if has_watchdog_timeout {
-        warnings.extend(nodes_without_watchdog(cib, &nodes));
-    } else {
-        warnings.extend(unused_watchdogs(cib, &nodes));
-    }
+    let detect = if sbd::watchdog_waits(cib).is_empty() { unused_watchdogs } else { nodes_without_watchdog };
+    warnings.extend(detect(cib, &nodes));
     warnings
 }
 
@@ -61,13 +57,9 @@ fn unused_watchdogs(cib: &Cib, nodes: &[OnlineNode]) -> Option<Condition> {
 /// For a cluster with `stonith-watchdog-timeout`: names the nodes that have no armed watchdog, or that use disks.
 fn nodes_without_watchdog(cib: &Cib, nodes: &[OnlineNode]) -> Option<Condition> {
     // Pacemaker's nodes do not announce their watchdogs.
-    let names: Vec<&str> = nodes
-        .iter()
-        .filter(|node| node.runs_embedded_core() && diskless_watchdog(node).is_none())
-        .map(|node| node.name)
-        .collect();
+    let names = names_where(nodes, |node| node.runs_embedded_core() && diskless_watchdog(node).is_none())?;
     // A fence_watchdog device may leave nodes out on purpose.
-    if names.is_empty() || any_resource_has(cib, "type", sbd::WATCHDOG_AGENT) {
+    if any_resource_has(cib, "type", sbd::WATCHDOG_AGENT) {
         return None;
     }
     let text = format!(

@@ -8,12 +8,14 @@ pub mod warnings;
 use crate::app::App;
 use crate::auth::token_sync;
 use crate::commands::{self, engine, runner};
+use crate::peers::Responses;
 use rhapsody_api::conditions::released::{parse_sentence, parse_warning};
 use rhapsody_api::conditions::{Condition, Kind};
 use rhapsody_api::tested::Checked;
 use rhapsody_cib::Cib;
 use rhapsody_engine::EngineError;
 use rhapsody_scheduler::Cluster;
+use std::collections::BTreeMap;
 
 /// The conditions that do not follow from the CIB.
 pub async fn of_this_node(app: &App) -> Result<Vec<Condition>, EngineError> {
@@ -59,6 +61,19 @@ pub fn of_whole_cib(
     found.extend(crate::state_files::warnings(app, cib));
     found.extend(checked.and_then(|it| commands::readiness::status_warning(app, it)));
     found
+}
+
+/// The responses of the peers and of this node, and the nodes that gave none.
+fn by_node<T>(here: &str, local: Option<T>, of_peers: Responses<T>) -> (BTreeMap<String, T>, Vec<String>) {
+    let of_peers = of_peers.into_iter().map(|(node, response)| (node, response.ok()));
+    let (mut responses, mut silent) = (BTreeMap::new(), Vec::new());
+    for (node, response) in of_peers.chain([(here.to_owned(), local)]) {
+        match response {
+            Some(response) => _ = responses.insert(node, response),
+            None => silent.push(node),
+        }
+    }
+    (responses, silent)
 }
 
 /// Runs `work` on a blocking thread, and turns a panic into an error.

@@ -12,10 +12,10 @@ use crate::app::App;
 use crate::auth::User;
 use crate::commands::calls::{CLUSTER_CHECK_FILES, Json};
 use crate::commands::{Ctx, Done};
-use crate::replication::{self, Kind};
+use crate::replication;
 use crate::site::{self, notices};
 use crate::{cluster_files, peers};
-use rhapsody_api::conditions::{self, Condition};
+use rhapsody_api::conditions::{Condition, Kind, by_value};
 use rhapsody_cib::Cib;
 use rhapsody_engine::EngineKind;
 use serde::{Deserialize, Serialize};
@@ -107,13 +107,8 @@ async fn exchange(app: &Arc<App>, swap: Swap) -> bool {
     let responses =
         peers::call_all(app, &nodes, CLUSTER_CHECK_FILES, &swap.into(), &user, peers::STATUS_TIMEOUT).await;
     let is_complete = responses.iter().all(|(_, response)| response.is_ok());
-    update(
-        app,
-        responses
-            .into_iter()
-            .filter_map(|(node, response)| Some(Report { node, ..response.ok()?.json }))
-            .collect(),
-    );
+    let reports = responses.into_iter().filter_map(|(node, it)| Some(Report { node, ..it.ok()?.json }));
+    update(app, reports.collect());
     is_complete
 }
 
@@ -158,7 +153,7 @@ fn update(app: &App, reports: Vec<Report>) {
     for report in reports {
         let old = known.reports.get(&report.node).map(|(old, _)| old.damaged.as_slice()).unwrap_or_default();
         for problem in report.damaged.iter().filter(|problem| !old.contains(problem)) {
-            Kind::ALL.into_iter().for_each(|kind| replication::wake(app, kind));
+            replication::Kind::ALL.into_iter().for_each(|kind| replication::wake(app, kind));
             if report.node == here {
                 tracing::error!("{} is damaged: {}", problem.path, problem.reason);
             }
@@ -198,25 +193,27 @@ fn ignored_here(app: &App) -> Vec<site::Ignored> {
 
 /// This node's settings are read again, so that the status follows an edit at once.
 fn ignored(app: &App) -> notices::OfNodes {
-    let mut by_node: BTreeMap<_, _> = app
-        .state_files
-        .known()
+    let by_node = of_each_node(app, ignored_here(app), |report| report.ignored.clone());
+    by_value(
+        by_node.into_iter().flat_map(|(node, items)| items.into_iter().map(move |it| (node.clone(), it))),
+    )
+}
+
+/// A part of each node's last report, with `own` for this node.
+fn of_each_node<T>(app: &App, own: T, part: fn(&Report) -> T) -> BTreeMap<String, T> {
+    let (here, known) = (cluster_files::own_name(app), app.state_files.known());
+    known
         .reports
         .iter()
-        .map(|(node, (report, _))| (node.clone(), report.ignored.clone()))
-        .collect();
-    by_node.insert(cluster_files::own_name(app), ignored_here(app));
-    let mut all = notices::OfNodes::new();
-    for (node, items) in by_node {
-        items.into_iter().for_each(|item| all.entry(item).or_default().push(node.clone()));
-    }
-    all
+        .map(|(node, (report, _))| (node.clone(), part(report)))
+        .chain([(here, own)])
+        .collect()
 }
 
 fn findings_of(app: &App, known: &Known) -> Vec<Condition> {
     let mut findings = Vec::new();
     let mut unstored = BTreeMap::new();
-    for kind in Kind::ALL {
+    for kind in replication::Kind::ALL {
         for (node, reason) in app.replication.lagging(kind) {
             unstored.insert((node, kind.name().to_owned()), reason);
         }
@@ -225,9 +222,7 @@ fn findings_of(app: &App, known: &Known) -> Vec<Condition> {
         for scan::Problem { path, reason, fix, prevents_start } in &report.damaged {
             let text = format!("{path} on {node} is damaged: {reason}");
             // The fix is for that node, so it stays as it is for every reader.
-            findings.push(
-                conditions::Kind::FileDamaged.says(text).item(path).on(node).fix(fix).error(*prevents_start),
-            );
+            findings.push(Kind::FileDamaged.says(text).item(path).on(node).fix(fix).error(*prevents_start));
         }
         unstored.extend(
             report.store_errors.iter().map(|(kind, reason)| ((node.clone(), kind.clone()), reason.clone())),
@@ -235,20 +230,15 @@ fn findings_of(app: &App, known: &Known) -> Vec<Condition> {
     }
     for ((node, kind), reason) in unstored {
         let text = format!("{node} has not stored the last change of the {kind}: {reason}");
-        let found =
-            conditions::Kind::ChangeNotStored.says(text).item(kind.to_lowercase().replace(' ', "-")).on(node);
+        let found = Kind::ChangeNotStored.says(text).item(kind.to_lowercase().replace(' ', "-")).on(node);
         findings.push(found.fix("correct that; the node then catches up by itself"));
     }
     for (path, mut groups) in known.differing_keys() {
         if known.keys_differ_since.get(path).is_some_and(|since| since.elapsed() > KEY_CHANGE_TIME) {
             groups.sort();
             let text = format!("{path} differs between {}", groups.join(" and "));
-            findings.push(
-                conditions::Kind::KeyDiffers
-                    .says(text)
-                    .item(path)
-                    .fix("copy the key that is in use to all nodes"),
-            );
+            findings
+                .push(Kind::KeyDiffers.says(text).item(path).fix("copy the key that is in use to all nodes"));
         }
     }
     findings
@@ -256,22 +246,15 @@ fn findings_of(app: &App, known: &Known) -> Vec<Condition> {
 
 /// The same as warnings of the status, and one for each duty that keeps failing on any node.
 pub fn warnings(app: &App, cib: &Cib) -> Vec<Condition> {
-    let mut failing: BTreeMap<_, _> = app
-        .state_files
-        .known()
-        .reports
-        .iter()
-        .map(|(node, (report, _))| (node.clone(), report.failing_duties.clone()))
-        .collect();
     // The duty that renews this node's report may be among them.
-    failing.insert(cluster_files::own_name(app), app.duties.failing());
+    let failing = of_each_node(app, app.duties.failing(), |report| report.failing_duties.clone());
     let mut warnings = findings_of(app, &app.state_files.known());
-    warnings.extend(scan::lost_conf(&app.paths).map(|text| conditions::Kind::FileDamaged.says(text)));
+    warnings.extend(scan::lost_conf(&app.paths).map(|text| Kind::FileDamaged.says(text)));
     warnings.extend(notices::warnings(&ignored(app), cib));
     for (node, duties) in failing {
         for (name, reason) in duties {
             let text = format!("The duty {name} of rhapsody-pcsd keeps failing on {node}: {reason}");
-            warnings.push(conditions::Kind::DutyFailing.says(text).on(&node));
+            warnings.push(Kind::DutyFailing.says(text).on(&node));
         }
     }
     warnings

@@ -75,14 +75,9 @@ fn problem_lines(context: &mut Context, cib: &Cib, instances: &[Reasons]) -> Opt
     listed
         .retain(|problem| problem.resources.iter().chain(&problem.down).any(|id| ids.contains(id.as_str())));
     // The reader has just run that command.
-    for problem in &mut listed {
-        if problem.sequel.is_none()
-            && ids
-                .iter()
-                .any(|id| problem.next_command() == Advice::bare(format!("rhapsody resource why {id}")))
-        {
-            problem.sequel = Some(Advice::default());
-        }
+    let asked = Vec::from_iter(ids.iter().map(|id| Advice::bare(format!("rhapsody resource why {id}"))));
+    for problem in listed.iter_mut().filter(|it| asked.contains(&it.next_command())) {
+        problem.sequel.get_or_insert_default();
     }
     advice::for_reader(context, listed.iter_mut().flat_map(Condition::commands_mut));
     let mut lines = problems::lines(&listed, &[], true);

@@ -34,6 +34,11 @@ impl Advice {
         Advice::default().and(precondition, line)
     }
 
+    /// The end of a sentence about something that new probes would settle.
+    pub fn check_again() -> Advice {
+        Advice::after("; run", "rhapsody cluster check")
+    }
+
     /// Continues the sentence with more words and a command.
     pub fn and(mut self, words: impl AsRef<str>, line: impl Into<String>) -> Advice {
         let precondition = std::mem::take(&mut self.end) + words.as_ref();

@@ -184,6 +184,13 @@ impl Condition {
     }
 }
 
+/// Groups pairs of a node and a value, so that the nodes with one value share a condition.
+pub fn by_value<N, V: Ord>(pairs: impl IntoIterator<Item = (N, V)>) -> BTreeMap<V, Vec<N>> {
+    let mut groups: BTreeMap<V, Vec<N>> = BTreeMap::new();
+    pairs.into_iter().for_each(|(node, value)| groups.entry(value).or_default().push(node));
+    groups
+}
+
 /// The conditions behind the result of a check.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]

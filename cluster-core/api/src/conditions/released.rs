@@ -22,31 +22,40 @@ pub const CANNOT_RUN_THERE: &str = " cannot run there: ";
 pub const CHANGED_SINCE_START: &str = "changed-since-start";
 pub const COMPARED_AGAIN: &str = "'rhapsody cluster check' compares it again";
 
+const NO_QUORUM: &str =
+    "This partition has no quorum, so it recovers nothing. It may be the minority of a split";
+const NO_FENCE_DEVICE: &str = "Fencing is enabled and there is no fence device, so no resource starts";
+const FENCING_OFF: &str =
+    "Fencing is off: a node that hangs or is cut off can run a service at the same time as another";
+
 impl Condition {
     /// A finding that now shares the status's sentence keeps its own in JSON.
     fn finding_text(&self) -> String {
         let (node, item, root) = (self.node(), &self.item, self.root.as_deref().unwrap_or_default());
         match self.kind {
-            Kind::NoQuorum => {
-                "This partition has no quorum, so it recovers nothing. It may be the minority of a split".into()
-            }
-            Kind::NoFenceDevice => "Fencing is enabled and there is no fence device, so no resource starts".into(),
-            Kind::FencingOff => {
-                "Fencing is off: a node that hangs or is cut off can run a service at the same time as another".into()
-            }
+            Kind::NoQuorum => NO_QUORUM.to_owned(),
+            Kind::NoFenceDevice => NO_FENCE_DEVICE.to_owned(),
+            Kind::FencingOff => FENCING_OFF.to_owned(),
             Kind::WitnessVote => format!("The witness gives no vote to {node}: {item}"),
             Kind::WitnessDisk => format!("{node} reports that the witness cannot write to its disk"),
             Kind::AuthkeyDiffers => format!("{node} has another authkey, and cannot rejoin after a restart"),
             Kind::CorosyncConfDiffers => format!("{node} has another corosync.conf than the one in force"),
-            Kind::DiskRefuses => self.consequences.iter().fold(format!("{node} cannot store the configuration"), |text, it| format!("{text}, so {it}")),
+            Kind::DiskRefuses => {
+                let text = format!("{node} cannot store the configuration");
+                self.consequences.iter().fold(text, |text, it| format!("{text}, so {it}"))
+            }
             Kind::LinkDown => format!("{node} has a link that is down or drops long datagrams: {item}"),
             Kind::SbdSetting => format!("{node} ignores this in sbd's file: {item}"),
-Kind::WatchdogSettings => format!("{node} has a watchdog that does not fit: {item}"),
+            Kind::WatchdogSettings => format!("{node} has a watchdog that does not fit: {item}"),
             Kind::AddressMissing => format!("{node} does not have {item}, its address in corosync.conf"),
-Kind::CheckFails if !root.is_empty() => format!("the check {} fails on {node}: {root}", self.resource()),
-Kind::FencingBlocked if !node.is_empty() => format!("{node} could not be fenced, so nothing that it ran is recovered"),
-Kind::CheckCertificate | Kind::CertificateExpired => self.text.replacen("The ", "the ", 1),
-_ => self.text.clone(),
+            Kind::CheckFails if !root.is_empty() => {
+                format!("the check {} fails on {node}: {root}", self.resource())
+            }
+            Kind::FencingBlocked if !node.is_empty() => {
+                format!("{node} could not be fenced, so nothing that it ran is recovered")
+            }
+            Kind::CheckCertificate | Kind::CertificateExpired => self.text.replacen("The ", "the ", 1),
+            _ => self.text.clone(),
         }
     }
 

@@ -22,9 +22,8 @@ pub fn conditions(cib: &Cib) -> Vec<Condition> {
     let mut warnings = Vec::new();
     for mode in Mode::ALL {
         for (node, reason) in mode.reasons(cib).into_iter().filter(|(_, reason)| reason.overdue.is_none()) {
-            warnings.push(
-                warning(Kind::NodeIsOut, &format!("{node} is in {} ({reason})", mode.attribute)).on(node),
-            );
+            let text = format!("{node} is in {} ({reason})", mode.attribute);
+            warnings.push(warning(Kind::NodeIsOut, &text).on(node));
         }
     }
     warnings.extend(overdue_maintenances(cib));
@@ -83,10 +82,8 @@ fn rehearsal_warning(cib: &Cib, record: Rehearsal) -> Condition {
     // A rehearsal's `until` is the time of a takeover, and would be misread as its end.
     let reason = Reason { until: None, ..reason };
     let Some(cause) = held else {
-        return warning(
-            Kind::RehearsalUnfinished,
-            &format!("Rehearsal of {resource} on {node} ({reason}){constraints}"),
-        );
+        let text = format!("Rehearsal of {resource} on {node} ({reason}){constraints}");
+        return warning(Kind::RehearsalUnfinished, &text);
     };
     let text = format!(
         "A failed rehearsal ({reason}) holds {resource} away from its node{constraints}, because {cause}"

@@ -44,12 +44,13 @@ fn unqueried_device(cluster: &Cluster, site: &Site, id: &str) -> Option<Conditio
     // Only Pacemaker's monitor can stand in for a query. The embedded engine does query devices, so a missing
     // result there indicates a problem.
     let is_pacemaker = cluster.config.settings.remote_nodes;
-    Some(match monitoring_node(cluster, id) {
-        Some(node) if is_pacemaker => Kind::PlugsUnchecked
-.says(format!("{PLUGS_OF}the fence device {id}, and its use from other nodes than {node}, where its monitor succeeds"))
-.sequel(Advice::after("; see", "rhapsody stonith test")),
-_ => Kind::Unchecked.says(format!("the fence device {id}: {reason}")),
-    })
+    let Some(node) = monitoring_node(cluster, id).filter(|_| is_pacemaker) else {
+        return Some(Kind::Unchecked.says(format!("the fence device {id}: {reason}")));
+    };
+    let text = format!(
+        "{PLUGS_OF}the fence device {id}, and its use from other nodes than {node}, where its monitor succeeds"
+    );
+    Some(Kind::PlugsUnchecked.says(text).sequel(Advice::after("; see", "rhapsody stonith test")))
 }
 
 /// The node on which a recurring monitor of the device succeeds.

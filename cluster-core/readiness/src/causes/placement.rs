@@ -32,20 +32,15 @@ impl Loss<'_> {
             let text = "no location constraint allows it there (symmetric-cluster=false)";
             let top = self.top_level_id(primitive);
             let line = format!("rhapsody constraint location {top} prefers {}=0", quote(name));
-            diagnoses.push(
-                Kind::Location
-                    .says(text)
-                    .fix(Advice::after(format!("if {name} has the data and programs, run"), line)),
-            );
+            let fix = Advice::after(format!("if {name} has the data and programs, run"), line);
+            diagnoses.push(Kind::Location.says(text).fix(fix));
         }
         for part in decisive_parts(reasons) {
             for origin in &part.origins {
                 let mut passed_on = self.diagnose_part(&origin.resource, node, &origin.part);
                 passed_on.root = Some(passed_on.text.clone());
-                diagnoses.push(prefixed(
-                    passed_on,
-                    &format!("{}; {}{CANNOT_RUN_THERE}", part.text, origin.resource),
-                ));
+                let prefix = format!("{}; {}{CANNOT_RUN_THERE}", part.text, origin.resource);
+                diagnoses.push(prefixed(passed_on, &prefix));
             }
             // An unavailable node also keeps away the resources that this one is colocated with.
             let is_implied = part.other.is_some() && is_unavailable;
@@ -115,11 +110,8 @@ impl Loss<'_> {
         // A cleanup does not help against a failure that this prediction has simulated.
         if self.state.events.has_failed_start(id, failed_node) || self.broken.has_resource(id, failed_node) {
             let diagnosis = self.diagnose_failed_start(id, failed_node);
-            return if failed_node == node {
-                diagnosis
-            } else {
-                prefixed(diagnosis, &format!("{}: ", part.text))
-            };
+            let prefix = if failed_node == node { String::new() } else { format!("{}: ", part.text) };
+            return prefixed(diagnosis, &prefix);
         }
         let mut text = part.text.clone();
         match &part.failure {

@@ -20,15 +20,12 @@ impl Loss<'_> {
             let text = "fencing is enabled and there is no fence device, so nothing is recovered";
             Some(Kind::CannotFence.says(text).fix(Advice::bare("rhapsody stonith create ID AGENT")))
         } else if let Some(policy) = self.preventing_on_fail(primitive) {
+            let text = format!("on-fail={policy} keeps it from being recovered");
             let fix = Advice::after(
                 "change on-fail of its monitor, which",
                 format!("rhapsody resource config {id}"),
             );
-            Some(
-                Kind::OnFail
-                    .says(format!("on-fail={policy} keeps it from being recovered"))
-                    .fix(fix.end(" shows")),
-            )
+            Some(Kind::OnFail.says(text).fix(fix.end(" shows")))
         } else if state.frozen {
             let text = "it is frozen, because a ticket that it needs is not granted";
             Some(Kind::Ticket.says(text).fix(Advice::bare("rhapsody booth ticket grant TICKET")))
@@ -45,10 +42,8 @@ impl Loss<'_> {
             let line = "rhapsody property set maintenance-mode=false";
             (Kind::InMaintenance.says("the cluster is in maintenance mode"), line.to_owned())
         } else if config[primitive].maintenance {
-            (
-                Kind::InMaintenance.says("it is in maintenance"),
-                format!("rhapsody resource meta {top} maintenance="),
-            )
+            let line = format!("rhapsody resource meta {top} maintenance=");
+            (Kind::InMaintenance.says("it is in maintenance"), line)
         } else if !config[primitive].managed {
             (Kind::Unmanaged.says("it is unmanaged"), format!("rhapsody resource manage {top}"))
         } else {

@@ -30,11 +30,9 @@ fn blockers(base: &Baseline) -> Vec<Condition> {
         findings.push(Kind::FencingBlocked.says(&cause.text).fix(cause.fix.clone().unwrap_or_default()));
     }
     // The simulation lets a fencing succeed unless a probe speaks against that.
-    findings.extend(
-        base.unclean.iter().filter_map(|node| {
-            crate::problems::failed_fencing(&base.site.fence_history, node, base.site.now)
-        }),
-    );
+    let failed =
+        |node: &String| crate::problems::failed_fencing(&base.site.fence_history, node, base.site.now);
+    findings.extend(base.unclean.iter().filter_map(failed));
     findings
 }
 

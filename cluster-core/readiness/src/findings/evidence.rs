@@ -27,16 +27,16 @@ pub fn findings(base: &Baseline) -> Vec<Condition> {
     findings
 }
 
-fn expiring_certificate(certificate: &CertificateExpiry, node: &str, now: i64) -> Option<Condition> {
-    let (name, left_s) = (&certificate.name, certificate.expires_at.saturating_sub(now));
-    if left_s >= CERTIFICATE_NOTICE_DAYS * SECONDS_PER_DAY {
-        return None;
+/// A phrase about a certificate that is valid for `left_s` more seconds, if that deserves a warning.
+pub fn expiry(left_s: i64) -> Option<String> {
+    match left_s / SECONDS_PER_DAY {
+        _ if left_s <= 0 => Some("has expired".to_owned()),
+        days => (days < CERTIFICATE_NOTICE_DAYS).then(|| format!("expires in {days} days")),
     }
-    let expiry = if left_s > 0 {
-        format!("expires in {} days", left_s / SECONDS_PER_DAY)
-    } else {
-        "has expired".to_owned()
-    };
+}
+
+fn expiring_certificate(certificate: &CertificateExpiry, node: &str, now: i64) -> Option<Condition> {
+    let (name, expiry) = (&certificate.name, expiry(certificate.expires_at.saturating_sub(now))?);
     let text = format!("The {name} certificate of {node} {expiry}");
     // On another node, that command would replace a sound certificate.
     let replace = Advice::bare("rhapsody pcsd certkey CERTIFICATE KEY --force").on(node);
@@ -58,10 +58,10 @@ fn differing_files(evidence: &Evidence) -> Vec<Condition> {
     for (path, versions) in files.into_iter().filter(|(_, versions)| versions.len() > 1) {
         let text = match versions.get(MISSING_FILE_DIGEST) {
             Some(nodes) => format!("{path} is missing on {}", list(nodes)),
-            None => {
-                let sides: Vec<String> = versions.values().map(list).collect();
-                format!("{path} differs between {}", sides.join(" and "))
-            }
+            None => format!(
+                "{path} differs between {}",
+                Vec::from_iter(versions.values().map(list)).join(" and ")
+            ),
         };
         findings.push(Kind::FileDiffers.says(text).item(path).fix(FILE_DIFFERS_FIX));
     }

@@ -26,11 +26,8 @@ pub fn stopped_replica(id: &str, node: &str, state: &str) -> Finding {
 
 pub fn replica_behind(id: &str, node: &str, state: &str) -> Condition {
     let text = format!("The replica of {id} on {node} {state}, so its promotion would lose data");
-    Kind::ReplicaBehind
-        .says(text)
-        .of(id)
-        .on(node)
-        .fix(format!("repair the replication on {node}, and run the check again"))
+    let fix = format!("repair the replication on {node}, and run the check again");
+    Kind::ReplicaBehind.says(text).of(id).on(node).fix(fix)
 }
 
 pub fn findings(base: &Baseline) -> Vec<Condition> {

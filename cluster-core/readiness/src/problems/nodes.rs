@@ -35,8 +35,7 @@ pub(super) fn add<'a>(list: &mut List<'a>, facts: Facts<'a>) {
     }
     // These say why this node is alone, and so refute the guess of a firewall.
     let alone = list.take(|it| matches!(it.kind, Kind::CannotJoin | Kind::AddressOnLoopback));
-    let is_dropping = DROPS.iter().any(|(reason, ..)| apart.dropped.iter().any(|it| it == reason));
-    if !apart.nodes.is_empty() && (alone.is_none() || is_dropping) {
+    if !apart.nodes.is_empty() && (alone.is_none() || dropped(&apart).is_some()) {
         let mut problem = packets_lost(&apart);
         problem.evidence.extend(alone.map(|it| it.sentence()));
         for node in status.nodes.iter().filter(|node| apart.nodes.contains(&node.name) && !node.unclean) {
@@ -70,6 +69,10 @@ pub(super) fn add<'a>(list: &mut List<'a>, facts: Facts<'a>) {
     }
 }
 
+fn dropped(apart: &Apart) -> Option<(&'static str, &'static str, &'static str)> {
+    DROPS.into_iter().find(|(reason, ..)| apart.dropped.iter().any(|it| it == reason))
+}
+
 /// The problem of nodes that run the cluster apart from this one.
 pub fn packets_lost(apart: &Apart) -> Condition {
     let (local, names, ports) = (&apart.local, text::list(&apart.nodes), text::list(&apart.ports));
@@ -77,10 +80,7 @@ pub fn packets_lost(apart: &Apart) -> Condition {
         "The cluster runs on {names} too, but no cluster packets get through between there and {local}"
     );
     let mut problem = Kind::PacketsLost.says(text).on_all(&apart.nodes);
-    let (evidence, advice) = match DROPS
-        .iter()
-        .find(|(reason, ..)| apart.dropped.iter().any(|it| it == reason))
-    {
+    let (evidence, advice) = match dropped(apart) {
         Some((reason, meaning, remedy)) => (
             format!("{local} drops packets that have {meaning} ({reason})"),
             format!("{remedy}, and restart the cluster on each node that you have changed"),
@@ -103,11 +103,8 @@ fn unresolved(list: &mut List, node: &Node, may_confirm: bool) -> Option<Conditi
         format!("If that cannot be done, and {name} may be reset, run"),
         format!("rhapsody stonith fence {name}"),
     );
-    Some(if may_confirm && node.unclean {
-        problem.advice(fence).advice(confirm_advice(&name))
-    } else {
-        problem
-    })
+    let may_fence = may_confirm && node.unclean;
+    Some(if may_fence { problem.advice(fence).advice(confirm_advice(&name)) } else { problem })
 }
 
 /// The problems so far say why nodes are missing, so the first of them is the cause.
@@ -126,12 +123,13 @@ fn add_missing_quorum(list: &mut List, facts: Facts, running: &[String]) {
         if !problem.nodes.is_empty() {
             let arguments = problem.nodes.iter().map(|name| quote(name)).collect::<Vec<_>>().join(" ");
             problem.evidence.push(format!("it does not reach {}", text::list(&problem.nodes)));
-            problem.advice =
-                vec![
-                "Look at the status on the other nodes first: they may be the majority, and run the services"
-                    .into(),
-Advice::after("If the cluster is stopped there, run", format!("rhapsody cluster start {arguments}")),
-            ];
+            let look =
+                "Look at the status on the other nodes first: they may be the majority, and run the services";
+            let start = Advice::after(
+                "If the cluster is stopped there, run",
+                format!("rhapsody cluster start {arguments}"),
+            );
+            problem.advice = vec![look.into(), start];
         }
         list.problems.push(problem);
     }
@@ -189,11 +187,8 @@ fn start_advice(name: &str) -> Advice {
 fn unavailable(list: &mut List, node: &Node, is_maintenance_mode: bool) -> Option<Condition> {
     let (name, argument) = (&node.name, quote(&node.name));
     let found = |kind: Kind, state: &str, advice: Advice| {
-        Some(
-            kind.says(format!("Node {name} {state}"))
-                .next(format!("rhapsody log --node {argument}"))
-                .advice(advice),
-        )
+        let found = kind.says(format!("Node {name} {state}")).advice(advice);
+        Some(found.next(format!("rhapsody log --node {argument}")))
     };
     let when_done = |verb: &str| {
         Advice::after(
@@ -208,11 +203,8 @@ fn unavailable(list: &mut List, node: &Node, is_maintenance_mode: bool) -> Optio
         return found(Kind::NodeDown, "is offline", start_advice(&argument));
     }
     let state = if node.maintenance && !is_maintenance_mode {
-        found(
-            Kind::Maintenance,
-            "is in maintenance: its resources are not recovered",
-            when_done("unmaintenance"),
-        )
+        let state = "is in maintenance: its resources are not recovered";
+        found(Kind::Maintenance, state, when_done("unmaintenance"))
     } else if node.standby_onfail {
         let advice =
             Advice::after("Repair the cause, and run", format!("rhapsody resource cleanup node={argument}"));

@@ -18,10 +18,8 @@ pub(super) fn add<'a>(list: &mut List<'a>, facts: Facts<'a>) {
     for failure in facts.status.failures.iter().filter(|it| !list.has(Cause::Failure(it.resource()))) {
         // A check fails because its service does.
         let service = config.resource_or_instance(failure.resource()).and_then(|it| config[it].container);
-        failures
-            .entry(service.map_or(failure.resource(), |it| config[it].name.as_str()))
-            .or_default()
-            .push(failure);
+        let id = service.map_or(failure.resource(), |it| config[it].name.as_str());
+        failures.entry(id).or_default().push(failure);
     }
     for primitive in config.units() {
         let (id, state) = (config[primitive].name.as_str(), &observed[primitive]);
@@ -78,17 +76,11 @@ fn blocked(facts: Facts, primitive: ResourceIdx, failures: &[&Failure]) -> Condi
     let (id, state) = (cluster.config[primitive].name.as_str(), &cluster.observed[primitive]);
     let nodes: Vec<String> = state.active.iter().map(|&node| cluster.config[node].name.to_string()).collect();
     let names = text::list(&nodes);
-    let (reason, precondition, verb) = match state.failed {
-        true => (
-            "after a failure".to_owned(),
-            "Repair the cause, and stop it manually; once nothing of it runs, run",
-            "cleanup",
-        ),
-        false => (
-            format!("because it is active on {names}"),
-            "Stop it manually on all nodes but one, and run",
-            "refresh",
-        ),
+    let reason =
+        if state.failed { "after a failure".to_owned() } else { format!("because it is active on {names}") };
+    let (precondition, verb) = match state.failed {
+        true => ("Repair the cause, and stop it manually; once nothing of it runs, run", "cleanup"),
+        false => ("Stop it manually on all nodes but one, and run", "refresh"),
     };
     let mut problem =
         Kind::ResourceBlocked.says(format!("Resource {id} is blocked {reason}")).of(id).on_all(nodes);
@@ -123,13 +115,8 @@ fn failed(facts: Facts, id: &str, failures: &[&Failure]) -> Condition {
     let ids: BTreeSet<&str> = failures.iter().map(|failure| failure.resource()).collect();
     problem.resources.extend(ids.iter().filter(|it| **it != id).map(|it| (*it).to_owned()));
     let cleanup = |advice: Advice, (number, id)| {
-        let words = if number == 0 {
-            ""
-        } else if number + 1 == ids.len() {
-            " and"
-        } else {
-            ","
-        };
+        let separator = if number + 1 == ids.len() { " and" } else { "," };
+        let words = if number == 0 { "" } else { separator };
         advice.and(words, format!("rhapsody resource cleanup {id}"))
     };
     problem.advice(ids.iter().enumerate().fold("Repair the cause, and run".into(), cleanup))

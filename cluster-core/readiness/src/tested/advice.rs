@@ -12,6 +12,7 @@ use rhapsody_api::readiness::FailureKind;
 const EVIDENCE_AGE_MAX_S: i64 = 120;
 
 /// A node, with the services that have an instance on it.
+#[derive(Default)]
 struct Target<'a> {
     node: &'a str,
     services: Vec<(&'a String, &'a ServiceFacts)>,
@@ -95,21 +96,10 @@ fn choose<'a>(base: &Baseline, readiness: &Checked, tested: &'a Tested) -> Resul
 
 impl<'a> Target<'a> {
     fn new(base: &Baseline, tested: &'a Tested, node: &'a str) -> Target<'a> {
-        let mut target = Target {
-            node,
-            services: Vec::new(),
-            moved: Vec::new(),
-            primaries: Vec::new(),
-            replicas: Vec::new(),
-        };
+        let mut target = Target { node, ..Target::default() };
         for (name, facts) in &tested.services {
-            let here = || {
-                facts
-                    .resources
-                    .iter()
-                    .filter_map(|id| base.services.get(id))
-                    .filter(|it| it.nodes.contains(node))
-            };
+            let parts = facts.resources.iter().filter_map(|id| base.services.get(id));
+            let here = || parts.clone().filter(|it| it.nodes.contains(node));
             let is_primary = here().any(|it| it.promoted.contains(node));
             target.services.extend(here().next().map(|_| (name, facts)));
             target.moved.extend((is_primary || here().any(|it| it.nodes.len() == 1)).then_some(name));

@@ -11,11 +11,9 @@ pub struct ServiceNames<'a>(BTreeMap<&'a str, &'a str>);
 impl<'a> ServiceNames<'a> {
     pub fn new(tested: Option<&'a Tested>) -> ServiceNames<'a> {
         let services = tested.into_iter().flat_map(|tested| &tested.services);
-        ServiceNames(
-            services
-                .flat_map(|(name, it)| it.resources.iter().map(|id| (id.as_str(), name.as_str())))
-                .collect(),
-        )
+        let names =
+            services.flat_map(|(name, it)| it.resources.iter().map(|id| (id.as_str(), name.as_str())));
+        ServiceNames(names.collect())
     }
 
     /// Replaces several parts of one service by its name.

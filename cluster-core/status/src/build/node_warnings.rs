@@ -1,12 +1,11 @@
 //! Detects the conditions that the embedded core reports through node attributes.
 
 use crate::node_state::{EMBEDDED_VERSION_SUFFIX, VERSION_ATTRIBUTE};
-use rhapsody_api::conditions::{Advice, Condition, Kind, quote};
+use rhapsody_api::conditions::{Advice, Condition, Kind, by_value, quote};
 use rhapsody_scheduler::Cluster;
 use rhapsody_scheduler::config::Node;
 use rhapsody_scheduler::observe::NodeState;
 use rhapsody_story::unused_cib;
-use std::collections::BTreeMap;
 
 /// The node's configuration lost a conflict. The value names the file in which it was saved.
 const LOST_CONFIGURATION: &str = "#lost-configuration";
@@ -38,81 +37,60 @@ const UNSTORED_RECORDS: &str = "#unstored-records";
 const DETACHED: &str = "#away";
 
 pub fn node_warnings(cluster: &Cluster) -> Vec<Condition> {
-    let mut warnings = lost_configurations(cluster);
-    warnings.extend(damaged_configuration(cluster));
-    warnings.extend(reset_nodes(cluster));
-    warnings.extend(unusable_cib_files(cluster));
-    warnings.extend(unused_cib_files(cluster));
-    warnings.extend(differing_corosync_conf(cluster));
-    warnings.extend(edited_corosync_conf(cluster));
-    warnings.extend(failed_links(cluster));
-    warnings.extend(lossy_links(cluster));
-    warnings.extend(unresolved_peers(cluster));
-    warnings.extend(differing_addresses(cluster));
-    warnings.extend(unstored_configuration(cluster));
-    warnings.extend(failing_disks(cluster));
-    warnings.extend(detached_cores(cluster));
-    warnings.extend(differing_versions(cluster));
-    warnings
+    let mut found =
+        [stored_configurations(cluster), unused_cib_files(cluster), corosync_conf(cluster), links(cluster)]
+            .concat();
+    found.extend(unresolved_peers(cluster).chain(differing_addresses(cluster)).chain(disks(cluster)));
+    found.extend(detached_cores(cluster).into_iter().chain(differing_versions(cluster)));
+    found
 }
 
 pub fn nodes_with_states(cluster: &Cluster) -> impl Iterator<Item = (&Node, &NodeState)> {
     cluster.config.nodes.iter().zip(&cluster.observed.nodes)
 }
 
-/// The names of the nodes that have the attribute; `None` if no node has it.
-fn nodes_with<'a>(cluster: &'a Cluster, attribute: &str) -> Option<Vec<&'a str>> {
-    let names: Vec<&str> = nodes_with_states(cluster)
-        .filter(|(_, state)| state.attr(attribute).is_some())
-        .map(|(node, _)| node.name.as_str())
-        .collect();
-    (!names.is_empty()).then_some(names)
+/// The name and the value of each node that has the attribute.
+fn values<'a>(cluster: &'a Cluster, attribute: &'a str) -> impl Iterator<Item = (&'a str, &'a str)> {
+    nodes_with_states(cluster)
+        .filter_map(move |(node, state)| Some((node.name.as_str(), state.attr(attribute)?)))
 }
 
-fn lost_configurations(cluster: &Cluster) -> Vec<Condition> {
-    let mut warnings = Vec::new();
-    for (node, state) in nodes_with_states(cluster) {
-        let Some(file) = state.attr(LOST_CONFIGURATION) else { continue };
-        let name = &node.name;
+/// The names of the nodes that have the attribute; `None` if no node has it.
+fn nodes_with<'a>(cluster: &'a Cluster, attribute: &'a str) -> Option<Vec<&'a str>> {
+    Some(Vec::from_iter(values(cluster, attribute).map(|(name, _)| name))).filter(|names| !names.is_empty())
+}
+
+fn stored_configurations(cluster: &Cluster) -> Vec<Condition> {
+    let mut found = Vec::new();
+    for (name, file) in values(cluster, LOST_CONFIGURATION) {
         let text = format!(
             "While {name} and the others were disconnected, both changed the configuration. The version of \
              the others is in force; that of {name} was saved to a file"
         );
         let show = Advice::after(":", format!("rhapsody -f /var/lib/rhapsody/cib/{file} config")).on(name);
-        warnings.push(Kind::ConfigurationLost.says(text).on(name).sequel(show.end(" shows it")));
+        found.push(Kind::ConfigurationLost.says(text).on(name).sequel(show.end(" shows it")));
     }
-    warnings
-}
-
-fn damaged_configuration(cluster: &Cluster) -> Option<Condition> {
-    let (name, version) = nodes_with_states(cluster)
-        .find_map(|(node, state)| Some((&node.name, state.attr(MISSED_CONFIGURATION)?)))?;
-    let text = format!(
-        "The configuration {version} was damaged on {name}, and no other member had it. The cluster has \
-         continued from an older one: check that the last changes are present"
-    );
-    Some(Kind::ConfigurationDamaged.says(text).on(name))
-}
-
-fn reset_nodes(cluster: &Cluster) -> impl Iterator<Item = Condition> {
-    nodes_with_states(cluster).filter_map(|(node, state)| {
-        let (name, file) = (&node.name, state.attr(BEFORE_RESET)?);
+    if let Some((name, version)) = values(cluster, MISSED_CONFIGURATION).next() {
+        let text = format!(
+            "The configuration {version} was damaged on {name}, and no other member had it. The cluster has \
+             continued from an older one: check that the last changes are present"
+        );
+        found.push(Kind::ConfigurationDamaged.says(text).on(name));
+    }
+    for (name, file) in values(cluster, BEFORE_RESET) {
         let text = format!("{name} was reset, because its /var/lib/pacemaker/cib/cib.xml was deleted");
         let sequel = format!(
             ". To give the cluster that node's former configuration, run 'rhapsody cluster cib-push {file} --config \
              --force' there. Deleting /var/lib/rhapsody/before-reset ends this warning"
         );
-        Some(Kind::NodeWasReset.says(text).on(name).sequel(sequel))
-    })
-}
-
-/// The warning ends once the cluster has resources from elsewhere.
-fn unusable_cib_files(cluster: &Cluster) -> impl Iterator<Item = Condition> {
-    nodes_with_states(cluster).filter(|_| cluster.config.resources.is_empty()).filter_map(|(node, state)| {
-        let (name, reason) = (&node.name, state.attr(UNUSABLE_CIB_FILE)?);
+        found.push(Kind::NodeWasReset.says(text).on(name).sequel(sequel));
+    }
+    // The warning ends once the cluster has resources from elsewhere.
+    for (name, reason) in values(cluster, UNUSABLE_CIB_FILE).filter(|_| cluster.config.resources.is_empty()) {
         let text = format!("{name} has started without its /var/lib/pacemaker/cib/cib.xml: {reason}");
-        Some(Kind::CibFileUnusable.says(text).on(name))
-    })
+        found.push(Kind::CibFileUnusable.says(text).on(name));
+    }
+    found
 }
 
 fn unused_cib_files(cluster: &Cluster) -> Vec<Condition> {
@@ -121,10 +99,10 @@ fn unused_cib_files(cluster: &Cluster) -> Vec<Condition> {
         && cluster.observed.quorate
         && nodes_with_states(cluster).all(|(_, state)| state.online);
     let mut warnings = Vec::new();
-    for (node, state) in nodes_with_states(cluster) {
-        for file in unused_cib::from_attribute(state.attr(unused_cib::ATTRIBUTE).unwrap_or_default()) {
+    for (name, files) in values(cluster, unused_cib::ATTRIBUTE) {
+        for file in unused_cib::from_attribute(files) {
             // The text has the commands for that node, where the file is.
-            let found = Kind::CibFileUnusable.says(file.warning(&node.name, cluster.now)).on(&node.name);
+            let found = Kind::CibFileUnusable.says(file.warning(name, cluster.now)).on(name);
             let path = file.path;
             let push = format!(
                 ". The cluster is empty; 'rhapsody cluster cib-push {path} --config --force' applies it"
@@ -135,52 +113,37 @@ fn unused_cib_files(cluster: &Cluster) -> Vec<Condition> {
     warnings
 }
 
-fn differing_corosync_conf(cluster: &Cluster) -> Option<Condition> {
-    let nodes = nodes_with(cluster, OTHER_CONF)?;
-    let text = format!("corosync.conf on {} differs from the one in force", nodes.join(", "));
-    // On another node, that command would spread the wrong file.
-    let sync =
-        |words| Advice::after(words, "rhapsody cluster sync corosync").on("the node with the right file");
-    Some(Kind::CorosyncConfDiffers.says(text).on_all(nodes).sequel(sync(". Run")).fix(sync("run")))
+fn corosync_conf(cluster: &Cluster) -> Vec<Condition> {
+    let differs = nodes_with(cluster, OTHER_CONF).map(|nodes| {
+        let text = format!("corosync.conf on {} differs from the one in force", nodes.join(", "));
+        // On another node, that command would spread the wrong file.
+        let sync =
+            |words| Advice::after(words, "rhapsody cluster sync corosync").on("the node with the right file");
+        Kind::CorosyncConfDiffers.says(text).on_all(nodes).sequel(sync(". Run")).fix(sync("run"))
+    });
+    let edited = nodes_with(cluster, EDITED_CONF).filter(|_| !cluster.observed.quorate).map(|nodes| {
+let text = format!(
+            "corosync.conf on {} has manually edited quorum settings: they apply once the previous file also gives quorum",
+nodes.join(", ")
+);
+let unblock = Advice::after(". If the other nodes are down for certain, run", "rhapsody quorum unblock");
+Kind::CorosyncConfEdited.says(text).on_all(nodes).sequel(unblock)
+});
+    differs.into_iter().chain(edited).collect()
 }
 
-fn edited_corosync_conf(cluster: &Cluster) -> Option<Condition> {
-    let nodes = nodes_with(cluster, EDITED_CONF).filter(|_| !cluster.observed.quorate)?;
-    let text = format!(
-        "corosync.conf on {} has manually edited quorum settings: they apply once the previous file also gives quorum",
-        nodes.join(", ")
-    );
-    let unblock = Advice::after(". If the other nodes are down for certain, run", "rhapsody quorum unblock");
-    Some(Kind::CorosyncConfEdited.says(text).on_all(nodes).sequel(unblock))
-}
-
-/// The words in an attribute of the online nodes, each with the names of the nodes that have it.
-fn members_by_word<'a>(cluster: &'a Cluster, attribute: &'a str) -> BTreeMap<&'a str, Vec<&'a str>> {
-    let mut members: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-    words_of_members(cluster, attribute)
-        .for_each(|(member, word)| members.entry(word).or_default().push(member));
-    members
-}
-
-fn failed_links(cluster: &Cluster) -> impl Iterator<Item = Condition> {
-    members_by_word(cluster, LINKS_DOWN).into_iter().map(|(link, nodes)| {
-        let text = format!("Link {link} carries nothing between some of {}", nodes.join(", "));
-        let line = "rhapsody status links";
-        Kind::LinkDown
-            .says(text)
-            .item(link)
-            .on_all(nodes)
-            .sequel(Advice::after(":", line))
-            .fix(Advice::bare(line))
-    })
-}
-
-fn lossy_links(cluster: &Cluster) -> impl Iterator<Item = Condition> {
-    members_by_word(cluster, LINKS_LOSSY).into_iter().map(|(link, nodes)| {
-        Kind::LinkLossy
-            .says(format!("Link {link} has recently lost packets of {}", nodes.join(", ")))
-            .on_all(nodes)
-    })
+fn links(cluster: &Cluster) -> Vec<Condition> {
+    let (mut found, line) = (Vec::new(), "rhapsody status links");
+    for (link, nodes) in by_value(words_of_members(cluster, LINKS_DOWN)) {
+        let down =
+            Kind::LinkDown.says(format!("Link {link} carries nothing between some of {}", nodes.join(", ")));
+        found.push(down.item(link).on_all(nodes).sequel(Advice::after(":", line)).fix(Advice::bare(line)));
+    }
+    for (link, nodes) in by_value(words_of_members(cluster, LINKS_LOSSY)) {
+        let text = format!("Link {link} has recently lost packets of {}", nodes.join(", "));
+        found.push(Kind::LinkLossy.says(text).on_all(nodes));
+    }
+    found
 }
 
 /// Whether agents have written attributes that the members hold only in memory.
@@ -191,20 +154,20 @@ pub fn has_unstored_records(cluster: &Cluster) -> bool {
     members.peek().is_some() && members.all(|state| state.attr(UNSTORED_RECORDS).is_some())
 }
 
-fn unstored_configuration(cluster: &Cluster) -> Option<Condition> {
+fn disks(cluster: &Cluster) -> Vec<Condition> {
     let text = "The configuration is not stored: attributes that agents have written are in force, but a \
                 stop or a power cut of all nodes can lose them. Check the disks of /var/lib/rhapsody";
-    has_unstored_records(cluster).then(|| Kind::ConfigurationNotStored.says(text))
-}
-
-fn failing_disks(cluster: &Cluster) -> Option<Condition> {
-    let nodes = nodes_with(cluster, DISK_REFUSES)?;
-    let names = nodes.join(", ");
-    let text = format!(
-        "{names} cannot store the configuration: only the disks of the others keep what is changed now. \
-         Check the free space in /var/lib/rhapsody there"
-    );
-    Some(Kind::DiskRefuses.says(text).on_all(nodes).fix("make room in /var/lib/rhapsody"))
+    let mut found =
+        Vec::from_iter(has_unstored_records(cluster).then(|| Kind::ConfigurationNotStored.says(text)));
+    if let Some(nodes) = nodes_with(cluster, DISK_REFUSES) {
+        let text = format!(
+            "{} cannot store the configuration: only the disks of the others keep what is changed now. \
+             Check the free space in /var/lib/rhapsody there",
+            nodes.join(", ")
+        );
+        found.push(Kind::DiskRefuses.says(text).on_all(nodes).fix("make room in /var/lib/rhapsody"));
+    }
+    found
 }
 
 /// One warning for each unseen peer that a member cannot look up, or for which the starts still wait.
@@ -232,7 +195,7 @@ fn unresolved_peers(cluster: &Cluster) -> impl Iterator<Item = Condition> {
 }
 
 fn differing_addresses(cluster: &Cluster) -> impl Iterator<Item = Condition> {
-    members_by_word(cluster, ADDRESSES_DIFFER).into_iter().filter_map(|(word, members)| {
+    by_value(words_of_members(cluster, ADDRESSES_DIFFER)).into_iter().filter_map(|(word, members)| {
         let (host, addresses) = word.split_once('=')?;
         let ((working, resolved), members) = (addresses.split_once('=')?, members.join(", "));
         let text = format!(
@@ -265,18 +228,9 @@ fn detached_cores(cluster: &Cluster) -> Option<Condition> {
 }
 
 fn differing_versions(cluster: &Cluster) -> Option<Condition> {
-    let mut nodes_by_version: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-    for (node, state) in nodes_with_states(cluster).filter(|(_, state)| state.online) {
-        let Some(version) = state.attr(VERSION_ATTRIBUTE) else { continue };
-        let version = version.trim_end_matches(EMBEDDED_VERSION_SUFFIX);
-        nodes_by_version.entry(version).or_default().push(&node.name);
-    }
-    if nodes_by_version.len() < 2 {
-        return None;
-    }
-    let versions: Vec<String> = nodes_by_version
-        .iter()
-        .map(|(version, nodes)| format!("{version} on {}", nodes.join(", ")))
-        .collect();
-    Some(Kind::VersionsDiffer.says(format!("Nodes run different versions: {}", versions.join("; "))))
+    let versions = words_of_members(cluster, VERSION_ATTRIBUTE);
+    let versions = by_value(versions.map(|(node, it)| (node, it.trim_end_matches(EMBEDDED_VERSION_SUFFIX))));
+    let versions = Vec::from_iter(versions.iter().map(|(it, nodes)| format!("{it} on {}", nodes.join(", "))));
+    let text = format!("Nodes run different versions: {}", versions.join("; "));
+    (versions.len() > 1).then(|| Kind::VersionsDiffer.says(text))
 }

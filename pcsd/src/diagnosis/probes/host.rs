@@ -4,6 +4,7 @@ use super::NodeResults;
 use super::units;
 use crate::app::App;
 use crate::cluster_files;
+use crate::diagnosis::warnings::addresses::missing_addresses;
 use futures_util::future::join_all;
 use rhapsody_api::conditions::{Advice, Condition, Kind};
 use rhapsody_conf::Conf;
@@ -34,12 +35,7 @@ pub async fn probe(app: &App, candidates: &[Candidate], results: &mut NodeResult
         unresolvable_names(&here, conf.as_ref()),
         witness_here(&here, conf.as_ref())
     );
-    results.add(
-        witness
-            .into_iter()
-            .chain(name_warnings)
-            .chain(crate::diagnosis::warnings::addresses::missing_addresses(app)),
-    );
+    results.add(witness.into_iter().chain(name_warnings).chain(missing_addresses(app)));
     results.add(full_disks(app, &here).chain(risks_of_paf_at_boot(app, candidates)));
     let evidence = &mut results.evidence;
     evidence.certificates = certificates(app);

@@ -23,7 +23,7 @@ pub async fn probe(
     let replicas = candidates
         .iter()
         .filter(|candidate| layout.is_replica_on(&candidate.id, here) && has_process(&candidate.agent));
-    join_all(replicas.map(async |replica| {
+    let findings = join_all(replicas.map(async |replica| {
         let id = &replica.id;
         let (comparison, needs_repair) = compare(ctx, layout, replica).await?;
         let gap = match &comparison {
@@ -34,20 +34,13 @@ pub async fn probe(
         let gap = gap.map(|reason| {
             let text =
                 format!("It is not known whether the replica of {id} on {here} has all rows: {reason}");
-            Kind::ReplicaGap
-                .says(text)
-                .of(id)
-                .on(here)
-                .fix("compare its data or copy them again, and then acknowledge this")
+            let fix = "compare its data or copy them again, and then acknowledge this";
+            Kind::ReplicaGap.says(text).of(id).on(here).fix(fix)
         });
         let other = describe(ctx, here, layout, replica, comparison).await;
         Some(other.map(|finding| finding.error(needs_repair)).into_iter().chain(gap))
-    }))
-    .await
-    .into_iter()
-    .flatten()
-    .flatten()
-    .collect()
+    }));
+    findings.await.into_iter().flatten().flatten().collect()
 }
 
 /// Returns the comparison, and whether the replica has stopped at an error.
@@ -83,13 +76,8 @@ async fn describe(
             let text = format!(
                 "After a failover, {id} on {here} would wait for a synchronous standby, and none is left"
             );
-            return is_alone.then(|| {
-                Kind::NeedsReplica
-                    .says(text)
-                    .of(id)
-                    .on(here)
-                    .fix("add a third instance, or replicate asynchronously")
-            });
+            let fix = "add a third instance, or replicate asynchronously";
+            return is_alone.then(|| Kind::NeedsReplica.says(text).of(id).on(here).fix(fix));
         }
         Comparison::Behind(state) => return Some(replica_behind(id, here, &state)),
         Comparison::Failed(reason) => (reason, "correct that, and run the check again"),

@@ -51,16 +51,8 @@ pub fn probe(
     depth: Depth,
 ) -> NodeResults {
     app.readiness.cached().validations.retain(|id, _| candidates.iter().any(|candidate| candidate.id == *id));
-    let surroundings = agent_surroundings(&app.paths);
-    let prober = Prober {
-        app,
-        here,
-        moving_paths,
-        depth,
-        surroundings,
-        began: Instant::now(),
-        sources: Mutex::default(),
-    };
+    let (surroundings, began, sources) = (agent_surroundings(&app.paths), Instant::now(), Mutex::default());
+    let prober = Prober { app, here, moving_paths, depth, surroundings, began, sources };
     let (resources, files) =
         (prober.problems(candidates), file_digests(&Reader::new(moving_paths), candidates));
     let sources = std::mem::take(&mut *prober.sources());
@@ -117,13 +109,8 @@ impl Prober<'_> {
     fn problems(&self, candidates: &[Candidate]) -> BTreeMap<String, ResourceProblem> {
         let next = AtomicUsize::new(0);
         let work = || {
-            let mut problems = Vec::new();
-            while let Some(candidate) = candidates.get(next.fetch_add(1, Ordering::Relaxed)) {
-                if let Some(problem) = self.problem(candidate) {
-                    problems.push((candidate.id.clone(), problem));
-                }
-            }
-            problems
+            let taken = std::iter::from_fn(|| candidates.get(next.fetch_add(1, Ordering::Relaxed)));
+            Vec::from_iter(taken.filter_map(|it| Some((it.id.clone(), self.problem(it)?))))
         };
         thread::scope(|scope| {
             let threads: Vec<_> = (1..CONCURRENT_AGENTS.min(candidates.len()))
@@ -176,13 +163,10 @@ impl Prober<'_> {
             let cached = self.app.readiness.cached();
             return match cached.validations.get(id) {
                 Some(last) if last.definition == definition => last.problem.clone(),
-                _ => unknown(
-                    self.sources().add_doubt(
-                        Kind::Assumed
-                            .says("it is not validated yet")
-                            .sequel(Advice::after("; run", "rhapsody cluster check")),
-                    ),
-                ),
+                _ => {
+                    let doubt = Kind::Assumed.says("it is not validated yet").sequel(Advice::check_again());
+                    unknown(self.sources().add_doubt(doubt))
+                }
             };
         }
         match self.validate(subject) {

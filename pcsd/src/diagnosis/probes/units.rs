@@ -62,22 +62,16 @@ fn check_unit(here: &str, candidate: &Candidate, properties: &str, evidence: &mu
         let outcome =
             if candidate.is_single { "so it can run twice" } else { "outside of the cluster's control" };
         let text = format!("{unit} is enabled on {here} and also starts at boot, {outcome}");
-        evidence.add([Kind::EnabledAtBoot
-            .says(text)
-            .of(id)
-            .on(here)
-            .fix(format!("run 'systemctl disable {unit}' on {here}"))]);
+        let fix = format!("run 'systemctl disable {unit}' on {here}");
+        evidence.add([Kind::EnabledAtBoot.says(text).of(id).on(here).fix(fix)]);
     }
     if property("After").is_some_and(|after| after.split(' ').any(|unit| unit == "rhapsody-core.service")) {
         let text = format!(
             "{unit} on {here} is ordered after rhapsody-core, \
              so a shutdown can stop it behind the cluster's back"
         );
-        evidence.add([Kind::OrderedAfterCore
-            .says(text)
-            .of(id)
-            .on(here)
-            .fix("remove that ordering from the unit")]);
+        let fix = "remove that ordering from the unit";
+        evidence.add([Kind::OrderedAfterCore.says(text).of(id).on(here).fix(fix)]);
     }
 }
 

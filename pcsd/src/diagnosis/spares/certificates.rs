@@ -1,16 +1,14 @@
 //! Reads the dates of the certificates that a service's files name.
 
 use super::reader::Reader;
-use super::usage::{Kind, Usage};
+use super::usage::{PathKind, Usage};
 use super::{files, settings};
-use rhapsody_api::conditions::{self, Condition};
+use rhapsody_api::conditions::{Condition, Kind};
 use rhapsody_tls::names_as_issuer;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use std::collections::BTreeSet;
 
-const NOTICE_DAYS: i64 = 30;
-const SECONDS_PER_DAY: i64 = 86_400;
 /// A file with more certificates is a list of authorities, in which some have usually expired.
 const CHAIN_MAX: usize = 4;
 const FILE_BYTES_MAX: u64 = 64 << 10;
@@ -23,7 +21,7 @@ pub struct Expiring {
 /// The certificates on this node that expire soon. This node's files may name others than those of the active node.
 pub fn expiring(reader: &Reader, usage: &Usage, id: &str, here: &str, now: i64) -> Vec<Expiring> {
     let mut paths = BTreeSet::new();
-    for used in usage.paths.iter().filter(|used| used.kind == Kind::File) {
+    for used in usage.paths.iter().filter(|used| used.kind == PathKind::File) {
         let text = if used.digests.is_empty() { None } else { reader.comparable(&used.path) };
         let named = settings::named_paths(&text.unwrap_or_default(), Some(files::parent(&used.path)));
         paths.extend(named.into_iter().map(|named| named.path).chain([used.path.clone()]));
@@ -35,19 +33,9 @@ pub fn expiring(reader: &Reader, usage: &Usage, id: &str, here: &str, now: i64) 
             return None;
         }
         let left_s = chain_expiry(&reader.head(path, FILE_BYTES_MAX)?)?.saturating_sub(now);
-        let state = match left_s {
-            ..=0 => "has expired".to_owned(),
-            _ if left_s < NOTICE_DAYS * SECONDS_PER_DAY => {
-                format!("expires in {} days", left_s / SECONDS_PER_DAY)
-            }
-            _ => return None,
-        };
-        let text = format!("The certificate {path} of {id} on {here} {state}");
-        let finding = conditions::Kind::CertificateFile
-            .says(text)
-            .item(path)
-            .on(here)
-            .fix(format!("renew it on {here}"));
+        let text =
+            format!("The certificate {path} of {id} on {here} {}", rhapsody_readiness::text::expiry(left_s)?);
+        let finding = Kind::CertificateFile.says(text).item(path).on(here).fix(format!("renew it on {here}"));
         Some(Expiring { finding, has_expired: left_s <= 0 })
     };
     paths.iter().filter_map(examine).collect()

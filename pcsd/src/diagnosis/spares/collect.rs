@@ -6,9 +6,9 @@ mod running;
 use super::files::{is_below, parent};
 use super::runs::Run;
 use super::unit::Unit;
-use super::usage::{Kind, Need, PathUse, Port, Usage};
+use super::usage::{Need, PathKind, PathUse, Port, Usage};
 use super::{Host, Usages, certificates, masks, network, packages, settings};
-use rhapsody_api::conditions::{self, Advice};
+use rhapsody_api::conditions::{Advice, Kind};
 use rhapsody_host::system;
 use rhapsody_readiness::Candidate;
 use std::collections::BTreeMap;
@@ -72,7 +72,7 @@ pub fn add_state_of_inputs(host: &Host, candidate: &Candidate, usage: &mut Usage
             "{name} has changed on {here} since {id} started, so {id} may not start again on any node"
         );
         let fix = settling_command(candidate, here).when("check that change, and ");
-        usage.doubts.push(conditions::Kind::ChangedSinceStart.says(text).of(id).fix(fix));
+        usage.doubts.push(Kind::ChangedSinceStart.says(text).of(id).fix(fix));
     }
     let expiring = certificates::expiring(&host.reader, usage, id, here, host.now_ms / 1000);
     usage.warnings.extend(expiring.into_iter().map(|certificate| certificate.finding));
@@ -114,8 +114,9 @@ fn add_packages(usages: &mut Usages) {
 
 /// The programs and libraries without which the service cannot start.
 fn required_code(usage: &Usage) -> Vec<String> {
-    let is_required_code =
-        |used: &&PathUse| matches!(used.kind, Kind::Program | Kind::Library) && used.need == Need::Loss;
+    let is_required_code = |used: &&PathUse| {
+        matches!(used.kind, PathKind::Program | PathKind::Library) && used.need == Need::Loss
+    };
     usage.paths.iter().filter(is_required_code).map(|used| used.path.clone()).collect()
 }
 
@@ -174,7 +175,7 @@ impl Collector<'_> {
                     // The service creates a volatile file such as its pid file, but perhaps not the directory.
                     let is_directory = self.host.reader.metadata(&path).is_some_and(|found| found.is_dir());
                     let directory = if is_directory { &path } else { parent(&path) };
-                    self.record(directory, Kind::Directory, Need::Doubt, None);
+                    self.record(directory, PathKind::Directory, Need::Doubt, None);
                 }
             }
         }
@@ -186,7 +187,7 @@ impl Collector<'_> {
         match self.host.reader.metadata(&path) {
             _ if self.is_skipped(&path) => {}
             Some(metadata) => {
-                let kind = if metadata.is_dir() { Kind::Directory } else { Kind::Device };
+                let kind = if metadata.is_dir() { PathKind::Directory } else { PathKind::Device };
                 self.record(&path, kind, Need::Loss, None);
             }
             // The source is not a local path. It may be the export of a file server.

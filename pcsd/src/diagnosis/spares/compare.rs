@@ -173,11 +173,8 @@ impl Spare<'_> {
             let is_drop_in =
                 path.starts_with("/etc/") && path.ends_with(".conf") && !host.masks.names_a_node(path);
             if is_drop_in && usage.paths.iter().all(|used| used.path != *path) {
-                self.warn(
-                    Kind::PathExtra,
-                    path,
-                    format!("{path} changes the unit of {id} on {here}, and is not on {active_node}"),
-                );
+                let text = format!("{path} changes the unit of {id} on {here}, and is not on {active_node}");
+                self.warn(Kind::PathExtra, path, text);
             }
         }
         usage.directories.iter().for_each(|path| self.check_writable(path));

@@ -90,9 +90,7 @@ impl Host {
             records: app.readiness.runs.get(&app.paths),
             secrets: agent_surroundings(&app.paths).secrets,
             masks: Masks::new(names, &layout.moving_addresses),
-            firewall: OnceCell::new(),
-            install_times: OnceCell::new(),
-            failed_lookup: OnceCell::new(),
+
             units: units(&candidates),
             mounts: files::mounts(),
             name,
@@ -104,6 +102,7 @@ impl Host {
             processes,
             services,
             sockets,
+            ..Host::default()
         }
     }
 

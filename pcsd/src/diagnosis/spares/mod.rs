@@ -30,10 +30,10 @@ pub use results::{Alike, Comparisons, mark_not_compared};
 pub use usage::Port;
 pub use users::users_of;
 
-use super::blocking;
+use super::{blocking, by_node};
 use crate::commands::calls::{CLUSTER_CHECK_COMPARE, CLUSTER_CHECK_USAGE, Json};
 use crate::commands::{Ctx, Done, cib, cluster};
-use crate::peers::{self, Responses};
+use crate::peers;
 use host::Host;
 use rhapsody_api::messages;
 use rhapsody_rest::Nothing;
@@ -58,42 +58,26 @@ pub type ByService = BTreeMap<String, compare::Comparison>;
 
 /// Runs both steps on this node and on `others`.
 pub async fn run(ctx: &Ctx, here: &str, others: &[String]) -> Comparisons {
-    let mut silent = BTreeSet::new();
     let (local, of_peers) = tokio::join!(
         describe_usage(ctx, Nothing {}),
         peers::call_all(&ctx.app, others, CLUSTER_CHECK_USAGE, &Nothing {}, &ctx.user, PEER_TIMEOUT)
     );
-    let usages_by_node: BTreeMap<String, Usages> = by_node(here, local, of_peers, &mut silent);
-    let usages: Usages = usages_by_node.into_values().flatten().collect();
-    if usages.is_empty() {
-        return Comparisons { usages, by_node: BTreeMap::new(), silent };
+    let (of_nodes, silent) = by_node(here, local.ok(), of_peers);
+    let usages: Usages = of_nodes.into_values().flat_map(|it| it.json).collect();
+    let mut all = Comparisons { usages, by_node: BTreeMap::new(), silent: BTreeSet::from_iter(silent) };
+    if all.usages.is_empty() {
+        return all;
     }
 
-    let request = Json::from(usages.clone());
+    let request = Json::from(all.usages.clone());
     let (local, of_peers) = tokio::join!(
         compare_locally(ctx, request.clone()),
         peers::call_all(&ctx.app, others, CLUSTER_CHECK_COMPARE, &request, &ctx.user, PEER_TIMEOUT)
     );
-    Comparisons { usages, by_node: by_node(here, local, of_peers, &mut silent), silent }
-}
-
-/// Collects the responses by node. Nodes without a readable response are added to `silent`.
-fn by_node<T>(
-    here: &str,
-    local: Done<Json<T>>,
-    of_peers: Responses<Json<T>>,
-    silent: &mut BTreeSet<String>,
-) -> BTreeMap<String, T> {
-    let of_peers = of_peers.into_iter().map(|(node, response)| (node, response.ok()));
-    let mut responses = BTreeMap::new();
-    for (node, response) in of_peers.chain([(here.to_owned(), local.ok())]) {
-        if let Some(response) = response {
-            responses.insert(node, response.json);
-        } else {
-            silent.insert(node);
-        }
-    }
-    responses
+    let (of_nodes, silent) = by_node(here, local.ok(), of_peers);
+    all.by_node.extend(of_nodes.into_iter().map(|(node, it)| (node, it.json)));
+    all.silent.extend(silent);
+    all
 }
 
 /// The first step: describes the services that are active on this node.

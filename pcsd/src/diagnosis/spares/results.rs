@@ -49,11 +49,8 @@ impl Comparisons {
                     }
                     None => self.reason_for_silence(&evidence.silent, node, active).map(Err),
                 };
-                if let Some(standing) = standing {
-                    standings
-                        .entry(node.clone())
-                        .or_default()
-                        .insert(id.clone(), standing.map_err(|it| sources.add_doubt(it)));
+                if let Some(standing) = standing.map(|it| it.map_err(|doubt| sources.add_doubt(doubt))) {
+                    standings.entry(node.clone()).or_default().insert(id.clone(), standing);
                 }
             }
         }

@@ -19,7 +19,7 @@ pub struct Spare<'a> {
 
 pub fn not_compared(node: &str) -> Condition {
     let doubt = Kind::Assumed.says(format!("the pcsd on {node} is older or did not answer"));
-    doubt.sequel(Advice::after("; run", "rhapsody cluster check").end(" when it does"))
+    doubt.sequel(Advice::check_again().end(" when it does"))
 }
 
 /// Returns the time of the proof, or the doubt. Returns `None` if nothing is known either way.
@@ -31,11 +31,8 @@ pub fn decide(
     let Spare { id, node, has_process, comparison, .. } = *spare;
     let Some(proof) = comparison.proof.as_ref().filter(|_| usage.inputs.is_some()) else {
         // Without a process, the comparison of an older pcsd is evidence enough.
-        return has_process.then_some(Err(not_compared(if usage.inputs.is_some() {
-            node
-        } else {
-            &usage.node
-        })));
+        let older = if usage.inputs.is_some() { node } else { &usage.node };
+        return has_process.then_some(Err(not_compared(older)));
     };
     let counts = |finding: &&Condition| finding.acknowledgement(acknowledged).is_none();
     let lasting = comparison.warnings.iter().filter(|warning| comparison.lasting.contains(&warning.id()));

@@ -62,7 +62,7 @@ pub struct Input {
 
 /// The kind of object that a path refers to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Kind {
+pub enum PathKind {
     File,
     Program,
     Library,
@@ -87,7 +87,7 @@ pub enum Need {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct PathUse {
     pub path: String,
-    pub kind: Kind,
+    pub kind: PathKind,
     pub need: Need,
     /// The file that names this path. A spare with another version of that file may use another path.
     pub named_by: Option<String>,

@@ -56,9 +56,6 @@ pub async fn outlasts(ctx: &Ctx, node: &str, before: &str) -> Option<bool> {
 
 async fn ask(ctx: &Ctx, node: &str, timeout: Duration) -> Option<NodeFencings> {
     let nodes = [node.to_owned()];
-    peers::call_all(&ctx.app, &nodes, CLUSTER_CHECK_FENCINGS, &Nothing {}, &ctx.user, timeout)
-        .await
-        .pop()?
-        .1
-        .ok()
+    let asked = peers::call_all(&ctx.app, &nodes, CLUSTER_CHECK_FENCINGS, &Nothing {}, &ctx.user, timeout);
+    asked.await.pop()?.1.ok()
 }

@@ -11,8 +11,8 @@ mod tracker;
 pub use switching::{Seen, fence_and_record, fence_for_test};
 pub use tracker::Tracker;
 
-use super::blocking;
 use super::store::Stored;
+use super::{SHARE_TIMEOUT, blocking};
 use crate::app::App;
 use crate::commands::calls::{CLUSTER_CHECK_FENCED, Json};
 use crate::commands::{Ctx, Done};
@@ -47,25 +47,16 @@ pub async fn receive(ctx: &Ctx, request: Json<FencingRecord>) -> Done {
 /// Stores the result of a fencing on all nodes. One that does not answer gets it with the next probes.
 async fn share(ctx: &Ctx, result: FencingRecord) {
     merge(&ctx.app, vec![result.clone()]).await;
-    let (here, mut others) = (cluster_files::own_name(&ctx.app), cluster_files::node_names(&ctx.app));
-    others.retain(|node| *node != here);
-    let (request, timeout) = (Json::from(result), super::SHARE_TIMEOUT);
-    peers::call_all(&ctx.app, &others, CLUSTER_CHECK_FENCED, &request, &ctx.user, timeout).await;
+    let (others, request) = (cluster_files::other_names(&ctx.app), Json::from(result));
+    peers::call_all(&ctx.app, &others, CLUSTER_CHECK_FENCED, &request, &ctx.user, SHARE_TIMEOUT).await;
 }
 
 /// Merges the records of the nodes that answer into this node's, and returns the result.
 pub async fn collect(ctx: &Ctx, nodes: &[String]) -> FencingRecord {
-    let responses = peers::call_all(
-        &ctx.app,
-        nodes,
-        CLUSTER_CHECK_FENCINGS,
-        &Nothing {},
-        &ctx.user,
-        super::SHARE_TIMEOUT,
-    )
-    .await;
-    merge(&ctx.app, responses.into_iter().filter_map(|(_, response)| Some(response.ok()?.record)).collect())
-        .await
+    let asked =
+        peers::call_all(&ctx.app, nodes, CLUSTER_CHECK_FENCINGS, &Nothing {}, &ctx.user, SHARE_TIMEOUT);
+    let records = asked.await.into_iter().filter_map(|(_, response)| Some(response.ok()?.record));
+    merge(&ctx.app, records.collect()).await
 }
 
 pub async fn merge(app: &Arc<App>, others: Vec<FencingRecord>) -> FencingRecord {

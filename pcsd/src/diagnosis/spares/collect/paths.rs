@@ -4,7 +4,7 @@ use super::{Collector, VOLATILE_DIRECTORIES};
 use crate::diagnosis::spares::files::{self, is_below, parent};
 use crate::diagnosis::spares::reader::{Entry, Miss};
 use crate::diagnosis::spares::runs::START_MS;
-use crate::diagnosis::spares::usage::{Kind, Need, PathUse};
+use crate::diagnosis::spares::usage::{Need, PathKind, PathUse};
 use crate::diagnosis::spares::{network, settings};
 use std::fs::Metadata;
 use std::os::unix::fs::{FileTypeExt, MetadataExt};
@@ -56,7 +56,7 @@ impl Collector<'_> {
         let file_type = metadata.file_type();
         if file_type.is_socket() {
             if network::bound_to(path).first().is_some_and(|&inode| self.outside_server(inode).is_some()) {
-                self.record(path, Kind::Socket, Need::Warning, named_by);
+                self.record(path, PathKind::Socket, Need::Warning, named_by);
             }
             return;
         }
@@ -64,7 +64,7 @@ impl Collector<'_> {
             return;
         }
         if file_type.is_block_device() || file_type.is_char_device() {
-            self.record(path, Kind::Device, need, named_by);
+            self.record(path, PathKind::Device, need, named_by);
         } else if file_type.is_dir() {
             self.add_directory(path, named_by);
         } else if is_installed(path, &metadata) {
@@ -73,11 +73,11 @@ impl Collector<'_> {
             let is_early =
                 began_ms.is_some_and(|ms| (ms..ms + START_MS).contains(&files::written_ms(&metadata)));
             let need = if is_early { Need::Doubt } else { need };
-            let kind = if files::is_executable(&metadata) { Kind::Program } else { Kind::File };
+            let kind = if files::is_executable(&metadata) { PathKind::Program } else { PathKind::File };
             self.add_installed_file(path, kind, need, named_by);
         } else {
             // The service creates its state files, so a spare needs only their directory.
-            self.record(parent(path), Kind::Directory, Need::Warning, named_by);
+            self.record(parent(path), PathKind::Directory, Need::Warning, named_by);
         }
     }
 
@@ -95,12 +95,12 @@ impl Collector<'_> {
         }
     }
 
-    fn add_installed_file(&mut self, path: &str, kind: Kind, need: Need, named_by: Option<&str>) {
+    fn add_installed_file(&mut self, path: &str, kind: PathKind, need: Need, named_by: Option<&str>) {
         if !self.record(path, kind, need, named_by) || is_packaged(path) {
             return;
         }
         let Some(text) = self.add_digests(path) else { return };
-        if kind != Kind::Program {
+        if kind != PathKind::Program {
             self.add_paths_named_in(path, &text, need);
         }
     }
@@ -108,7 +108,7 @@ impl Collector<'_> {
     /// Adds a directory. If it holds configuration, its files are added too.
     fn add_directory(&mut self, path: &str, named_by: Option<&str>) {
         let holds_configuration = is_configuration(parent(path)) && !is_below(path, &CERTIFICATE_DIRECTORIES);
-        if !self.record(path, Kind::Directory, Need::Warning, named_by) {
+        if !self.record(path, PathKind::Directory, Need::Warning, named_by) {
             return;
         }
         if !holds_configuration {
@@ -146,7 +146,7 @@ impl Collector<'_> {
 
     /// Adds a unit file or a drop-in, whose contents matter in any directory, and the paths that it names.
     pub(super) fn add_unit_file(&mut self, path: &str) {
-        if self.record(path, Kind::File, Need::Warning, None)
+        if self.record(path, PathKind::File, Need::Warning, None)
             && let Some(text) = self.add_digests(path)
         {
             self.add_paths_named_in(path, &text, Need::Warning);
@@ -155,7 +155,7 @@ impl Collector<'_> {
 
     /// Adds the file of an agent, whose contents matter in any directory.
     pub(super) fn add_agent(&mut self, path: &str) {
-        if self.record(path, Kind::File, Need::Doubt, None) {
+        if self.record(path, PathKind::File, Need::Doubt, None) {
             self.add_digests(path);
         }
     }
@@ -197,7 +197,7 @@ impl Collector<'_> {
     }
 
     /// Records a path. Returns false if it is already recorded, does not exist, or exceeds the limit.
-    pub(super) fn record(&mut self, path: &str, kind: Kind, need: Need, named_by: Option<&str>) -> bool {
+    pub(super) fn record(&mut self, path: &str, kind: PathKind, need: Need, named_by: Option<&str>) -> bool {
         if self.usage.paths.len() >= PATHS_MAX {
             self.usage.is_partial = true;
             return false;
@@ -217,7 +217,7 @@ impl Collector<'_> {
             owner: self.host.owner(&metadata),
             mode: files::permissions(&metadata),
             bytes: metadata.len(),
-            is_writable: kind == Kind::Directory
+            is_writable: kind == PathKind::Directory
                 && !is_below(path, &["/etc", "/usr"])
                 && self.host.reader.unwritable(path).is_none(),
             digests: Vec::new(),

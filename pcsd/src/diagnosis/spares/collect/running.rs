@@ -6,9 +6,9 @@ use crate::auth::accounts;
 use crate::diagnosis::spares::files::{self, is_below};
 use crate::diagnosis::spares::network::Protocol;
 use crate::diagnosis::spares::processes::{self, ServiceProcesses};
-use crate::diagnosis::spares::usage::{Account, Kind, Need, PathUse, Port};
+use crate::diagnosis::spares::usage::{Account, Need, PathKind, PathUse, Port};
 use crate::diagnosis::spares::{Host, settings};
-use rhapsody_api::conditions::{self, Advice};
+use rhapsody_api::conditions::{Advice, Kind};
 use rhapsody_readiness::text;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -70,7 +70,7 @@ impl Collector<'_> {
                 "{id} writes to {} on the disk of {here}, and those data stay behind in a failover",
                 text::list(data)
             );
-            let found = conditions::Kind::LocalData.says(text).of(id);
+            let found = Kind::LocalData.says(text).of(id);
             let accept = format!("rhapsody cluster check acknowledge {} REASON", found.id());
             self.usage.doubts.push(found.fix(Advice::after("move them to shared storage, or run", accept)));
         }
@@ -107,7 +107,7 @@ impl Collector<'_> {
                 self.usage.deleted = Some(path.clone());
             }
             if processes::is_library(&path) {
-                self.record(&self.with_soname(path), Kind::Library, Need::Loss, None);
+                self.record(&self.with_soname(path), PathKind::Library, Need::Loss, None);
             } else {
                 self.add_further_file(&path);
             }

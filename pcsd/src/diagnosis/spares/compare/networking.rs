@@ -118,11 +118,8 @@ impl Spare<'_> {
             return;
         }
         if interface.is_none() && !may_appear && !address.is_loopback() {
-            self.warn(
-                Kind::NoNetwork,
-                id,
-                format!("No interface of {here} is up in the network of {address}"),
-            );
+            let text = format!("No interface of {here} is up in the network of {address}");
+            self.warn(Kind::NoNetwork, id, text);
         } else {
             self.result.has_doubt = true;
         }

@@ -4,9 +4,9 @@ use super::{Spare, parameter};
 use crate::diagnosis::spares::collect::paths::is_packaged;
 use crate::diagnosis::spares::files::{self, is_below};
 use crate::diagnosis::spares::reader::Miss;
-use crate::diagnosis::spares::usage::{Kind, Need, PathUse};
+use crate::diagnosis::spares::usage::{Need, PathKind, PathUse};
 use crate::diagnosis::spares::{masks, runs::inputs};
-use rhapsody_api::conditions::{self, Advice};
+use rhapsody_api::conditions::{Advice, Kind};
 use rhapsody_procedures::copy::command_line;
 use rhapsody_readiness::{Candidate, FILE_DIFFERS_FIX};
 use std::collections::BTreeSet;
@@ -29,13 +29,13 @@ impl Spare<'_> {
             let lasting = self.result.lasting.clone();
             // Another version of a program may use other libraries and paths.
             let may_be_unused =
-                (used.is_seen || used.kind == Kind::Library) && (has_other_version || has_other_release);
+                (used.is_seen || used.kind == PathKind::Library) && (has_other_version || has_other_release);
             if self.compare_path(used, if may_be_unused { Need::Doubt } else { used.need }) {
                 same_files.insert(&used.path);
             }
             // The service has done without it if it has run here.
             if used.is_seen {
-                let differs = conditions::Kind::FileDiffers.says("").item(&used.path).id();
+                let differs = Kind::FileDiffers.says("").item(&used.path).id();
                 self.result.lasting.retain(|id| lasting.contains(id) || *id == differs);
             }
             if used.is_writable {
@@ -59,9 +59,8 @@ impl Spare<'_> {
 
     /// A run shows that the service starts, but not that it works alike.
     fn warn_of_contents(&mut self, path: &str, fix: Option<Advice>) {
-        let found = conditions::Kind::FileDiffers
-            .says(format!("{path} differs between {} and {}", self.active_node, self.here))
-            .item(path);
+        let text = format!("{path} differs between {} and {}", self.active_node, self.here);
+        let found = Kind::FileDiffers.says(text).item(path);
         self.result.lasting.insert(found.id());
         self.result.warnings.push(found.fix(fix.unwrap_or(FILE_DIFFERS_FIX.into())));
     }
@@ -70,13 +69,13 @@ impl Spare<'_> {
     fn is_other_release(&self, used: &PathUse) -> bool {
         let reader = &self.host.reader;
         match (used.kind, reader.entry(&used.path)) {
-            (Kind::Library | Kind::Device | Kind::Socket, _) => false,
+            (PathKind::Library | PathKind::Device | PathKind::Socket, _) => false,
             (kind, Ok(entry)) => {
                 let is_rewritten =
-                    kind == Kind::Program && !used.digests.is_empty() && !self.has_same_settings(used);
+                    kind == PathKind::Program && !used.digests.is_empty() && !self.has_same_settings(used);
                 is_rewritten || !(used.target.is_empty() || used.target == entry.target)
             }
-            (kind, Err(_)) => kind == Kind::Program && used.is_seen && used.need != Need::Loss,
+            (kind, Err(_)) => kind == PathKind::Program && used.is_seen && used.need != Need::Loss,
         }
     }
 
@@ -94,7 +93,7 @@ impl Spare<'_> {
             more => format!("{first} and {more} more files are"),
         };
         let text = format!("{files} missing on {here}, unlike on {active_node}, where {id} runs");
-        self.warn_with_copy(conditions::Kind::PathMissing, used, text);
+        self.warn_with_copy(Kind::PathMissing, used, text);
     }
 
     /// A directory that does not exist yet would be created on the file system of its parent.
@@ -105,7 +104,7 @@ impl Spare<'_> {
         if let Some(state) = existing.and_then(|it| host.reader.unwritable(it)) {
             let text =
                 format!("The file system of {path} is {state} on {here}, and {id} uses it on {active_node}");
-            self.warn(conditions::Kind::PathUnwritable, path, text);
+            self.warn(Kind::PathUnwritable, path, text);
         }
     }
 
@@ -133,7 +132,7 @@ impl Spare<'_> {
     fn add_unreadable(&mut self, used: &PathUse, need: Need, miss: &Miss) {
         let Spare { id, here, active_node, .. } = *self;
         let (path, is_missing) = (&used.path, *miss == Miss::Absent);
-        let is_refuted = self.has_run && !matches!(used.kind, Kind::Directory | Kind::Device);
+        let is_refuted = self.has_run && !matches!(used.kind, PathKind::Directory | PathKind::Device);
         let may_appear = self.follows_unknown_resource() && !is_below(path, &["/etc", "/usr"]);
         if !is_missing || may_appear || need == Need::Doubt {
             self.result.has_doubt = true;
@@ -142,7 +141,7 @@ impl Spare<'_> {
             self.result.copies.extend(self.copy_fix(used).map(|_| path.clone()));
         } else {
             let text = format!("{path} is missing on {here}, and {id} uses it on {active_node}");
-            self.warn_with_copy(conditions::Kind::PathMissing, used, text);
+            self.warn_with_copy(Kind::PathMissing, used, text);
         }
         self.result.compared_files.insert(path.to_owned());
     }
@@ -153,7 +152,7 @@ impl Spare<'_> {
         let path = &used.path;
         // The execute bit alone does not show that the service runs a file. It may merely read one that is in /etc, or
         // that is named by a configuration file other than its unit.
-        let is_executed = used.kind == Kind::Program
+        let is_executed = used.kind == PathKind::Program
             && need == Need::Loss
             && used.named_by.as_ref().is_none_or(|file| file.ends_with(".service"))
             && !is_below(path, &["/etc"]);
@@ -163,12 +162,12 @@ impl Spare<'_> {
         }
         let (owner, mode) = (self.host.owner(metadata), files::permissions(metadata));
         let lacks_permissions = used.mode & !mode != 0;
-        let access_matters =
-            matches!(used.kind, Kind::File | Kind::Program | Kind::Directory) && need != Need::Doubt;
+        let access_matters = matches!(used.kind, PathKind::File | PathKind::Program | PathKind::Directory)
+            && need != Need::Doubt;
         if access_matters && (owner != used.owner || lacks_permissions) {
             let theirs = format!("{} and {:o} on {active_node}", used.owner, used.mode);
             let text = format!("{path} has the owner {owner} and the mode {mode:o} on {here}, but {theirs}");
-            self.warn_with_copy(conditions::Kind::PathAccess, used, text);
+            self.warn_with_copy(Kind::PathAccess, used, text);
         }
     }
 
@@ -180,7 +179,7 @@ impl Spare<'_> {
                 let path = format!("{directory}/{name}");
                 let text =
                     format!("{path} is on {here} and not on {active_node}, where {id} reads that directory");
-                self.warn(conditions::Kind::PathExtra, &path, text);
+                self.warn(Kind::PathExtra, &path, text);
             }
         }
     }
@@ -217,12 +216,11 @@ impl Spare<'_> {
             .then(|| Advice::bare(command_line([real.as_str(), "--from", active_node])))
     }
 
-    fn warn_with_copy(&mut self, kind: conditions::Kind, used: &PathUse, text: String) {
+    fn warn_with_copy(&mut self, kind: Kind, used: &PathUse, text: String) {
         self.warn(kind, &used.path, text);
         // The access to a directory is no reason to copy all that it holds.
-        let fix = self
-            .copy_fix(used)
-            .filter(|_| kind != conditions::Kind::PathAccess || used.kind != Kind::Directory);
+        let fix =
+            self.copy_fix(used).filter(|_| kind != Kind::PathAccess || used.kind != PathKind::Directory);
         if let Some((fix, warning)) = fix.zip(self.result.warnings.last_mut()) {
             warning.fix = Some(fix);
         }
@@ -276,7 +274,7 @@ impl Spare<'_> {
         let Spare { host, usage, id, here, active_node, .. } = *self;
         for point in usage.mounts.iter().filter(|point| !host.mounts.contains_key(*point)) {
             let text = format!("{id} uses the mount {point} on {active_node}, and {here} lacks it");
-            self.warn(conditions::Kind::NotMounted, point, text);
+            self.warn(Kind::NotMounted, point, text);
         }
     }
 }

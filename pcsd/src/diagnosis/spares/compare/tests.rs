@@ -3,7 +3,7 @@
 use super::super::network;
 use super::super::processes::Processes;
 use super::super::reader::Reader;
-use super::super::usage::{Account, Input, Kind, Port};
+use super::super::usage::{Account, Input, PathKind, Port};
 use super::*;
 use rhapsody_scheduler::config::Agent;
 
@@ -133,7 +133,7 @@ fn a_library_of_another_release_is_no_loss() {
     let mut usage = shell_usage(&host("n1"));
     let mut library = copy(&usage).paths.remove(0);
     (library.path, library.kind, library.is_seen) =
-        ("/opt/app-1.4.0/libpack.so".to_owned(), Kind::Library, true);
+        ("/opt/app-1.4.0/libpack.so".to_owned(), PathKind::Library, true);
     usage.paths.push(library);
     assert_eq!(compare_on(&host("n2"), &usage).losses.len(), 1);
     usage.paths[0].target = "/opt/app-1.4.0/sh".to_owned();

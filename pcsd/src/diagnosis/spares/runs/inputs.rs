@@ -4,7 +4,7 @@ use crate::auth::accounts;
 use crate::diagnosis::spares::collect::paths::{is_configuration, is_installed, is_packaged};
 use crate::diagnosis::spares::files::{self, is_below, parent};
 use crate::diagnosis::spares::reader::{Entry, Miss, Reader};
-use crate::diagnosis::spares::usage::{Input, Kind, PathUse, Usage};
+use crate::diagnosis::spares::usage::{Input, PathKind, PathUse, Usage};
 use crate::diagnosis::spares::{Host, masks};
 use rhapsody_agents_run::local_secrets;
 use rhapsody_readiness::Candidate;
@@ -65,7 +65,7 @@ impl Inputs {
 
         let mut names = files_in(&host.reader, &trees);
         names.extend(
-            usage.paths.iter().filter(|used| used.kind != Kind::Socket).map(|used| used.path.clone()),
+            usage.paths.iter().filter(|used| used.kind != PathKind::Socket).map(|used| used.path.clone()),
         );
         names.extend(usage.further_files.iter().cloned());
         names.extend(usage.users.iter().map(|user| format!("{USER_PREFIX}{}", user.name)));
@@ -168,10 +168,10 @@ pub fn written_ms(reader: &Reader, path: &str) -> Option<i64> {
 pub(super) fn tree_of(used: &PathUse, usage: &Usage) -> Option<String> {
     let directory = match used.kind {
         // A directory that belongs to the service holds its state.
-        Kind::Directory if usage.users.iter().all(|user| user.name != used.owner) => &used.path,
+        PathKind::Directory if usage.users.iter().all(|user| user.name != used.owner) => &used.path,
         // The lab's web server needs nothing beside it, and may lie in a large build directory.
-        Kind::Program if used.path.ends_with("/rhapsody-agent") => return None,
-        Kind::File | Kind::Program if !is_configuration(&used.path) => parent(&used.path),
+        PathKind::Program if used.path.ends_with("/rhapsody-agent") => return None,
+        PathKind::File | PathKind::Program if !is_configuration(&used.path) => parent(&used.path),
         _ => return None,
     };
     let is_general = directory.matches('/').count() < 2

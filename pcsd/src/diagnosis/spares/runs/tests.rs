@@ -284,7 +284,7 @@ fn the_files_beside_our_own_agent_are_no_inputs() {
     let usage = Node::new().usage(0);
     let tree_of = |path: &str| {
         let mut used = usage.paths[0].clone();
-        (used.path, used.kind) = (path.to_owned(), super::super::usage::Kind::Program);
+        (used.path, used.kind) = (path.to_owned(), super::super::usage::PathKind::Program);
         super::inputs::tree_of(&used, &usage)
     };
     assert_eq!(tree_of("/srv/build/debug/shop").as_deref(), Some("/srv/build/debug"));
