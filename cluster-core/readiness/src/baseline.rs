@@ -47,7 +47,7 @@ impl<'a> Baseline<'a> {
     pub fn new(cib: &Cib, site: &'a Site) -> Baseline<'a> {
         let mut base = Baseline::unsettled(cib, site);
         let mut cib = base.cib.clone();
-        base.state = settle::run(&base, &mut cib, &Broken::default(), 0);
+        base.state = settle::run(&base, None, &mut cib, &Broken::default(), 0);
         base.services = base.state.services(&Broken::default());
         base.leaders = leaders::followed(&cib, &base.state.cluster);
         base.cib = cib;

@@ -1,10 +1,10 @@
 //! Limits the work spent on predicting the failures of resources, each of which costs several runs of the scheduler.
 //!
 //! Where constraints chain the resources, the failure of each can move all others, so the answer itself grows with
-//! their square. The work of one prediction is estimated as its primitives times the nodes.
+//! their square. The work of one prediction is estimated from the resources that it schedules.
 
 use crate::baseline::Baseline;
-use crate::components::Components;
+use crate::components::{self, Components, Shortened};
 use crate::consequences::Consequences;
 use crate::fault::{self, Fault};
 use crate::prediction::Predictor;
@@ -29,7 +29,7 @@ pub enum Effort {
 }
 
 /// What one check of a cluster passes on to the next.
-#[derive(Clone, Default)]
+#[derive(Clone, Default, serde::Serialize, serde::Deserialize)]
 pub struct Progress {
     /// The last prediction for each resource whose failure loses a service.
     losses: BTreeMap<String, Consequences>,
@@ -43,6 +43,11 @@ impl Progress {
         self.resume_at.is_some()
     }
 
+    /// The resources whose failure is known to lose a service.
+    pub fn known_losses(&self) -> impl Iterator<Item = &str> {
+        self.losses.keys().map(String::as_str)
+    }
+
     fn has_open_loss(&self, id: &str) -> bool {
         self.losses.get(id).is_some_and(|it| !text::unacknowledged(&it.failure).is_empty())
     }
@@ -52,24 +57,30 @@ impl Progress {
 #[derive(Default)]
 pub(crate) struct Affordable {
     pub failures: Vec<Consequences>,
-    /// Whether any of them was made on only a part of the configuration.
+    /// Whether any of them leaves out that other resources move to balance the load.
     pub is_simplified: bool,
     /// Says what was left out.
     pub unchecked: Option<Condition>,
+    /// The resources whose prediction was made on a part of the configuration, and whether it is exact.
+    #[cfg(test)]
+    pub shortened: BTreeMap<String, bool>,
 }
 
-/// Predicts the faults of resources, each within its component if the configuration can be split.
+/// Predicts the faults of resources, each on a part of the configuration if that gives the same result. `others` are the
+/// predictions for the infrastructure.
 ///
 /// If all of them would exceed [`WORK_MAX`], only known losses are predicted again. A fault that reaches beyond its
-/// component is predicted again on the whole configuration, or left out if the remaining work does not allow that.
-pub(crate) fn predict_affordable(base: &Baseline, effort: Effort, progress: &mut Progress) -> Affordable {
+/// part is predicted again on more resources, or left out if the remaining work does not allow that.
+pub(crate) fn predict_affordable(
+    base: &Baseline,
+    others: &[Consequences],
+    effort: Effort,
+    progress: &mut Progress,
+) -> Affordable {
     let config = &base.state.cluster.config;
-    let components = Components::new(base);
-    let whole_work = config.units().count() * config.nodes.len();
-    let work = |fault: &Fault| match &components {
-        Some(components) => components.primitive_count(&fault.name()) * config.nodes.len(),
-        None => whole_work,
-    };
+    let components = Components::new(base, can_be_ready(base, others));
+    let whole_work = components::work(config, config.top.iter().copied());
+    let work = |fault: &Fault| components.as_ref().map_or(whole_work, |it| it.work_for(&fault.name()));
     let faults = in_turn(fault::resource_faults(base), progress);
     let spare_work = WORK_MAX.checked_sub(faults.iter().map(work).sum());
     let mut work_left = match effort {
@@ -81,13 +92,21 @@ pub(crate) fn predict_affordable(base: &Baseline, effort: Effort, progress: &mut
     let (mut predictor, mut result, mut left_out) = (Predictor::new(base), Affordable::default(), Vec::new());
     for fault in &faults {
         let is_wanted = spare_work.is_some() || progress.losses.contains_key(&fault.name());
-        let in_component = |all: &Components| predictor.predict_in_component(all.cib(&fault.name()), fault);
         if !is_wanted || !spend(&mut work_left, work(fault)) {
             left_out.push(fault);
-        } else if let Some(failure) = components.as_ref().and_then(in_component) {
-            result.is_simplified |= work(fault) < whole_work;
-            result.failures.push(failure);
-        } else if components.is_none() || spend(&mut work_for_repeats, whole_work) {
+            continue;
+        }
+        let Some(components) = components.as_ref().filter(|_| work(fault) < whole_work) else {
+            result.failures.push(predictor.predict(slice::from_ref(fault)));
+            continue;
+        };
+        let shortened = components.predict(&predictor, fault, |work| spend(&mut work_for_repeats, work));
+        if let Some(Shortened { outcome, is_exact }) = shortened {
+            #[cfg(test)]
+            result.shortened.insert(fault.name(), is_exact);
+            result.is_simplified |= !is_exact;
+            result.failures.push(outcome);
+        } else if spend(&mut work_for_repeats, whole_work) {
             result.failures.push(predictor.predict(slice::from_ref(fault)));
         } else {
             left_out.push(fault);
@@ -107,6 +126,13 @@ pub(crate) fn predict_affordable(base: &Baseline, effort: Effort, progress: &mut
     let text = format!("the failure of each of {} resources", left_out.len());
     result.unchecked = (!left_out.is_empty()).then(|| Kind::Unchecked.says(text).sequel(advice));
     result
+}
+
+/// False if the verdict is not "ready", whatever the failures of resources assume.
+fn can_be_ready(base: &Baseline, others: &[Consequences]) -> bool {
+    let mut conditions = base.unchecked.iter().chain(others.iter().flat_map(|it| &it.conditions));
+    !conditions.any(Condition::denies_proof)
+        && others.iter().all(|it| text::unacknowledged(&it.failure).is_empty())
 }
 
 /// Known losses come first, so that a repair shows at once. `faults` are sorted by name.

@@ -29,10 +29,8 @@ pub fn unmonitored(id: &str, role: Role) -> Condition {
         _ => ("", "interval=10s"),
     };
     let text = format!("it has no monitor{for_role}, so the failure is not noticed");
-    Kind::Unmonitored
-        .says(text)
-        .of(id)
-        .fix(Advice::bare(format!("rhapsody resource op add {id} monitor {options}")))
+    let fix = Advice::bare(format!("rhapsody resource op add {id} monitor {options}"));
+    Kind::Unmonitored.says(text).of(id).fix(fix)
 }
 
 /// Explains the `lost` services. The result is empty if no member is left or quorum is lost, because the causes in
@@ -50,7 +48,8 @@ pub fn loss_causes(
         return Vec::new();
     }
     let lost = &lost[..lost.len().min(EXPLAINED_MAX)];
-    let (cluster, input) = (&state.cluster, Input::new(cib, base.site.now));
+    let (cluster, input) =
+        (&state.cluster, Input::new(cib, base.site.now).with_excerpt(state.excerpt.as_deref()));
     let facts = lower::placement_facts(&input, cluster);
     let primitives: Vec<ResourceIdx> =
         lost.iter().flat_map(|id| services::primitives(&cluster.config, id)).collect();

@@ -1,182 +1,227 @@
-//! Splits a configuration into components that no constraint joins, so that predicting a resource's failure schedules
-//! only that resource's component.
+//! Finds the part of a configuration on which the failure of a resource can be predicted.
+//!
+//! A resource's *component* is what constraints join to it, but a [steady clone](steady) does not join the resources
+//! that depend on it. The *part* adds the fence devices and the resources that have not settled. Its scheduler counts
+//! the load of the absent resources, and notes if one of them would move. That one is then added, unless [`rebalancing`]
+//! shows that its move cannot matter.
+
+#[cfg(test)]
+mod comparison;
+mod links;
+mod part;
+mod rebalancing;
+mod steady;
+
+pub use part::Part;
 
 use crate::baseline::Baseline;
-use crate::connected::{ConnectedSets, SetId};
-use rhapsody_cib::{Cib, Element, constraints};
+use crate::consequences::Consequences;
+use crate::fail_open;
+use crate::fault::Fault;
+use crate::prediction::Predictor;
+use crate::state::Broken;
+use links::{Links, Selection};
+use part::Elements;
+use rebalancing::Rebalancing;
 use rhapsody_scheduler::config::{Config, PlacementStrategy, ResourceIdx};
-use rhapsody_scheduler::observe::without_instance;
-use std::collections::BTreeMap;
+use rhapsody_scheduler::observe::{NodeState, without_instance};
+use rhapsody_scheduler::place::{Excerpt, Turns, place_recording};
+use rhapsody_scheduler::{Input, lower};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
-/// A smaller configuration is not split, because only the whole of it shows which of several equal nodes has the
-/// least load.
+/// A smaller configuration is predicted quickly enough as a whole.
 const PRIMITIVES_MIN: usize = 20;
+/// The work for an instance of an anonymous clone, which has a history on one node only.
+const INSTANCE_WORK: usize = 4;
+/// The beginnings of the names of the node attributes that a simulated failure sets.
+const SIMULATED_ATTRIBUTES: [&str; 3] = ["fail-count-", "last-failure-", "master-"];
 
-/// The elements of the CIB that belong to one set of connected resources.
-#[derive(Default)]
+/// A set of top-level resources.
+type Tops = BTreeSet<ResourceIdx>;
+
+/// A prediction with the verdict, the losses and the causes of the full one.
+pub struct Shortened {
+    pub outcome: Consequences,
+    /// It has all moves of the full one too.
+    pub is_exact: bool,
+}
+
+/// What is known about a component before any prediction.
+#[derive(Clone, Copy)]
 struct Component {
-    primitive_count: usize,
-    /// Resources, constraints and tags.
-    configuration: Vec<Element>,
-    histories: Vec<History>,
+    /// The work of predicting on its part.
+    work: usize,
+    /// See [`Rebalancing::is_harmless`].
+    survives_ties: bool,
 }
 
-/// The operations of one resource on one node.
-struct History {
-    node_state: Element,
-    lrm_resource: Element,
-}
-
-/// The configuration and history, divided into components that can be scheduled independently.
+/// A configuration, prepared for being divided.
 pub struct Components<'a> {
     base: &'a Baseline<'a>,
-    sets: ConnectedSets<'a>,
-    /// The sets that contain a fence device, which any component may need.
-    shared_sets: Vec<SetId>,
-    /// The elements that all components need: templates, constraints with a pattern, and those of `shared_sets`.
-    shared: Component,
-    by_set: BTreeMap<SetId, Component>,
+    links: Links<'a>,
+    elements: Elements,
+    turns: Arc<Turns>,
+    /// The fence devices, and the resources whose pending actions an optional order may wait for.
+    always: Tops,
+    by_top: BTreeMap<ResourceIdx, Component>,
+    /// Moves that only balance the load can neither lose a service nor change the verdict.
+    may_ignore_moves: bool,
+    /// A loss makes the prediction try other results of health checks, which any resource may depend on.
+    losses_spread: bool,
 }
 
 impl<'a> Components<'a> {
-    /// `None` if the configuration is small, or if resources affect each other without a constraint.
-    pub fn new(base: &'a Baseline<'a>) -> Option<Components<'a>> {
-        let (cib, config) = (&base.cib, &base.state.cluster.config);
-        if has_hidden_dependencies(cib, config) || config.units().count() < PRIMITIVES_MIN {
+    /// `None` if the configuration is small, or if resources affect each other without a constraint. If the verdict
+    /// `can_be_ready`, every move matters, because it may go to a node where the service has not run.
+    pub fn new(base: &'a Baseline<'a>, can_be_ready: bool) -> Option<Components<'a>> {
+        let (cib, cluster) = (&base.cib, &base.state.cluster);
+        let config = &cluster.config;
+        let has_failed_node = cluster.observed.nodes.iter().any(is_disabled_by_failure);
+        if config.units().count() < PRIMITIVES_MIN || has_failed_node || has_hidden_dependencies(base) {
             return None;
         }
-        let sets = ConnectedSets::of_failures(cib, config);
+        let input = Input::new(cib, base.site.now);
+        let facts = lower::placement_facts(&input, cluster);
+        let (placement, turns) = place_recording(&input, cluster, &facts);
+        let links = Links::new(cib, config, |links| steady::clones(cluster, &facts, &placement, links));
         let devices = config.units().filter(|&primitive| config[primitive].is_fence_device());
-        let shared_sets = devices.filter_map(|primitive| sets.containing(&config[primitive].id)).collect();
-        let mut components =
-            Components { base, sets, shared_sets, shared: Component::default(), by_set: BTreeMap::new() };
-        for primitive in config.units() {
-            components.component_of_resource(&config[primitive].name).primitive_count += 1;
-        }
-        components.divide_configuration(cib, cib.resources()?);
-        components.divide_histories(cib, cib.status()?);
+        let unsettled = base.state.unsettled.iter().filter_map(|id| top_of(config, id));
+        let mut components = Components {
+            base,
+            links,
+            elements: Elements::new(cib, config),
+            turns: Arc::new(turns),
+            always: devices.map(|primitive| config.outermost(primitive)).chain(unsettled).collect(),
+            by_top: BTreeMap::new(),
+            may_ignore_moves: false,
+            losses_spread: !base.leaders.is_empty() || has_liftable_ban(base),
+        };
+        components.by_top = components.survey(&Rebalancing::new(base, &facts, &components.links));
+        let survives_ties = |top| components.by_top.get(&top).is_some_and(|it| it.survives_ties);
+        components.may_ignore_moves = !can_be_ready && components.turns.tied().all(survives_ties);
         Some(components)
     }
 
-    fn divide_configuration(&mut self, cib: &Cib, resources: Element) {
-        for resource in cib.children(resources) {
-            let id = cib.attr(resource, "id");
-            let set = id.and_then(|id| self.sets.containing(without_instance(id)));
-            self.component_of_set(set).configuration.push(resource);
-        }
-        for constraint in constraints::all(cib) {
-            if self.sets.separates(constraint) {
+    /// Visits each component once, so that a long chain does not take quadratic time.
+    fn survey(&self, rebalancing: &Rebalancing) -> BTreeMap<ResourceIdx, Component> {
+        let config = &self.base.state.cluster.config;
+        let mut by_top = BTreeMap::new();
+        for &top in &config.top {
+            if by_top.contains_key(&top) {
                 continue;
             }
-            let set = self.sets.constrained_by(constraint);
-            self.component_of_set(set).configuration.push(constraint.element());
-        }
-        // A tag that a constraint names lies within one component. Other tags have no effect on scheduling.
-        for tag in cib.tags().into_iter().flat_map(|section| cib.children(section)) {
-            let set = cib.children(tag).find_map(|member| self.sets.containing(cib.attr(member, "id")?));
-            self.component_of_set(set).configuration.push(tag);
-        }
-    }
-
-    fn divide_histories(&mut self, cib: &Cib, status: Element) {
-        for node_state in cib.children_named(status, "node_state") {
-            for lrm_resource in cib.descendants(node_state).filter(|e| cib.name(*e) == "lrm_resource") {
-                let Some(id) = cib.attr(lrm_resource, "id").map(without_instance) else { continue };
-                if self.sets.containing(id).is_some() {
-                    self.component_of_resource(id).histories.push(History { node_state, lrm_resource });
-                }
+            let mut selection = self.links.component(top);
+            let members = selection.movable.clone();
+            let survives_ties = rebalancing.is_harmless(&members);
+            self.links.extend(&mut selection, self.always.iter().copied());
+            let component = Component { work: work(config, selection.tops.iter().copied()), survives_ties };
+            if self.links.steady.contains(&top) {
+                // The other clones that it needs have the same component, but their dependents have smaller ones.
+                by_top.extend(members.intersection(&self.links.steady).map(|&clone| (clone, component)));
+            } else {
+                by_top.extend(members.into_iter().map(|member| (member, component)));
             }
         }
+        by_top
     }
 
-    fn component_of_resource(&mut self, id: &str) -> &mut Component {
-        let set = self.sets.containing(without_instance(id));
-        self.component_of_set(set)
+    /// The work of the first attempt to predict the failure of the service.
+    pub fn work_for(&self, service: &str) -> usize {
+        let top = top_of(&self.base.state.cluster.config, service);
+        top.and_then(|top| self.by_top.get(&top)).map_or(0, |component| component.work)
     }
 
-    /// An element that belongs to no set is shared.
-    fn component_of_set(&mut self, set: Option<SetId>) -> &mut Component {
-        match set {
-            Some(set) if !self.shared_sets.contains(&set) => self.by_set.entry(set).or_default(),
-            _ => &mut self.shared,
+    /// Predicts the fault of a resource on a part of the configuration. `None` if only the whole shows its effect, or if
+    /// `afford` refuses the work of a further attempt.
+    pub fn predict(
+        &self,
+        predictor: &Predictor,
+        fault: &Fault,
+        mut afford: impl FnMut(usize) -> bool,
+    ) -> Option<Shortened> {
+        let config = &self.base.state.cluster.config;
+        let top = top_of(config, &fault.name())?;
+        let may_ignore_moves = self.may_ignore_moves && self.by_top.get(&top)?.survives_ties;
+        let mut selection = self.links.component(top);
+        self.links.extend(&mut selection, self.always.iter().copied());
+        // One move can cause the next. Doubling keeps the attempts few.
+        for count in (0..usize::BITS).map(|attempt| 1 << attempt) {
+            let part = self.part(&selection);
+            let outcome = predictor.predict_in_part(&part, fault);
+            let has_lost = part.has_lost.get();
+            if part.has_spread.get() || (has_lost && self.losses_spread) {
+                return None;
+            }
+            let displaced: Vec<ResourceIdx> = part.excerpt.displaced().take(count).collect();
+            if displaced.is_empty() || (may_ignore_moves && !has_lost) {
+                return Some(Shortened { outcome, is_exact: displaced.is_empty() });
+            }
+            self.links.extend(&mut selection, displaced);
+            let next_work = work(config, selection.tops.iter().copied());
+            if 2 * next_work > work(config, config.top.iter().copied()) || !afford(next_work) {
+                return None;
+            }
         }
+        None
     }
 
-    /// The shared component, and the one that contains the service.
-    fn needed_by(&self, service: &str) -> Vec<&Component> {
-        let component = self.sets.containing(service).and_then(|set| self.by_set.get(&set));
-        std::iter::once(&self.shared).chain(component).collect()
+    fn part(&self, selection: &Selection) -> Part {
+        let excerpt = Excerpt::new(self.turns.clone(), |top| selection.movable.contains(&top));
+        let cib = self.elements.copy(self.base, &selection.tops, self.links.constraints(selection));
+        Part::new(self.base, cib, excerpt, selection.tops.difference(&selection.movable).copied())
     }
+}
 
-    /// The number of primitives in [`cib`](Self::cib).
-    pub fn primitive_count(&self, service: &str) -> usize {
-        self.needed_by(service).iter().map(|component| component.primitive_count).sum()
-    }
+/// The estimated work of one prediction on these top-level resources. Most of it is reading their histories.
+pub fn work(config: &Config, tops: impl Iterator<Item = ResourceIdx>) -> usize {
+    let nodes = config.nodes.len();
+    let primitives = tops.flat_map(|top| config.units_of(top));
+    primitives.map(|it| if config[it].unique { nodes } else { nodes.min(INSTANCE_WORK) }).sum()
+}
 
-    /// A copy of the CIB without the resources that the failure of `service` cannot affect.
-    pub fn cib(&self, service: &str) -> Cib {
-        let (whole, components) = (&self.base.cib, self.needed_by(service));
-        let mut cib = Cib::empty();
-        let root = cib.root();
-        for (name, value) in whole.attrs(whole.root()) {
-            cib.set_attr(root, name, value);
-        }
-        copy_configuration(whole, &components, &mut cib);
-        copy_status(whole, &components, &mut cib);
-        cib
-    }
+/// The top-level resource that contains the resource or instance with this id.
+fn top_of(config: &Config, id: &str) -> Option<ResourceIdx> {
+    config.resource_or_instance(without_instance(id)).map(|rsc| config.outermost(rsc))
+}
+
+/// Whether a resource's failure has put the node into standby, or has it fenced.
+fn is_disabled_by_failure(node: &NodeState) -> bool {
+    node.standby_on_fail || (node.online && node.is_unclean())
 }
 
 /// Whether resources may affect each other without a constraint: by competing for capacity, through a remote node or
 /// a bundle, through a node attribute that one of them sets, or by sharing XML with `id-ref`.
-fn has_hidden_dependencies(cib: &Cib, config: &Config) -> bool {
-    let sets_attribute =
-        |primitive: ResourceIdx| config[primitive].agent().is_some_and(|agent| agent.name == "attribute");
+fn has_hidden_dependencies(base: &Baseline) -> bool {
+    let (cib, config) = (&base.cib, &base.state.cluster.config);
+    let affects_others = |primitive: ResourceIdx| {
+        config[primitive].agent().is_some_and(|agent| agent.name == "attribute")
+            || config.bundle_of(primitive).is_some()
+    };
+    let joins = |(name, value): (&str, &str)| match name {
+        "attribute" | "score-attribute" | "node-attribute" => {
+            SIMULATED_ATTRIBUTES.iter().any(|prefix| value.starts_with(prefix))
+        }
+        _ => name == "id-ref",
+    };
     let mut elements = cib.configuration().into_iter().flat_map(|section| cib.descendants(section));
     config.settings.placement != PlacementStrategy::Default
         || config.nodes.iter().any(|node| node.is_remote())
-        || config.units().any(|primitive| sets_attribute(primitive) || config.bundle_of(primitive).is_some())
-        || elements.any(|e| cib.has_attr(e, "id-ref"))
+        || config.units().any(affects_others)
+        || elements.any(|e| cib.attrs(e).any(joins))
+        || has_ambiguous_id(config)
 }
 
-/// Copies the configuration, with only the resources, constraints and tags of `components`.
-fn copy_configuration(whole: &Cib, components: &[&Component], cib: &mut Cib) {
-    let configuration = cib.configuration_mut();
-    cib.clear(configuration);
-    for section in whole.configuration().into_iter().flat_map(|parent| whole.children(parent)) {
-        match whole.name(section) {
-            // These have no effect on scheduling.
-            "acls" | "alerts" => {}
-            name @ ("resources" | "constraints" | "tags") => {
-                let copy = cib.append(configuration, name);
-                let elements = components.iter().flat_map(|component| &component.configuration);
-                for &element in elements.filter(|e| whole.parent(**e) == Some(section)) {
-                    cib.copy_before(copy, None, whole, element);
-                }
-            }
-            _ => _ = cib.copy_before(configuration, None, whole, section),
-        }
-    }
+/// Whether a removed resource is named like a configured one, as after a change of `globally-unique`.
+fn has_ambiguous_id(config: &Config) -> bool {
+    let removed = config.top.iter().filter(|&&top| config[top].is_removed());
+    let ids: BTreeSet<&str> = removed.map(|&top| without_instance(&config[top].id)).collect();
+    config.resources.iter().any(|resource| !resource.is_removed() && ids.contains(resource.name.as_str()))
 }
 
-/// Copies the status, with only the resource histories of `components`.
-fn copy_status(whole: &Cib, components: &[&Component], cib: &mut Cib) {
-    let status = cib.status_mut();
-    for state in whole.status().into_iter().flat_map(|parent| whole.children(parent)) {
-        let copy = cib.append(status, whole.name(state));
-        for (name, value) in whole.attrs(state) {
-            cib.set_attr(copy, name, value);
-        }
-        for child in whole.children(state).filter(|e| whole.name(*e) != "lrm") {
-            cib.copy_before(copy, None, whole, child);
-        }
-        if whole.child(state, "lrm").is_some() {
-            let lrm = cib.append(copy, "lrm");
-            let lrm_resources = cib.append(lrm, "lrm_resources");
-            let histories = components.iter().flat_map(|component| &component.histories);
-            for history in histories.filter(|history| history.node_state == state) {
-                cib.copy_before(lrm_resources, None, whole, history.lrm_resource);
-            }
-        }
-    }
+/// Whether a check that fails open keeps a resource from some node now.
+fn has_liftable_ban(base: &Baseline) -> bool {
+    let services = || Vec::from_iter(base.services.keys().cloned());
+    fail_open::applies(&base.cib, &Broken::default())
+        && fail_open::open(&mut base.cib.clone(), &mut Broken::default(), &services()).is_some()
 }

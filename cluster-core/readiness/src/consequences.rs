@@ -2,6 +2,7 @@
 
 use crate::agents::has_process;
 use crate::baseline::Baseline;
+use crate::components::Part;
 use crate::fencing::Attempt;
 use crate::services::{Names, ResourceOnNode, Service};
 use crate::state::{Broken, Events, State};
@@ -16,49 +17,41 @@ use std::collections::BTreeMap;
 type Services = BTreeMap<String, Service>;
 
 /// The result of simulating a failure.
-#[derive(Clone, Default)]
+#[derive(Clone, Default, serde::Serialize, serde::Deserialize)]
 pub struct Consequences {
     /// The prediction. Its kind, name, title, acknowledgements and assumptions are added last.
     pub failure: PredictedFailure,
     /// Its causes, the starts that fail first, and its assumptions.
     pub conditions: Vec<Condition>,
-    /// A node ends up down, or in standby because of `on-fail=standby`.
-    pub disables_node: bool,
 }
 
-/// Simulates `broken` on `cib`, which is the baseline's CIB or a component of it. `cluster` describes that CIB, and
-/// `before` are the services that run in it.
-pub fn simulate(
-    base: &Baseline,
-    cib: Cib,
-    cluster: &Cluster,
-    before: &Services,
-    broken: &Broken,
-) -> Consequences {
+/// Simulates `broken` on the baseline's CIB, or only on a part of it.
+pub fn simulate(base: &Baseline, part: Option<&Part>, broken: &Broken) -> Consequences {
+    let (cib, cluster) = part.map_or((&base.cib, &base.state.cluster), |part| (&part.cib, &part.cluster));
     if base.leaders.is_empty() {
-        return simulate_with_fixed_leaders(base, cib, cluster, before, broken);
+        return simulate_with_fixed_leaders(base, part, cib.clone(), cluster, broken);
     }
-    leaders::predict(base, &cib, broken, |cib, broken| {
+    leaders::predict(base, cib, broken, |cib, broken| {
         let cluster = unpack(&cib, base.site.now);
-        simulate_with_fixed_leaders(base, cib, &cluster, before, broken)
+        simulate_with_fixed_leaders(base, part, cib, &cluster, broken)
     })
 }
 
 /// Like [`simulate`], as if no other program elected a new leader.
 fn simulate_with_fixed_leaders(
     base: &Baseline,
+    part: Option<&Part>,
     cib: Cib,
     cluster: &Cluster,
-    before: &Services,
     broken: &Broken,
 ) -> Consequences {
     let copy = fail_open::applies(&cib, broken).then(|| cib.clone());
-    let strict = simulate_once(base, cib, cluster, before, broken);
+    let strict = simulate_once(base, part, cib, cluster, broken);
     let Some(mut cib) = copy else { return strict };
     let mut broken = broken.clone();
     let Some(opened) = fail_open::open(&mut cib, &mut broken, &strict.failure.lost) else { return strict };
     let cluster = unpack(&cib, base.site.now);
-    let mut lenient = simulate_once(base, cib, &cluster, before, &broken);
+    let mut lenient = simulate_once(base, part, cib, &cluster, &broken);
     let (lost, strictly_lost) = (&lenient.failure.lost, &strict.failure.lost);
     if lost.len() >= strictly_lost.len() || lost.iter().any(|id| !strictly_lost.contains(id)) {
         return strict;
@@ -70,9 +63,9 @@ fn simulate_with_fixed_leaders(
 /// Like [`simulate`], as if no check failed open.
 fn simulate_once(
     base: &Baseline,
+    part: Option<&Part>,
     mut cib: Cib,
     cluster: &Cluster,
-    before: &Services,
     broken: &Broken,
 ) -> Consequences {
     let mut failure = PredictedFailure { quorate: base.state.is_quorate, ..PredictedFailure::default() };
@@ -85,10 +78,13 @@ fn simulate_once(
     if broken.resources_recover && detection.undetected.is_empty() {
         broken.resources.clear();
     }
-    let state = settle::run(base, &mut cib, &broken, detection.after_ms);
+    let state = settle::run(base, part, &mut cib, &broken, detection.after_ms);
     let after = state.services(&broken);
 
-    add_losses_and_placement(&mut failure, before, &after);
+    add_losses_and_placement(&mut failure, part.map_or(&base.services, |part| &part.services), &after);
+    if let Some(part) = part.filter(|_| !failure.lost.is_empty()) {
+        part.has_lost.set(true);
+    }
     let assumptions =
         [add_recoveries(&mut failure, base, &state.events, &after), doubted_survivors(&failure, base)];
     let failed_starts = first_failed_starts(&failure, base, &state.events);
@@ -101,14 +97,8 @@ fn simulate_once(
     }
     failure.causes = causes.iter().map(Condition::to_cause).collect();
     failure.quorate = state.is_quorate;
-    let disables_node =
-        !state.down.is_empty() || state.cluster.observed.nodes.iter().any(|node| node.standby_on_fail);
     failure.down = state.down.into_iter().collect();
-    Consequences {
-        failure,
-        conditions: [causes, failed_starts, assumptions.concat()].concat(),
-        disables_node,
-    }
+    Consequences { failure, conditions: [causes, failed_starts, assumptions.concat()].concat() }
 }
 
 fn add_losses_and_placement(failure: &mut PredictedFailure, before: &Services, after: &Services) {

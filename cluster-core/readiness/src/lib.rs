@@ -134,7 +134,7 @@ fn check_within(base: &Baseline, scope: Scope, effort: Effort, progress: &mut Pr
     let faults = fault::infrastructure_faults(base).into_iter();
     let mut failures: Vec<_> = faults.map(|fault| predictor.predict(&[fault])).collect();
     let of_resources = match scope {
-        Scope::All => budget::predict_affordable(base, effort, progress),
+        Scope::All => budget::predict_affordable(base, &failures, effort, progress),
         Scope::Infrastructure => Affordable::default(),
     };
     failures.extend(of_resources.failures);

@@ -1,16 +1,14 @@
 //! Turns a set of faults into a labelled prediction. Failed links become the loss of the nodes that they split off.
 
 use crate::baseline::Baseline;
+use crate::components::Part;
 use crate::consequences::{self, Consequences};
 use crate::fault::{self, Fault};
 use crate::quorum::WitnessReach;
-use crate::services::{self, Names, ResourceOnNode};
+use crate::services::{Names, ResourceOnNode};
 use crate::state::Broken;
 use crate::text::list;
 use rhapsody_api::readiness::FailureKind;
-use rhapsody_cib::Cib;
-use rhapsody_scheduler::unpack;
-use std::collections::BTreeMap;
 
 /// Predicts failures that start from the same baseline.
 pub struct Predictor<'a> {
@@ -31,10 +29,7 @@ impl<'a> Predictor<'a> {
         let split_note = add_split_losers(base, faults, &mut broken);
         let mut outcome = match self.cache.iter().find(|(cached, _)| *cached == broken) {
             Some((_, outcome)) => outcome.clone(),
-            None => {
-                let cib = base.cib.clone();
-                consequences::simulate(base, cib, &base.state.cluster, &base.services, &broken)
-            }
+            None => consequences::simulate(base, None, &broken),
         };
         if !broken.nodes.is_empty() {
             self.cache.push((broken.clone(), outcome.clone()));
@@ -43,17 +38,11 @@ impl<'a> Predictor<'a> {
         self.labelled(outcome, faults, &broken)
     }
 
-    /// Predicts the fault of a resource on `cib`, which has only the resource's component of the configuration.
-    /// Returns `None` if the fault takes a node out of service, and so affects the other components.
-    pub fn predict_in_component(&self, cib: Cib, fault: &Fault) -> Option<Consequences> {
-        let (base, faults) = (self.base, std::slice::from_ref(fault));
+    /// Predicts the fault of a resource on a part of the configuration, which notes what that cannot show.
+    pub fn predict_in_part(&self, part: &Part, fault: &Fault) -> Consequences {
+        let faults = std::slice::from_ref(fault);
         let broken = directly_broken(faults);
-        let cluster = unpack(&cib, base.site.now);
-        let ids = cluster.config.units().filter_map(|primitive| services::name(&cluster.config, primitive));
-        let running: BTreeMap<_, _> =
-            ids.filter_map(|id| Some((id.to_owned(), base.services.get(id)?.clone()))).collect();
-        let outcome = consequences::simulate(base, cib, &cluster, &running, &broken);
-        if outcome.disables_node { None } else { Some(self.labelled(outcome, faults, &broken)) }
+        self.labelled(consequences::simulate(self.base, Some(part), &broken), faults, &broken)
     }
 
     /// Repeats an earlier prediction of a resource's fault, with today's acknowledgements.

@@ -5,6 +5,7 @@ mod effects;
 mod timetable;
 
 use crate::baseline::Baseline;
+use crate::components::Part;
 use crate::quorum::{WitnessReach, witness_lost_with};
 use crate::services::Names;
 use crate::state::{Broken, Events, State};
@@ -12,7 +13,7 @@ use crate::watchdogs::QuorumSupport;
 use rhapsody_api::conditions::Kind;
 use rhapsody_cib::Cib;
 use rhapsody_scheduler::simulate::{OpSpec, Recorder};
-use rhapsody_scheduler::{Cluster, Options, schedule_document};
+use rhapsody_scheduler::{Cluster, Options, schedule_excerpt};
 use rhapsody_transition::{Action, ActionKind, Transition};
 use timetable::TimedAction;
 
@@ -21,12 +22,12 @@ const ROUNDS_PER_NODE: usize = 2;
 const EXTRA_ROUNDS: usize = 8;
 
 /// Simulates the reaction to `broken`, and leaves the final status in `cib`. `detected_ms` is when the cluster begins
-/// to react.
+/// to react. `part` is given if `cib` has only those resources.
 ///
 /// The simulation ends when a transition changes nothing or no member is left. A cluster that never settles, for
 /// example because it retries a failing start for ever, is cut off after a limited number of rounds. That is not an
 /// error: the state reached by then is the result, and a service that has not started in it counts as lost.
-pub fn run(base: &Baseline, cib: &mut Cib, broken: &Broken, detected_ms: u64) -> State {
+pub fn run(base: &Baseline, part: Option<&Part>, cib: &mut Cib, broken: &Broken, detected_ms: u64) -> State {
     let mut run = Run {
         base,
         broken,
@@ -40,6 +41,7 @@ pub fn run(base: &Baseline, cib: &mut Cib, broken: &Broken, detected_ms: u64) ->
     // The members for which quorum was last decided. A failed witness or disk forces a new count.
     let is_count_valid = broken.witness == WitnessReach::Reachable && broken.disks.is_empty();
     let mut counted_members = is_count_valid.then(|| base.state.members());
+    let excerpt = part.map(|part| part.excerpt.clone());
     let mut rounds_left = ROUNDS_PER_NODE * base.state.cluster.config.nodes.len() + EXTRA_ROUNDS;
     loop {
         if counted_members.as_ref() != Some(&run.members) {
@@ -47,13 +49,18 @@ pub fn run(base: &Baseline, cib: &mut Cib, broken: &Broken, detected_ms: u64) ->
             run.write_membership(cib);
             counted_members = Some(run.members.clone());
         }
-        let outcome = schedule_document(cib, &options);
+        let outcome = schedule_excerpt(cib, &options, excerpt.as_deref());
+        if let Some(part) = part {
+            part.watch(&outcome);
+        }
         rounds_left -= 1;
         let can_continue = rounds_left > 0 && !run.members.is_empty();
         let has_changed = can_continue && run.execute(cib, &outcome.model, &outcome.transition);
         if !has_changed {
             let Run { down, is_quorate, events, .. } = run;
-            return State { cluster: outcome.model, down, is_quorate, events };
+            let pending = outcome.transition.actions.iter().filter(|action| changes_state(action));
+            let unsettled = pending.filter_map(|action| Some(action.resource.as_ref()?.id.clone())).collect();
+            return State { cluster: outcome.model, down, is_quorate, events, unsettled, excerpt };
         }
     }
 }
@@ -176,7 +183,7 @@ fn is_fencing(action: &Action) -> bool {
 }
 
 /// Whether the action changes where a resource runs, its role, or which nodes are up.
-fn changes_state(action: &Action) -> bool {
+pub fn changes_state(action: &Action) -> bool {
     let is_change = matches!(
         action.task.as_str(),
         "start" | "stop" | "promote" | "demote" | "migrate_to" | "migrate_from" | "do_shutdown"

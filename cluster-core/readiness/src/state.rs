@@ -6,7 +6,9 @@ use rhapsody_api::conditions::Condition;
 use rhapsody_api::readiness::Recovery;
 use rhapsody_scheduler::Cluster;
 use rhapsody_scheduler::config::NodeKind;
+use rhapsody_scheduler::place::Excerpt;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 /// Everything that has failed in one prediction.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -44,6 +46,10 @@ pub struct State {
     pub down: Names,
     pub is_quorate: bool,
     pub events: Events,
+    /// The primitives that still have to start, stop or change their role, for example after a failed fencing.
+    pub unsettled: Names,
+    /// Set if `cluster` has only a part of the resources.
+    pub excerpt: Option<Arc<Excerpt>>,
 }
 
 /// The events of a simulation so far.
@@ -62,7 +68,8 @@ pub struct Events {
 impl State {
     /// The state that the CIB records, before any simulation.
     pub fn new(cluster: Cluster) -> State {
-        State { is_quorate: cluster.observed.quorate, cluster, down: Names::new(), events: Events::default() }
+        let (is_quorate, down, events) = (cluster.observed.quorate, Names::new(), Events::default());
+        State { cluster, down, is_quorate, events, unsettled: Names::new(), excerpt: None }
     }
 
     /// The cluster nodes that are up.

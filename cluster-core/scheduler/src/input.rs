@@ -1,5 +1,6 @@
 //! The input that every stage reads: the document, the time and the mode of the run.
 
+use crate::place::Excerpt;
 use rhapsody_cib::{RuleContext, time};
 use rhapsody_xml::{Document, Element};
 use std::cell::Cell;
@@ -16,6 +17,8 @@ pub struct Input<'a> {
     pub live: bool,
     /// The document may come from a bug report in which private parameters were overwritten.
     pub sanitized: bool,
+    /// Set if the document has only a part of the resources.
+    pub(crate) excerpt: Option<&'a Excerpt>,
     /// Rules are evaluated on demand, and each evaluation records when its result will change.
     next_rule_change: Cell<Option<i64>>,
 }
@@ -23,7 +26,14 @@ pub struct Input<'a> {
 impl<'a> Input<'a> {
     pub fn new(doc: &'a Document, now: i64) -> Input<'a> {
         let utc_offset_s = time::local_offset_s(now);
-        Input { doc, now, utc_offset_s, live: false, sanitized: false, next_rule_change: Cell::new(None) }
+        let next_rule_change = Cell::new(None);
+        Input { doc, now, utc_offset_s, live: false, sanitized: false, excerpt: None, next_rule_change }
+    }
+
+    /// Lets placement count the load of the resources that the document leaves out.
+    #[doc(hidden)]
+    pub fn with_excerpt(self, excerpt: Option<&'a Excerpt>) -> Input<'a> {
+        Input { excerpt, ..self }
     }
 
     /// The base context for evaluating rules: the time, without a node, resource or operation.

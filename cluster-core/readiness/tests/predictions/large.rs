@@ -58,6 +58,29 @@ fn a_part_of_the_configuration_gives_the_same_losses_as_the_whole() {
     assert_eq!(failures.iter().find(|it| it.name == "fs").unwrap().lost, ["db", "fs", "r1"]);
 }
 
+/// `count` services that each need the clone `fs`.
+fn on_a_clone(nodes: usize, count: usize) -> (Cib, Site) {
+    let cluster = Cluster::with(|c| {
+        c.nodes = vec![""; nodes];
+        c.resources += &format!("<clone id='fs'>{}</clone>", dummy("mount", ""));
+        for n in 0..count {
+            c.resources += &dummy(&format!("r{n}"), "");
+            c.constraints += &format!(
+                "<rsc_order id='o{n}' first='fs' then='r{n}'/>\
+                 <rsc_colocation id='c{n}' rsc='r{n}' with-rsc='fs' score='INFINITY'/>"
+            );
+        }
+    });
+    (cluster.cib(), cluster.site())
+}
+
+/// As one component, they would exceed the limit of a background check.
+#[test]
+fn a_background_check_predicts_all_services_on_a_clone() {
+    let (_, left_out) = losses(&on_a_clone(16, 60), Effort::Background, &mut Progress::default());
+    assert_eq!(left_out, None);
+}
+
 /// A background check predicts a little over half of these resources. Those in `pinned` run only on n1.
 fn mandatory_chain(pinned: &[usize]) -> (Cib, Site) {
     let cluster = Cluster::with(|c| {

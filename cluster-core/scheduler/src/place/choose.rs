@@ -3,6 +3,7 @@
 //! `docs/internals/scheduler.md` states the rules, under "Choosing a node".
 
 use super::rows::ABSENT;
+use super::turns::Event;
 use super::{Placed, Placer};
 use crate::config::{INFINITY, NodeIdx, PlacementStrategy, ResourceIdx, Role};
 use crate::lower::Source;
@@ -73,6 +74,16 @@ impl Bias {
     }
 }
 
+/// The nodes that another load would put before the best one. Among banned nodes, the choice has no effect.
+fn tie<'a>(best: &NodeKey<'a>, keys: impl Iterator<Item = NodeKey<'a>>) -> Option<Event> {
+    let equals =
+        keys.filter(|key| key.node != best.node && (key.score, key.claim) == (best.score, best.claim));
+    let wins_at_equal_load =
+        |key: &NodeKey<'a>| (key.requires_move, key.name) < (best.requires_move, best.name);
+    let rivals: Vec<_> = equals.map(|key| (key.node, u32::from(wins_at_equal_load(&key)))).collect();
+    (!rivals.is_empty() && best.score.0 > -INFINITY).then_some(Event::Tie { winner: best.node, rivals })
+}
+
 impl Placer<'_> {
     /// Places the primitive. `preferred` wins against other nodes with the same score.
     pub(super) fn choose(&mut self, primitive: ResourceIdx, preferred: Option<NodeIdx>) {
@@ -135,8 +146,12 @@ impl Placer<'_> {
             requires_move: Some(node) != bias.current,
             name: &self.config[node].name,
         };
-        let keys = self.config.node_indices().filter(|&node| filter(node)).map(key);
-        keys.min_by(|a, b| self.compare_keys(criteria, a, b)).map(|key| key.node)
+        let keys = || self.config.node_indices().filter(|&node| filter(node)).map(&key);
+        let best = keys().min_by(|a, b| self.compare_keys(criteria, a, b))?;
+        if let Some(events) = &self.events {
+            events.borrow_mut().extend(tie(&best, keys()));
+        }
+        Some(best.node)
     }
 
     fn compare_keys(&self, criteria: Criteria, a: &NodeKey, b: &NodeKey) -> Ordering {
@@ -163,6 +178,9 @@ impl Placer<'_> {
         if let Some(node) = node {
             self.order.push(primitive);
             self.load[node.index()] += 1;
+            if let Some(events) = &mut self.events {
+                events.get_mut().push(Event::Placed(node));
+            }
             self.capacities.consume(primitive, node);
             self.report_utilization(primitive, node);
         }

@@ -19,9 +19,12 @@ mod report;
 mod rows;
 mod shortlist;
 mod spread;
+mod turns;
 
 pub use placement::{Adjustment, Placed, Placement};
 pub use report::{Amounts, ScoreLine, UTILIZATION_FUNCTION};
+#[doc(hidden)]
+pub use turns::{Excerpt, Turns};
 
 use crate::config::{Config, NodeIdx, ResourceIdx};
 use crate::lower::{Facts, Instance};
@@ -32,6 +35,8 @@ use draft::Draft;
 use report::Report;
 use rows::Rows;
 use rustc_hash::FxHashMap;
+use std::cell::RefCell;
+use turns::{Event, Replay};
 
 /// Chooses the node and role of every primitive.
 pub fn place(input: &Input, cluster: &Cluster, facts: &Facts, options: &Options) -> Placement {
@@ -46,6 +51,24 @@ pub fn place_watching(
     options: &Options,
     watched: &[ResourceIdx],
 ) -> Placement {
+    run(input, cluster, facts, options, watched, None)
+}
+
+/// Like [`place`], and records the turns for an [`Excerpt`].
+#[doc(hidden)]
+pub fn place_recording(input: &Input, cluster: &Cluster, facts: &Facts) -> (Placement, Turns) {
+    let (options, mut turns) = (Options { now: input.now, ..Options::default() }, Turns::default());
+    (run(input, cluster, facts, &options, &[], Some(&mut turns)), turns)
+}
+
+fn run(
+    input: &Input,
+    cluster: &Cluster,
+    facts: &Facts,
+    options: &Options,
+    watched: &[ResourceIdx],
+    mut turns: Option<&mut Turns>,
+) -> Placement {
     let config = &cluster.config;
     let mut placer = Placer {
         cluster,
@@ -57,12 +80,30 @@ pub fn place_watching(
         rankings: FxHashMap::default(),
         usable: config.node_indices().map(|node| cluster.can_host(node)).collect(),
         load: vec![0; config.nodes.len()],
+        events: turns.is_some().then(RefCell::default),
         capacities: Capacities::read(input, cluster, options),
         report: Report::new(options, watched),
     };
     placer.report_capacities("Original");
+    let mut replay = input.excerpt.map(Replay::new);
     for task in agenda::for_cluster(config, facts, &placer.queue()) {
+        let (Task::Choose(rsc) | Task::Spread(rsc)) = task else {
+            placer.perform(task, None);
+            continue;
+        };
+        let id = &config[rsc].id;
+        let is_own = replay.as_mut().is_none_or(|replay| replay.advance_to(id, &mut placer.load));
+        let load_before = (!is_own).then(|| placer.load.clone());
         placer.perform(task, None);
+        if let Some(load) = load_before {
+            placer.load = load;
+        }
+        if let (Some(turns), Some(events)) = (&mut turns, &placer.events) {
+            turns.push(id, config.outermost(rsc), events.take());
+        }
+    }
+    if let Some(replay) = replay {
+        replay.finish(&mut placer.load);
     }
     placer.report_capacities("Remaining");
     Placement {
@@ -91,6 +132,8 @@ struct Placer<'a> {
     usable: Vec<bool>,
     /// For each node, the number of primitives placed on it.
     load: Vec<u32>,
+    /// The uses of `load` in the present turn, if the turns are recorded.
+    events: Option<RefCell<Vec<Event>>>,
     capacities: Capacities,
     report: Report<'a>,
 }

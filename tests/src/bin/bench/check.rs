@@ -25,6 +25,7 @@ pub fn measure(table: &mut Table, runs: usize) {
     compare_with_crm_simulate(table, runs, &file);
     compare_with_pcs_status(table, runs, &file);
     measure_growth(table, runs, &file);
+    measure_services_on_a_clone(table, runs, &file);
     measure_mandatory_chains(table, runs);
     let _ = std::fs::remove_file(&file);
 }
@@ -79,6 +80,21 @@ fn measure_growth(table: &mut Table, runs: usize, file: &Path) {
     );
 }
 
+fn measure_services_on_a_clone(table: &mut Table, runs: usize, file: &Path) {
+    let [few, many, large] = [(3, 30), (3, 300), (16, 300)].map(|(nodes, count)| {
+        temp::write(file, &cib_of_services_on_a_clone(nodes, count));
+        check_processor_ms(file, runs)
+    });
+    table.add(
+        "cluster check, 300 services on one clone, on 3 nodes; 30 of them",
+        "ms",
+        "ratio 15",
+        many,
+        few,
+    );
+    table.add_without_peer("cluster check, 300 services on one clone, on 16 nodes", "ms", "10000 ms", large);
+}
+
 /// Calls the library, because only pcsd checks with a background's effort, and it has other work beside that.
 fn measure_mandatory_chains(table: &mut Table, runs: usize) {
     for (name, element, earlier, later) in [
@@ -127,19 +143,32 @@ fn dummy(n: usize) -> String {
     )
 }
 
-fn three_nodes_with(resources: &str) -> String {
-    let empty_cluster = clusters::cib(Size { nodes: 3, primitives: 0 }, History::Probed);
+fn cluster_with(nodes: usize, resources: &str) -> String {
+    let empty_cluster = clusters::cib(Size { nodes, primitives: 0 }, History::Probed);
     empty_cluster.replace("</resources>", &format!("{resources}</resources>"))
 }
 
 fn cib_of_unrelated_resources(count: usize) -> String {
-    three_nodes_with(&(0..count).map(dummy).collect::<String>())
+    cluster_with(3, &(0..count).map(dummy).collect::<String>())
 }
 
 fn cib_of_chained_groups(count: usize) -> String {
     let group = |n| format!("<group id='g{n}'>{}</group>", (4 * n..4 * n + 4).map(dummy).collect::<String>());
     let order = |n| format!("<rsc_order id='o{n}' first='g{}' then='g{n}' kind='Optional'/>", n - 1);
-    with_constraints(&three_nodes_with(&(0..count).map(group).collect::<String>()), (1..count).map(order))
+    with_constraints(&cluster_with(3, &(0..count).map(group).collect::<String>()), (1..count).map(order))
+}
+
+/// Like virtual machines on a cluster file system.
+fn cib_of_services_on_a_clone(nodes: usize, count: usize) -> String {
+    let resources =
+        format!("<clone id='fs'>{}</clone>{}", dummy(count), (0..count).map(dummy).collect::<String>());
+    let needs_clone = |n| {
+        format!(
+            "<rsc_order id='o{n}' first='fs' then='r{n}'/>\
+             <rsc_colocation id='c{n}' rsc='r{n}' with-rsc='fs' score='INFINITY'/>"
+        )
+    };
+    with_constraints(&cluster_with(nodes, &resources), (0..count).map(needs_clone))
 }
 
 fn with_constraints(cib: &str, constraints: impl Iterator<Item = String>) -> String {

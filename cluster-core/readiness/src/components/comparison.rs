@@ -1,0 +1,100 @@
+//! Compares the shortened predictions with the full ones, on generated clusters.
+
+mod generate;
+
+use super::Components;
+use crate::baseline::Baseline;
+use crate::budget::{Effort, Progress, predict_affordable};
+use crate::consequences::Consequences;
+use crate::prediction::Predictor;
+use crate::{Verdict, fault, report};
+use std::collections::BTreeMap;
+
+/// How often each of the cases occurred that the comparison is meant to cover.
+type Counts = BTreeMap<&'static str, usize>;
+
+/// What a shortened prediction must have in common with the full one, even if it leaves out moves.
+fn losses(outcome: &Consequences) -> String {
+    let failure = &outcome.failure;
+    format!("{:#?}", (&failure.name, &failure.lost, &failure.causes, &failure.down, failure.quorate))
+}
+
+/// All of a prediction, but the order of independent actions.
+fn everything(outcome: &Consequences) -> String {
+    let mut failure = outcome.failure.clone();
+    failure.recoveries.sort_by_key(|it| (it.resource.clone(), it.node.clone()));
+    failure.unknown.sort();
+    failure.notes.sort();
+    format!("{failure:#?}")
+}
+
+fn compare(seed: u64, counts: &mut Counts) {
+    let (cib, site) = generate::cluster(seed);
+    let base = Baseline::new(&cib, &site);
+    let mut predictor = Predictor::new(&base);
+    let mut predict = |faults: Vec<fault::Fault>| -> Vec<Consequences> {
+        faults.into_iter().map(|fault| predictor.predict(&[fault])).collect()
+    };
+    let (others, full) =
+        (predict(fault::infrastructure_faults(&base)), predict(fault::resource_faults(&base)));
+    let short = predict_affordable(&base, &others, Effort::Full, &mut Progress::default());
+    assert_eq!(short.failures.len(), full.len(), "seed {seed}");
+
+    let components = Components::new(&base, true);
+    let is_cut = |id: &str| {
+        let (components, top) = (components.as_ref()?, super::top_of(&base.state.cluster.config, id)?);
+        let selection = components.links.component(top);
+        Some(selection.tops != selection.movable)
+    };
+    let mut count = |name, is_so: bool| *counts.entry(name).or_default() += usize::from(is_so);
+    for (ours, theirs) in short.failures.iter().zip(&full) {
+        let is_exact = short.shortened.get(&ours.failure.name).copied();
+        let describe = if is_exact == Some(false) { losses } else { everything };
+        let (left, right) = (describe(ours), describe(theirs));
+        assert!(left == right, "seed {seed}\nshortened: {left}\nfull: {right}\n{}", base.cib.to_xml());
+        count("predictions", true);
+        count("shortened", is_exact.is_some());
+        count("shortened, with a loss", is_exact.is_some() && !ours.failure.lost.is_empty());
+        count("shortened, at a clone", is_exact.is_some() && is_cut(&ours.failure.name) == Some(true));
+        count("shortened, without some moves", is_exact == Some(false));
+    }
+    let verdict = |failures| Verdict::of_checked(&report(&base, [others.clone(), failures].concat()));
+    let expected = verdict(full);
+    assert_eq!(verdict(short.failures), expected, "seed {seed}");
+    count(expected.as_str(), true);
+}
+
+fn compare_all(seeds: impl Iterator<Item = u64>) -> Counts {
+    let mut counts = Counts::new();
+    seeds.for_each(|seed| compare(seed, &mut counts));
+    println!("{counts:#?}");
+    assert!(2 * counts["shortened"] > counts["predictions"], "{counts:#?}");
+    assert!(5 * counts["shortened, at a clone"] > counts["predictions"], "{counts:#?}");
+    assert!(counts.values().all(|&count| count > 0), "{counts:#?}");
+    counts
+}
+
+/// `RHAPSODY_SEEDS=FIRST..END` chooses other clusters.
+#[test]
+fn a_shortened_prediction_equals_the_full_one() {
+    let chosen = std::env::var("RHAPSODY_SEEDS").ok().and_then(|text| {
+        let (first, end) = text.split_once("..")?;
+        Some(first.parse().ok()?..end.parse().ok()?)
+    });
+    match chosen {
+        Some(seeds) => compare_all(seeds),
+        // These have a removed resource with an ambiguous id, and an optional order after a start that is stuck.
+        None => compare_all((0..8).chain([35, 1041])),
+    };
+}
+
+mod long {
+    #[test]
+    #[ignore = "takes long: make test-long"]
+    fn two_thousand_clusters_get_the_same_predictions() {
+        let counts = super::compare_all(0..2000);
+        for name in ["ready", "not_proven", "not_ready", "shortened, without some moves"] {
+            assert!(counts.get(name) >= Some(&50), "{counts:#?}");
+        }
+    }
+}
