@@ -26,6 +26,8 @@ const PREALLOCATED_BYTES_MAX: usize = 1 << 20;
 
 /// Dropping the connection closes it.
 pub struct Connection {
+    /// Tells it from earlier connections, if its owner counts them.
+    pub number: u64,
     to_core: mpsc::Sender<Vec<u8>>,
     shared: Arc<Shared>,
 }
@@ -82,7 +84,7 @@ impl Connection {
         let (to_core, queue) = mpsc::channel(QUEUE_MAX);
         tokio::spawn(write_requests(writer, queue, shared.clone()));
         tokio::spawn(read_responses(reader, shared.clone()));
-        Ok(Connection { to_core, shared })
+        Ok(Connection { number: 0, to_core, shared })
     }
 
     pub fn is_closed(&self) -> bool {

@@ -31,7 +31,7 @@ use rhapsody_host::Paths;
 use rhapsody_status::{Warning, effects};
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 use supervisor::Supervisor;
 use tokio::sync::{Mutex, RwLock};
@@ -48,12 +48,15 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 const AUDIT_TIMEOUT: Duration = Duration::from_millis(500);
 /// The length to which an unexpected response is cut in an error message.
 const RESPONSE_CHARS_MAX: usize = 60;
+/// The bits of a version's counter from here on have the number of the connection.
+const CONNECTION_SHIFT: u32 = 40;
 
 pub struct Embedded {
     paths: Paths,
     socket: PathBuf,
     /// Opened at the first request, and again after the core has closed it.
     connection: Mutex<Option<Arc<Connection>>>,
+    connections_opened: AtomicU64,
     core: CoreProcess,
     pub supervisor: Arc<Supervisor>,
     version: Coalesced<Result<Option<VersionKey>>>,
@@ -70,6 +73,7 @@ impl Embedded {
             paths: paths.clone(),
             socket: paths.core_socket(),
             connection: Mutex::default(),
+            connections_opened: AtomicU64::new(0),
             core: CoreProcess::new(paths),
             supervisor: Arc::new(Supervisor::new(paths)),
             version: Coalesced::default(),
@@ -84,7 +88,9 @@ impl Embedded {
             return Ok(connection.clone());
         }
         *cached = None;
-        let connection = Arc::new(Connection::open(&self.socket).await?);
+        let mut connection = Connection::open(&self.socket).await?;
+        connection.number = self.connections_opened.fetch_add(1, Ordering::Relaxed);
+        let connection = Arc::new(connection);
         // The core behind a new connection may be of a newer version.
         self.lacks_version_request.store(false, Ordering::Relaxed);
         *cached = Some(connection.clone());
@@ -135,7 +141,9 @@ impl Embedded {
         }
         match connection.call(Request::Version, timeout::requested_or(READ_TIMEOUT)).await {
             Ok(Response::Version { admin_epoch, epoch, num_updates, event }) => {
-                Ok(Some((admin_epoch, epoch, num_updates, event)))
+                // A restarted core counts from the beginning, and so can repeat a version with another CIB.
+                let counter = event.wrapping_add(connection.number << CONNECTION_SHIFT);
+                Ok(Some((admin_epoch, epoch, num_updates, counter)))
             }
             Ok(other) => Err(unexpected(&other)),
             Err(EngineError::Core(CoreError::Unsupported)) => {
