@@ -11,6 +11,11 @@ pub fn for_user(app: &App, user: &User, cib: Cib) -> Option<Cib> {
     filter(app, user, None, cib)
 }
 
+/// Like [`for_user`], but leaves the secrets to the caller.
+pub fn by_acls(user: &User, cib: Cib) -> Option<Cib> {
+    if user.is_superuser() { Some(cib) } else { readable_part(user, None, cib) }
+}
+
 /// Like [`for_user`] for an earlier CIB, but filters by the ACLs of the current CIB `current` instead of its own.
 pub fn earlier_for_user(app: &App, user: &User, current: &Cib, earlier: Cib) -> Option<Cib> {
     filter(app, user, Some(current), earlier)

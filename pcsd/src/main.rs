@@ -48,6 +48,7 @@ mod state_files;
 mod status;
 mod stdio;
 mod tasks;
+mod time_rules;
 mod tls;
 
 use anyhow::Context;

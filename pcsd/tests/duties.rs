@@ -2,7 +2,7 @@
 #![cfg(debug_assertions)]
 
 use crate::common::*;
-use crate::fake_core::FakeCore;
+use crate::fake_core::{CIB, FakeCore};
 use crate::together::cluster;
 use rhapsody_api::core::Request;
 use serde_json::json;
@@ -109,6 +109,50 @@ async fn other_nodes_name_a_failing_duty_and_fetch_what_it_would_have_sent() {
         std::fs::read_to_string(hosts[2].root.join(TOKENS)).is_ok_and(|text| text.contains("late"))
     })
     .await;
+}
+
+/// The DC's own duty hangs, so it has a verdict only if it has been asked for the prediction of equal inputs.
+#[tokio::test]
+async fn a_node_of_a_large_cluster_asks_the_dc_and_predicts_for_itself_once_that_is_dead() {
+    let (mut hosts, tokens) = cluster().await;
+    let set_cib = |core: &FakeCore, epoch: &str| {
+        let padding = format!(r#"<node description="{}" "#, "x".repeat(300 << 10));
+        let text = CIB.replace("<node ", &padding).replace(r#" epoch="5""#, &format!(r#" epoch="{epoch}""#));
+        core.state.lock().unwrap().cib = rhapsody_cib::Cib::parse(&text).unwrap();
+    };
+    let mut cores = Vec::new();
+    for (number, host) in (1..).zip(&mut hosts[..2]) {
+        host.kill();
+        std::fs::write(host.root.join("run/rhapsody/node-name"), format!("n{number}")).unwrap();
+        let core = FakeCore::start(&host.root);
+        core.state.lock().unwrap().local = format!("n{number}");
+        set_cib(&core, "6");
+        cores.push(core);
+        host.start_again();
+    }
+    hosts[0].restart_with_fault("check-readiness:hang");
+    let has_verdict = async |index: usize| {
+        let scrape = client().get(hosts[index].url("/metrics")).bearer_auth(&tokens[index]).send().await;
+        scrape.unwrap().text().await.unwrap().contains("\nrhapsody_ready ")
+    };
+    until(async || has_verdict(1).await).await;
+    until(async || {
+        // At first, the nodes may not have exchanged their findings yet. A new version makes n2 ask again.
+        cores[1].state.lock().unwrap().event += 1;
+        has_verdict(0).await
+    })
+    .await;
+
+    hosts[0].kill();
+    set_cib(&cores[1], "7");
+    until(async || {
+        let answer =
+            hosts[1].run_command(&tokens[1], "rhapsody.cluster.check", json!({"cached": true})).await;
+        assert_eq!(answer["task_finish_type"], "SUCCESS", "{answer}");
+        !answer["result"]["unchecked"].to_string().contains("latest changes")
+    })
+    .await;
+    until(async || hosts[1].log().contains("because n1 gave no prediction")).await;
 }
 
 #[test]

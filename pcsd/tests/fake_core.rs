@@ -3,6 +3,7 @@
 use rhapsody_api::core::*;
 use rhapsody_cib::Cib;
 use std::io::{Read, Write};
+use std::net::Shutdown;
 use std::os::unix::net::{UnixListener, UnixStream};
 use std::path::Path;
 use std::sync::{Arc, Mutex};
@@ -43,6 +44,9 @@ pub struct State {
     pub reloads_without_view: usize,
     pub asked: Vec<Request>,
     pub fence_history: Vec<FenceEvent>,
+    /// This node's name. The DC is always n1.
+    pub local: String,
+    connections: Vec<UnixStream>,
 }
 
 impl FakeCore {
@@ -66,15 +70,28 @@ impl FakeCore {
             reloads_without_view: 0,
             asked: Vec::new(),
             fence_history: Vec::new(),
+            local: "n1".into(),
+            connections: Vec::new(),
         }));
         let shared = state.clone();
         std::thread::spawn(move || {
             for stream in listener.incoming().flatten() {
                 let state = shared.clone();
-                std::thread::spawn(move || serve(stream, &state));
+                state.lock().unwrap().connections.push(stream.try_clone().unwrap());
+                std::thread::spawn(move || {
+                    serve(stream.try_clone().unwrap(), &state);
+                    let _ = stream.shutdown(Shutdown::Both);
+                });
             }
         });
         FakeCore { state }
+    }
+
+    /// Closes all connections, as a restart does.
+    pub fn disconnect(&self) {
+        for stream in self.state.lock().unwrap().connections.drain(..) {
+            let _ = stream.shutdown(Shutdown::Both);
+        }
     }
 
     pub fn cib(&self) -> String {
@@ -145,9 +162,12 @@ fn answers(request: &Request, state: &mut State) -> Vec<Response> {
         }
         Request::FenceHistory => Response::FenceHistory { events: state.fence_history.clone() },
         Request::Apply { patch, base, force, .. } => apply(state, patch, *base, *force),
-        Request::Members => {
-            Response::Members { view: 1, dc: Some("n1".into()), local: "n1".into(), members: Vec::new() }
-        }
+        Request::Members => Response::Members {
+            view: 1,
+            dc: Some("n1".into()),
+            local: state.local.clone(),
+            members: Vec::new(),
+        },
         Request::Quorum => Response::Quorum(Quorum {
             quorate: !state.no_quorum,
             expected_votes: 1,

@@ -93,7 +93,7 @@ impl Watch {
     /// Continues all planned work, and sets the time of the next check.
     async fn check(&mut self, ctx: &Ctx) -> Done {
         // Search the text first, to avoid parsing a CIB that has no records.
-        let (text, epoch) = ctx.snapshot().await?;
+        let (text, epoch) = ctx.watched_snapshot().await?;
         let mut names = records::ATTRIBUTES.iter().chain([&preferences::ATTRIBUTE]);
         if !names.any(|name| text.contains(name)) || ctx.is_planted("TakesNothingOver") {
             self.remember(ctx, Seen::new(epoch, None, ctx.now())).await;

@@ -330,6 +330,9 @@ commands! {
     #[doc(hidden)]
     CLUSTER_CHECK_FENCED "rhapsody.cluster.check_fenced" Superuser:
         readiness::Document => () { effect: Internal };
+    #[doc(hidden)]
+    CLUSTER_CHECK_PREDICTION "rhapsody.cluster.check_prediction" Superuser:
+        readiness::Document => readiness::Document { effect: Internal };
     CLUSTER_CHECK_FILES "rhapsody.cluster.check_files" Superuser:
         readiness::Document => readiness::Document { effect: Internal };
     CLUSTER_CHECK_SHARE "rhapsody.cluster.check_share" Superuser: readiness::Share => () { effect: Internal };

@@ -42,6 +42,7 @@ calls! {
     CLUSTER_CHECK_FENCED: Json<FencingRecord> => ();
     CLUSTER_CHECK_FILES: Json<state_files::Swap> => Json<state_files::Report>;
     CLUSTER_CHECK_NODE: Nothing => probes::NodeResults;
+    CLUSTER_CHECK_PREDICTION: Json<probes::sharing::Digest> => Json<probes::sharing::Answer>;
     CLUSTER_CHECK_READ: Nothing => probes::NodeResults;
     CLUSTER_CHECK_RESULTS: Json<(probes::Results, spares::Alike)> => ();
     CLUSTER_CHECK_USAGE: Nothing => Json<spares::Usages>;

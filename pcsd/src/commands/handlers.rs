@@ -267,6 +267,7 @@ handlers! {
     CLUSTER_CHECK_USAGE => spares::describe_usage;
     CLUSTER_CHECK_COMPARE => spares::compare_locally;
     CLUSTER_CHECK_RESULTS => probes::receive_results;
+    CLUSTER_CHECK_PREDICTION => probes::sharing::serve;
     CLUSTER_CHECK_FENCED => probes::fencings::receive;
     CLUSTER_CHECK_FENCINGS => probes::fencings::own_record;
     CLUSTER_CHECK_FILES => crate::state_files::swap;

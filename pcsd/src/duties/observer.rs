@@ -6,7 +6,7 @@
 use super::driver::lock;
 use super::{Id, Job, Next, Wake, Work};
 use crate::app::App;
-use rhapsody_engine::VersionKey;
+use rhapsody_engine::{EngineError, Snapshot, VersionKey};
 use rhapsody_procedures::View;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::{Arc, Mutex};
@@ -21,6 +21,8 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const QUIET_INTERVAL: Duration = Duration::from_secs(5);
 /// After this time without a look, the observer has failed, and the duties ask the engine themselves.
 const OVERDUE: Duration = Duration::from_secs(12);
+/// The text of the CIB is kept this long, because several duties wait for a quiet cluster, each by its own timer.
+const TEXT_KEPT_TIME: Duration = Duration::from_secs(6);
 /// The view of a larger CIB is not kept for the next duty. Its megabytes would add to the
 /// memory of the requests that come meanwhile.
 const KEPT_BYTES_MAX: usize = 256 << 10;
@@ -31,8 +33,8 @@ type Parsed = Arc<OnceCell<Result<Arc<View>, String>>>;
 pub struct Observer {
     /// The time of the last look, and the version unless the engine gave none.
     last: Mutex<Option<(Instant, Option<VersionKey>)>>,
-    /// The CIB that was read for a version.
-    text: tokio::sync::Mutex<Option<(VersionKey, Arc<str>)>>,
+    /// The CIB that was read for a version, and when.
+    text: tokio::sync::Mutex<Option<(VersionKey, Snapshot, Instant)>>,
     /// The last CIB that was parsed, with the second for which its rules were evaluated.
     view: Mutex<Option<(Arc<str>, i64, Parsed)>>,
 }
@@ -85,10 +87,10 @@ async fn read_version(app: &App) -> Option<(VersionKey, bool)> {
     if let Some(version) = engine.version().await.ok()? {
         return Some((version, true));
     }
-    let (text, mut hasher) = (engine.snapshot().await.ok()?.cib, DefaultHasher::new());
-    text.hash(&mut hasher);
+    let (snapshot, mut hasher) = (engine.snapshot().await.ok()?, DefaultHasher::new());
+    snapshot.cib.hash(&mut hasher);
     let version = (0, hasher.finish(), 0, 0);
-    *app.observer.text.lock().await = Some((version, text));
+    *app.observer.text.lock().await = Some((version, snapshot, Instant::now()));
     Some((version, false))
 }
 
@@ -98,14 +100,20 @@ pub fn epochs((admin_epoch, epoch, ..): VersionKey) -> (u64, u64) {
 }
 
 /// The CIB at this version or a later one. A duty reads the engine itself before it changes the cluster.
-pub async fn text(app: &App, version: VersionKey) -> Result<Arc<str>, String> {
+pub async fn snapshot(app: &App, version: VersionKey) -> Result<Snapshot, EngineError> {
     let mut cached = app.observer.text.lock().await;
-    if let Some((_, text)) = cached.as_ref().filter(|(read_for, _)| *read_for == version) {
-        return Ok(text.clone());
+    cached.take_if(|(read_for, ..)| *read_for != version);
+    if let Some((_, snapshot, _)) = cached.as_ref() {
+        return Ok(snapshot.clone());
     }
-    let text = app.engine().snapshot().await.map_err(|error| format!("cannot read the CIB: {error}"))?.cib;
-    *cached = Some((version, text.clone()));
-    Ok(text)
+    let snapshot = app.engine().snapshot().await?;
+    *cached = Some((version, snapshot.clone(), Instant::now()));
+    Ok(snapshot)
+}
+
+/// The same, as text.
+pub async fn text(app: &App, version: VersionKey) -> Result<Arc<str>, String> {
+    Ok(snapshot(app, version).await.map_err(|error| format!("cannot read the CIB: {error}"))?.cib)
 }
 
 /// The same, as the scheduler reads it.
@@ -162,7 +170,9 @@ impl Work for Observe {
         } else if was_quiet || !is_cheap {
             // A large CIB would otherwise stay in memory.
             *lock(&app.observer.view) = None;
-            app.observer.text.try_lock().into_iter().for_each(|mut text| *text = None);
+            if let Ok(mut text) = app.observer.text.try_lock() {
+                text.take_if(|(.., read_at)| !is_cheap || read_at.elapsed() > TEXT_KEPT_TIME);
+            }
         }
         Next::after(match (self.is_quiet, self.waiter.is_some()) {
             (true, true) => QUIET_INTERVAL,

@@ -130,14 +130,16 @@ duties! {
             The probes run every 15 minutes, and every 2 while they find a \
             problem on a node. Each node queries its MySQL or MariaDB replica every 20 s, and probes when an error \
             comes or goes.",
-        runs_on: "Each node predicts. The DC probes.",
+        runs_on: "The DC probes. Each node predicts. In a large cluster, a node takes the DC's prediction if both have \
+            the same inputs.",
         off: "Maintenance mode stops the probes.",
         without_pcsd: "If it is the DC's pcsd, the results of the probes expire after an hour.",
     }
     WatchMirrors "watch-mirrors": crate::commands::volume::watch::WatchMirrors, wakes [Cib], limit QUICK, may Report {
         does: "It reads DRBD's configuration and state on the nodes that run a [mirror](../volumes.md), for the \
-            status, the check and the metrics.",
-        cause: "The CIB has a resource of DRBD's agent. It is read every 10 s, and after a change of the CIB.",
+            status, the check, the metrics and the alerts. It also tells the other nodes of an unfinished creation.",
+        cause: "The CIB has a resource of DRBD's agent, or this node has an unfinished creation. It then runs every \
+            10 s, and after a change of the CIB.",
         runs_on: "Each node.",
         off: "It has no switch.",
         without_pcsd: "The other nodes report this node's copy as unknown.",

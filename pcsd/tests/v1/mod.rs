@@ -9,6 +9,7 @@ mod items;
 mod limited;
 mod log;
 mod repeat;
+mod reuse;
 mod security;
 mod vocabulary;
 

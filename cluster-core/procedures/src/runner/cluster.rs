@@ -24,6 +24,11 @@ pub trait Cluster {
     fn snapshot(&self) -> Pending<'_, Done<(Arc<str>, u64)>>;
     /// The same, as the scheduler reads it.
     fn view(&self) -> Pending<'_, Done<Arc<View>>>;
+    /// Like [`Cluster::snapshot`], but it may be only as new as the last version that the runner has given to the watch.
+    #[doc(hidden)]
+    fn watched_snapshot(&self) -> Pending<'_, Done<(Arc<str>, u64)>> {
+        self.snapshot()
+    }
     /// Whether the cluster is idle, or becomes so within the timeout.
     fn await_idle(&self, timeout: Duration) -> Pending<'_, bool>;
     /// Returns false if another change came first and the caller `may_retry`. The next attempt then has precedence over

@@ -36,6 +36,17 @@ impl Cluster for Ctx {
         })
     }
 
+    fn watched_snapshot(&self) -> Pending<'_, Done<(Arc<str>, u64)>> {
+        Box::pin(async {
+            let Some(version) = observer::version(&self.app).await else {
+                return Cluster::snapshot(self).await;
+            };
+            let read = observer::snapshot(&self.app, version).await;
+            let snapshot = read.map_err(|error| cluster::refused(self, &error))?;
+            Ok((snapshot.cib, snapshot.key.map_or(0, |(_, epoch, ..)| epoch)))
+        })
+    }
+
     fn view(&self) -> Pending<'_, Done<Arc<View>>> {
         Box::pin(async {
             let text = cib::snapshot(self).await?.cib;

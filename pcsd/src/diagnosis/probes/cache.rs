@@ -3,11 +3,12 @@
 use super::Results;
 use super::resources::Validations;
 use super::store::Store;
-use super::{blocking, spares};
+use super::{blocking, sharing, spares};
 use crate::app::App;
+use crate::time_rules::TimeRules;
 use rhapsody_api::conditions::{Advice, Kind};
 use rhapsody_cib::Cib;
-use rhapsody_engine::{EngineError, VersionKey};
+use rhapsody_engine::{EngineError, Snapshot, VersionKey};
 use rhapsody_procedures::View;
 use rhapsody_readiness::budget::{Effort, Progress};
 use rhapsody_readiness::tested::{Checked, FencingRecord};
@@ -18,8 +19,12 @@ use std::time::{Duration, Instant};
 
 /// Up to this size of the CIB, a prediction takes so little time that a status or a page can wait for it.
 pub const SMALL_CIB_BYTES: usize = 256 << 10;
-/// How long a result is cached. Rules and failure timeouts can change it without a change of the CIB.
-const PREDICTION_AGE_MAX: Duration = Duration::from_secs(60);
+/// How long a result is cached. Proofs and certificates expire without a change of the CIB.
+pub const PREDICTION_AGE_MAX: Duration = Duration::from_secs(60);
+/// A background prediction is followed by a pause of this many times its processor time. The elapsed time would include
+/// waiting for a busy processor or for a typed check, and so leave the verdict stale for many minutes.
+const REST_FACTOR: u32 = 50;
+pub const REST_MAX: Duration = Duration::from_secs(15 * 60);
 /// Older results of probes are dropped. They are renewed much sooner while the cluster runs.
 const EVIDENCE_AGE_MAX_S: i64 = 3600;
 
@@ -27,7 +32,7 @@ const EVIDENCE_AGE_MAX_S: i64 = 3600;
 pub struct Cache {
     cached: Mutex<Cached>,
     /// Lets one request compute the prediction while the others wait for its result.
-    predicting: tokio::sync::Mutex<Progress>,
+    pub predicting: tokio::sync::Mutex<Progress>,
     /// Lets one round of probes run at a time.
     pub probing: tokio::sync::Mutex<()>,
     pub runs: Store<spares::runs::Records>,
@@ -46,42 +51,100 @@ pub struct Cached {
     pub validations: Validations,
     /// Counts the changes of `results`.
     pub generation: u64,
+    /// Counts the changes of the other inputs that no version of the CIB shows.
+    invalidations: u64,
+    /// The end of the pause after the last prediction that another node has asked for.
+    pub serves_again_at: Option<Instant>,
     /// The processor time of the last background prediction, until the monitor has paused for it.
     pub background_cost: Duration,
 }
 
-/// A cached result, with the CIB version and the generation of evidence that it was computed from.
-#[derive(Clone)]
-struct Prediction {
-    version: Option<VersionKey>,
-    /// The `(admin_epoch, epoch)` of `version`, which remain when that is cleared.
-    epochs: Option<(u64, u64)>,
+/// What a prediction is computed from.
+pub struct Inputs {
+    pub state: State,
+    pub cib: Arc<str>,
+    pub site: Site,
+}
+
+/// Identifies the inputs of a prediction on this node.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub struct State {
+    pub version: Option<VersionKey>,
     generation: u64,
-    scope: Scope,
+    invalidations: u64,
+}
+
+impl Inputs {
+    pub async fn read(app: &App) -> Result<Inputs, EngineError> {
+        Ok(Inputs::with(app, app.engine().snapshot().await?).await)
+    }
+
+    pub async fn with(app: &App, Snapshot { cib, key }: Snapshot) -> Inputs {
+        // The state is read first, so that a concurrent change makes it too old, never too new.
+        let state = app.readiness.cached().state(key);
+        Inputs { state, cib, site: site(app).await }
+    }
+
+    pub fn is_small(&self) -> bool {
+        self.cib.len() <= SMALL_CIB_BYTES
+    }
+}
+
+impl Cached {
+    fn state(&self, version: Option<VersionKey>) -> State {
+        State { version, generation: self.generation, invalidations: self.invalidations }
+    }
+}
+
+/// A cached result, with what it was computed from.
+#[derive(Clone)]
+pub struct Prediction {
+    pub state: State,
+    /// The digest of the inputs, if other nodes may take the result.
+    pub digest: Option<sharing::Digest>,
+    pub scope: Scope,
     /// The greatest effort that would have given the same result.
-    effort: Effort,
-    computed_at: Instant,
+    pub effort: Effort,
+    pub computed_at: Instant,
+    /// The time among its inputs, in seconds since 1970.
+    pub for_time: i64,
+    pub time_rules: Arc<TimeRules>,
     /// True if the CIB had at most [`SMALL_CIB_BYTES`].
-    is_small: bool,
-    readiness: Arc<Checked>,
+    pub is_small: bool,
+    pub readiness: Arc<Checked>,
 }
 
 impl Prediction {
-    /// The result for a CIB that now has this version. After a change of the configuration, it is no longer "Ready".
+    /// Whether the same inputs would still give this result.
+    pub fn is_recent(&self, age_max: Duration) -> bool {
+        self.computed_at.elapsed() < age_max && self.time_rules.hold_at(now_s())
+    }
+
+    /// The result for a CIB that now has this version. After a change of the configuration, or of the result of a date
+    /// in a rule, it is no longer "Ready".
     ///
     /// A change of the status does not count, because some agents change an attribute in each monitor.
     fn result_at(self, version: Option<VersionKey>) -> Arc<Checked> {
         let mut result = self.readiness;
-        if version.is_some_and(|version| self.epochs != Some(epochs(version))) {
-            let changes = Kind::Unchecked.says("the latest changes of the configuration");
-            Arc::make_mut(&mut result).add_unchecked(changes.sequel(check_again_advice()));
-        }
+        let changes = if version.is_some() && version.map(epochs) != self.state.version.map(epochs) {
+            "the latest changes of the configuration"
+        } else if !self.time_rules.dates_hold_at(now_s()) {
+            "the effect of a rule whose time has just begun or ended"
+        } else {
+            return result;
+        };
+        Arc::make_mut(&mut result).add_unchecked(Kind::Unchecked.says(changes).sequel(Advice::check_again()));
         result
     }
 }
 
-fn check_again_advice() -> Advice {
-    Advice::after("; run", "rhapsody cluster check")
+pub fn now_s() -> i64 {
+    rhapsody_host::unix_seconds() as i64
+}
+
+/// The pause after a background prediction with this processor time.
+pub fn rest_after(cost: Duration) -> Duration {
+    (cost * REST_FACTOR).min(REST_MAX)
 }
 
 fn epochs((admin_epoch, epoch, ..): VersionKey) -> (u64, u64) {
@@ -104,10 +167,8 @@ impl Cache {
     ) -> Option<Arc<Checked>> {
         let cached = self.cached();
         let prediction = cached.prediction.as_ref()?;
-        let is_current = version.is_some()
-            && prediction.version == version
-            && prediction.generation == cached.generation
-            && prediction.computed_at.elapsed() < age_max;
+        let is_current =
+            version.is_some() && prediction.state == cached.state(version) && prediction.is_recent(age_max);
         (is_current && prediction.scope >= scope && prediction.effort >= effort)
             .then(|| prediction.readiness.clone())
     }
@@ -117,8 +178,61 @@ impl Cache {
         self.find(Some(version), Scope::All, Effort::Background, PREDICTION_AGE_MAX)
     }
 
+    /// The last prediction, whether or not it is current.
+    pub fn last(&self) -> Option<Prediction> {
+        self.cached().prediction.clone()
+    }
+
+    /// The caller must hold the lock `predicting`.
+    pub fn store(&self, prediction: Prediction) {
+        self.cached().prediction = Some(prediction);
+    }
+
+    /// Computes and stores a prediction, and also returns its processor time. `progress` is that of the lock
+    /// `predicting`.
+    pub async fn compute(
+        &self,
+        inputs: Inputs,
+        scope: Scope,
+        effort: Effort,
+        progress: &mut Progress,
+    ) -> Result<(Prediction, Duration), EngineError> {
+        let (is_small, mut next) = (inputs.is_small(), progress.clone());
+        let Inputs { state, cib, site } = inputs;
+        let for_time = site.now;
+        let check = move || {
+            let digest = (!is_small && scope == Scope::All).then(|| sharing::digest(&cib, &site, &next));
+            Cib::parse(&cib).map(|cib| {
+                let time_rules = TimeRules::of(&cib, &rhapsody_scheduler::unpack(&cib.upgraded(), site.now));
+                (check_again(&cib, &site, scope, effort, &mut next), next, digest, time_rules)
+            })
+        };
+        let (checked, cost) = blocking(|| with_processor_time(check)).await?;
+        if effort == Effort::Background {
+            self.cached().background_cost = cost;
+        }
+        let unreadable = |error| EngineError::Failed(format!("the live CIB cannot be read: {error}"));
+        let (readiness, next, digest, time_rules) = checked.map_err(unreadable)?;
+        let prediction = Prediction {
+            state,
+            digest,
+            scope,
+            effort: if next.is_shortened() { effort } else { Effort::Full },
+            computed_at: Instant::now(),
+            for_time,
+            time_rules: Arc::new(time_rules),
+            is_small,
+            readiness: Arc::new(readiness),
+        };
+        *progress = next;
+        self.store(prediction.clone());
+        Ok((prediction, cost))
+    }
+
     pub fn clear_prediction(&self) {
-        self.cached().prediction = None;
+        let mut cached = self.cached();
+        cached.prediction = None;
+        cached.invalidations += 1;
     }
 
     pub fn set_results(&self, results: Results, alike: spares::Alike) {
@@ -137,7 +251,7 @@ impl Cache {
         if cached.fencings != *record {
             cached.fencings = record.clone();
             // The monitor renews the prediction of a large CIB, which stays in use until then.
-            cached.prediction.iter_mut().for_each(|prediction| prediction.version = None);
+            cached.invalidations += 1;
         }
     }
 
@@ -156,13 +270,13 @@ impl Cache {
                 if has_failed {
                     let doubt = Kind::Assumed
                         .says("it has failed there since the probes")
-                        .sequel(check_again_advice());
+                        .sequel(Advice::check_again());
                     *standing = Err(results.sources.add_doubt(doubt));
                     has_ended = true;
                 }
             }
         }
-        cached.prediction.take_if(|prediction| has_ended && prediction.is_small);
+        cached.invalidations += u64::from(has_ended);
     }
 
     /// Whether the last validation of the resource on this node has failed.
@@ -177,7 +291,7 @@ impl Cache {
 
 /// Collects the inputs of a prediction other than the CIB.
 pub async fn site(app: &App) -> Site {
-    let now = rhapsody_host::unix_seconds() as i64;
+    let now = now_s();
     // The running nodes count votes by the file in force. The one on the disk decides whether they can start again.
     let in_force = rhapsody_engine::corosync_conf::in_force(&app.paths).ok().flatten();
     let mut site = Site::new(now, in_force.as_ref());
@@ -223,35 +337,8 @@ pub async fn predict(
     if let Some(cached) = cache.find(snapshot.key, scope, effort, PREDICTION_AGE_MAX) {
         return Ok(Some(cached));
     }
-
-    let (version, is_small) = (snapshot.key, snapshot.cib.len() <= SMALL_CIB_BYTES);
-    let generation = cache.cached().generation;
-    let site = site(app).await;
-    let mut progress = last_progress.clone();
-    let check = move || {
-        Cib::parse(&snapshot.cib)
-            .map(|cib| (check_again(&cib, &site, scope, effort, &mut progress), progress))
-    };
-    let unreadable = |error| EngineError::Failed(format!("the live CIB cannot be read: {error}"));
-    let (checked, cost) = blocking(|| with_processor_time(check)).await?;
-    if effort == Effort::Background {
-        cache.cached().background_cost = cost;
-    }
-    let (readiness, progress) = checked.map_err(unreadable)?;
-    let effort = if progress.is_shortened() { effort } else { Effort::Full };
-    *last_progress = progress;
-    let (readiness, computed_at) = (Arc::new(readiness), Instant::now());
-    cache.cached().prediction = Some(Prediction {
-        version,
-        epochs: version.map(epochs),
-        generation,
-        scope,
-        effort,
-        computed_at,
-        is_small,
-        readiness: readiness.clone(),
-    });
-    Ok(Some(readiness))
+    let inputs = Inputs::with(app, snapshot).await;
+    Ok(Some(cache.compute(inputs, scope, effort, &mut last_progress).await?.0.readiness))
 }
 
 /// Runs `work`, and also returns the processor time that this thread has used for it.
@@ -266,7 +353,7 @@ fn with_processor_time<T>(work: impl FnOnce() -> T) -> (T, Duration) {
 /// For a small CIB it is computed on demand. For a large one this returns the last prediction, whatever its age and
 /// scope; the monitor renews that when the cluster is quiet.
 pub async fn latest(app: &App, scope: Scope) -> Option<Arc<Checked>> {
-    let last = app.readiness.cached().prediction.clone().filter(|prediction| !prediction.is_small);
+    let last = app.readiness.last().filter(|prediction| !prediction.is_small);
     match last {
         Some(prediction) => Some(prediction.result_at(app.engine().version().await.ok().flatten())),
         None => predict(app, scope, Effort::Background, SMALL_CIB_BYTES).await.ok().flatten(),
@@ -274,39 +361,4 @@ pub async fn latest(app: &App, scope: Scope) -> Option<Arc<Checked>> {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use rhapsody_readiness::Verdict;
-
-    #[test]
-    fn a_prediction_of_an_older_configuration_is_never_ready() {
-        for (is_ready, version, expected) in [
-            (true, (0, 7, 2, 0), Verdict::Ready),
-            (true, (0, 7, 9, 1), Verdict::Ready),
-            (true, (0, 8, 0, 0), Verdict::NotProven),
-            (true, (1, 7, 2, 0), Verdict::NotProven),
-            (false, (0, 8, 0, 0), Verdict::NotReady),
-        ] {
-            let mut checked = Checked::default();
-            checked.readiness.ready = is_ready;
-            let cached = Prediction {
-                version: Some((0, 7, 2, 0)),
-                epochs: Some((0, 7)),
-                generation: 0,
-                scope: Scope::All,
-                effort: Effort::Full,
-                computed_at: Instant::now(),
-                is_small: false,
-                readiness: Arc::new(checked),
-            };
-            assert_eq!(Verdict::of_checked(&cached.result_at(Some(version))), expected, "{version:?}");
-        }
-    }
-
-    #[test]
-    fn waiting_does_not_add_to_the_cost_of_a_prediction() {
-        let wait = Duration::from_millis(400);
-        let ((), cost) = with_processor_time(|| std::thread::sleep(wait));
-        assert!(Duration::ZERO < cost && cost < wait, "{cost:?}");
-    }
-}
+pub mod tests;

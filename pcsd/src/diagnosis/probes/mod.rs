@@ -8,12 +8,13 @@ pub mod monitor;
 mod replica_errors;
 mod replication;
 pub mod resources;
+pub mod sharing;
 pub mod store;
 pub mod units;
 
 pub use cache::{Cache, latest};
 
-use super::{blocking, spares};
+use super::{blocking, by_node, spares};
 use crate::app::App;
 use crate::auth::User;
 use crate::commands::calls::{CLUSTER_CHECK_NODE, CLUSTER_CHECK_READ, CLUSTER_CHECK_RESULTS, Json};
@@ -125,15 +126,11 @@ async fn probe_nodes(
         tokio::time::timeout(NODE_TIMEOUT, probe_node(ctx, depth)),
         peers::call_all(&ctx.app, others, call, &Nothing {}, &ctx.user, NODE_TIMEOUT)
     );
-    let of_peers = of_peers.into_iter().map(|(node, response)| (node, response.ok()));
-    let local = (here.to_owned(), local.ok().and_then(Result::ok));
-    for (node, response) in of_peers.chain([local]) {
-        if let Some(response) = response {
-            sources.extend(response.sources);
-            evidence.nodes.insert(node, response.evidence);
-        } else {
-            evidence.silent.push(node);
-        }
+    let (responses, silent) = by_node(here, local.ok().and_then(Result::ok), of_peers);
+    evidence.silent.extend(silent);
+    for (node, response) in responses {
+        sources.extend(response.sources);
+        evidence.nodes.insert(node, response.evidence);
     }
     sources
 }

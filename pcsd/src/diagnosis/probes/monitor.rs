@@ -1,9 +1,10 @@
 //! Keeps the result of `cluster check` current. It works only while the cluster is quiet, so that it never competes with
 //! a failover.
 
-use super::cache::predict;
+use super::cache::{predict, rest_after};
 use super::replica_errors::ReplicaErrors;
 use super::resources::Depth;
+use super::sharing::{self, Outcome};
 use crate::app::App;
 use crate::diagnosis::probes;
 use crate::duties::{Next, Work, observer};
@@ -11,6 +12,7 @@ use rhapsody_api::conditions::Trait;
 use rhapsody_cib::ClusterOptions;
 use rhapsody_engine::{EngineError, VersionKey, node_state};
 use rhapsody_readiness::budget::Effort;
+use rhapsody_readiness::tested::Checked;
 use rhapsody_readiness::{ResourceProblem, Scope, Verdict, text};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -21,9 +23,6 @@ const QUIET_TIME: Duration = Duration::from_secs(5);
 /// monitor, as `mysql` does with its score, so that the CIB may never rest.
 const BUSY_ROUNDS_MAX: u32 = 4;
 const IDLE_TIMEOUT: Duration = Duration::from_secs(1);
-/// After a prediction, the monitor pauses for this many times its processor time. The elapsed time would include waiting
-/// for a busy processor or for a typed check, and so leave the verdict stale for many minutes.
-const REST_FACTOR: u32 = 50;
 /// The interval of the probes, and the longest time for which a prediction is reused.
 const PROBE_INTERVAL: Duration = Duration::from_secs(15 * 60);
 /// The interval until the first probes and while the last ones found a problem, so that a repair shows soon.
@@ -37,6 +36,8 @@ pub struct CheckReadiness {
     generation: u64,
     last_probe: Instant,
     announced: Verdict,
+    /// The last round has left its prediction to a DC that was resting.
+    has_waited: bool,
     replica_errors: ReplicaErrors,
 }
 
@@ -49,6 +50,7 @@ impl Default for CheckReadiness {
             last_probe: Instant::now(),
             replica_errors: ReplicaErrors::default(),
             announced: Verdict::Ready,
+            has_waited: false,
         }
     }
 }
@@ -64,9 +66,10 @@ impl Work for CheckReadiness {
             return Next::after(QUIET_TIME);
         }
         let probed = self.probe_if_due(app, version).await;
-        let error = self.predict_and_announce(app).await.and(probed).err().map(|error| error.to_string());
+        let renewed = self.renew_prediction(app, version).await;
         let cost = std::mem::take(&mut app.readiness.cached().background_cost);
-        Next::after(QUIET_TIME + (cost * REST_FACTOR).min(PROBE_INTERVAL)).with_error(error)
+        let rest = rest_after(cost).max(renewed.as_ref().copied().unwrap_or_default());
+        Next::after(QUIET_TIME + rest).with_error(renewed.and(probed).err().map(|error| error.to_string()))
     }
 }
 
@@ -98,21 +101,47 @@ impl CheckReadiness {
         if may_probe(app, version).await { probes::renew(app, Depth::Read).await } else { Ok(()) }
     }
 
-    /// Renews the prediction if it is out of date, and logs and publishes a changed verdict.
-    async fn predict_and_announce(&mut self, app: &Arc<App>) -> Result<(), EngineError> {
-        let readiness = match app.readiness.find(self.version, Scope::All, Effort::Background, PROBE_INTERVAL)
-        {
-            Some(readiness) => Some(readiness),
-            None => predict(app, Scope::All, Effort::Background, usize::MAX).await?,
+    /// Renews the prediction if it is out of date. Returns how long the DC rests, if it was asked.
+    async fn renew_prediction(
+        &mut self,
+        app: &Arc<App>,
+        version: VersionKey,
+    ) -> Result<Duration, EngineError> {
+        let current = app.readiness.find(Some(version), Scope::All, Effort::Background, PROBE_INTERVAL);
+        let (readiness, rest) = if let Some(readiness) = current {
+            self.has_waited = false;
+            (Some(readiness), Duration::ZERO)
+        } else {
+            let outcome = Box::pin(sharing::ask_dc(app, version)).await?;
+            match self.limit_wait(outcome, app.readiness.last().is_some()) {
+                Outcome::Taken(rest) => (app.readiness.last().map(|last| last.readiness), rest),
+                Outcome::Later(rest) => (None, rest),
+                Outcome::Unavailable => {
+                    (predict(app, Scope::All, Effort::Background, usize::MAX).await?, Duration::ZERO)
+                }
+            }
         };
-        let Some(readiness) = readiness else { return Ok(()) };
-        let verdict = Verdict::of_checked(&readiness);
+        if let Some(readiness) = readiness {
+            self.announce(app, &readiness).await;
+        }
+        Ok(rest)
+    }
+
+    /// A node waits for a resting DC once at most, and only if it has an earlier prediction to show meanwhile.
+    fn limit_wait(&mut self, outcome: Outcome, has_prediction: bool) -> Outcome {
+        let is_later = matches!(outcome, Outcome::Later(_));
+        self.has_waited = is_later && has_prediction && !self.has_waited;
+        if is_later && !self.has_waited { Outcome::Unavailable } else { outcome }
+    }
+
+    /// Logs and publishes a changed verdict.
+    async fn announce(&mut self, app: &Arc<App>, readiness: &Checked) {
+        let verdict = Verdict::of_checked(readiness);
         if verdict != self.announced {
             self.announced = verdict;
-            tracing::info!("cluster check: {}", text::conclusion(&readiness));
-            crate::http::v1::readiness::announce(app, &readiness).await;
+            tracing::info!("cluster check: {}", text::conclusion(readiness));
+            crate::http::v1::readiness::announce(app, readiness).await;
         }
-        Ok(())
     }
 }
 
@@ -143,6 +172,14 @@ async fn may_probe(app: &App, version: VersionKey) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_node_waits_once_for_a_resting_dc_and_not_without_a_prediction() {
+        let (mut duty, later) = (CheckReadiness::default(), || Outcome::Later(QUIET_TIME));
+        assert_eq!(duty.limit_wait(later(), false), Outcome::Unavailable);
+        assert_eq!(duty.limit_wait(later(), true), later());
+        assert_eq!(duty.limit_wait(later(), true), Outcome::Unavailable);
+    }
 
     #[tokio::test]
     async fn a_cib_that_keeps_changing_stops_the_check_only_while_the_cluster_acts() {

@@ -4,7 +4,7 @@ use super::conditions::{self, Conditions};
 use super::problem::Problem;
 use super::query::Query;
 use super::route::{Action, Route};
-use super::view::{self, View};
+use super::view::{self, Part, View};
 use super::{cluster_file, command, limited, login, reads, table};
 use crate::admission;
 use crate::app::App;
@@ -156,7 +156,11 @@ async fn read(
     route: &Route,
     render: &(dyn Fn(&View) -> Result<Value, Problem> + Sync),
 ) -> HandlerResult {
-    let view = view::get(&call.app, &call.user).await?;
+    let part = match route.action {
+        Action::List(_) | Action::Get(_) | Action::ListItems(_) | Action::GetItem(_) => Part::Objects,
+        _ => Part::All,
+    };
+    let view = view::get_part(&call.app, &call.user, part).await?;
     let (body, etag) = view.render_once(&[&*route.path, &call.id].concat(), || {
         let value = render(&view)?;
         let body = Bytes::from(value.to_string());

@@ -25,7 +25,8 @@ pub async fn check_path(call: &Call, route: &Route, line: &str) -> Result<(), Pr
     if !route.path.contains("{id}") || FOR_ANY_TOKEN.contains(&route.name.as_str()) {
         return Ok(());
     }
-    let checked = limit.check(&view::get(&call.app, &call.user).await?.cib, &[&call.id]);
+    let view = view::get_part(&call.app, &call.user, view::Part::Objects).await?;
+    let checked = limit.check(&view.cib, &[&call.id]);
     if checked.is_err() {
         Box::pin(commands::audit::refusals::log(&call.app, &call.user, line)).await;
     }

@@ -6,6 +6,7 @@ use crate::acl_filter;
 use crate::app::App;
 use crate::auth::User;
 use crate::commands::versions;
+use crate::time_rules::TimeRules;
 use axum::body::Bytes;
 use axum::http::{HeaderName, HeaderValue};
 use axum::response::Response;
@@ -20,8 +21,10 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-/// A view expires after this long, because rules and link states change without a change of the CIB.
+/// A view expires after this long, because links, warnings and the time change without a change of the CIB.
 const AGE_MAX: Duration = Duration::from_secs(1);
+/// The objects in a view can be confirmed until it has this age.
+const OBJECTS_AGE_MAX: Duration = Duration::from_secs(60);
 /// The number of cached views. Users see different ones, depending on ACLs and on their right to see secrets.
 const VIEWS_MAX: usize = 4;
 /// The header on reads from a node without quorum.
@@ -48,6 +51,9 @@ pub struct View {
     key: Option<VersionKey>,
     /// The time just before the engine was queried, so the view has every change that is older than this.
     computed_at: Instant,
+    /// The last time at which the quorum and `time_rules` were found unchanged.
+    confirmed_at: Mutex<Instant>,
+    time_rules: TimeRules,
     /// Whether the view is for users who may see secrets.
     with_secrets: bool,
     /// Set while ACLs are enabled, because each user then has a different view.
@@ -89,6 +95,26 @@ impl View {
         is_newer_than_request || (is_cib_unchanged && !is_expired)
     }
 
+    /// Whether the objects may be read from this view, provided that it has been confirmed recently.
+    fn has_objects_of(&self, key: Option<VersionKey>, requested_at: Instant) -> bool {
+        key.is_some() && self.key == key && requested_at < self.computed_at + OBJECTS_AGE_MAX
+    }
+
+    fn is_confirmed(&self, requested_at: Instant) -> bool {
+        requested_at < *lock(&self.confirmed_at) + AGE_MAX
+    }
+
+    /// Checks what can change the objects or the [`STALE`] header without a new state of the CIB.
+    async fn confirm(&self, app: &App) -> Result<bool, EngineError> {
+        let began = Instant::now();
+        let holds = self.time_rules.hold_at(rhapsody_host::unix_seconds() as i64)
+            && app.engine().quorum().await? == self.quorum;
+        if holds {
+            *lock(&self.confirmed_at) = began;
+        }
+        Ok(holds)
+    }
+
     /// Whether the view shows exactly what `user` may see, even if it was computed for another user.
     fn is_for(&self, user: &User, with_secrets: bool) -> bool {
         self.with_secrets == with_secrets && self.only_for.as_ref().is_none_or(|only| only == user)
@@ -106,21 +132,46 @@ pub struct Cache {
     computing: tokio::sync::Mutex<()>,
 }
 
+/// The part of a view that a caller reads.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Part {
+    All,
+    /// The CIB, its version, and the status of the nodes and resources. All else may be a minute old.
+    Objects,
+}
+
 /// Returns the user's view. It includes every change that this node knew of at the time of the call.
 pub async fn get(app: &Arc<App>, user: &User) -> Result<Arc<View>, Problem> {
+    get_part(app, user, Part::All).await
+}
+
+/// Like [`get`], for a caller that reads only a part.
+pub async fn get_part(app: &Arc<App>, user: &User, part: Part) -> Result<Arc<View>, Problem> {
     let (cache, requested_at) = (&app.v1.views, Instant::now());
     let with_secrets = acl_filter::knows_secrets(app, user);
     let key = cache.version.get(async { app.engine().version().await }).await?;
-    let is_usable = |view: &View| view.is_current(key, requested_at) && view.is_for(user, with_secrets);
-    let find = || lock(&cache.views).iter().find(|view| is_usable(view)).cloned();
-    if let Some(view) = find() {
+    let has_part = |view: &View| part == Part::Objects && view.has_objects_of(key, requested_at);
+    let is_usable = |view: &View| {
+        view.is_current(key, requested_at) || (has_part(view) && view.is_confirmed(requested_at))
+    };
+    let find = |accepts: &dyn Fn(&View) -> bool| {
+        lock(&cache.views).iter().find(|view| view.is_for(user, with_secrets) && accepts(view)).cloned()
+    };
+    if let Some(view) = find(&is_usable) {
         return Ok(view);
     }
     let _computing = cache.computing.lock().await;
-    // Another request may have computed the view while this one waited.
-    if let Some(view) = find() {
+    // Another request may have computed or confirmed the view while this one waited.
+    if let Some(view) = find(&is_usable) {
         return Ok(view);
     }
+    let unconfirmed = find(&has_part);
+    if let Some(view) = unconfirmed
+        && view.confirm(app).await?
+    {
+        return Ok(view);
+    }
+    // Older views make room first, because those of a large CIB take many megabytes.
     lock(&cache.views).retain(|view| view.is_current(key, requested_at));
     let view = Arc::new(Box::pin(compute(app.clone(), user.clone(), with_secrets)).await?);
     let mut views = lock(&cache.views);
@@ -142,11 +193,10 @@ async fn compute(app: Arc<App>, user: User, with_secrets: bool) -> Result<View, 
         // Collect the secrets of the whole CIB, so that they can also be masked in events and in the output of agents.
         let hidden_secrets = if with_secrets { BTreeSet::new() } else { secrets::hide(&mut whole.clone()) };
 
-        let mut cib = acl_filter::for_user(&app, &user, whole)
-            .ok_or_else(|| messages::not_authorized_to_see(&user.name))?;
+        // The permissions are not read again. They may have changed, and the view is cached for those of its request.
+        let mut cib =
+            acl_filter::by_acls(&user, whole).ok_or_else(|| messages::not_authorized_to_see(&user.name))?;
         if !with_secrets {
-            // `for_user` checks the permissions again, and leaves the secrets in if the user has gained the right to see
-            // them in the meantime. The view is cached for users without that right, so it must never contain any.
             secrets::hide(&mut cib);
         }
 
@@ -166,6 +216,7 @@ async fn compute(app: Arc<App>, user: User, with_secrets: bool) -> Result<View, 
             crate::diagnosis::warnings::fence_loops::add_reasons(&app, &mut fencing, &hidden_secrets);
         }
         let status = Status { fencing, ..Status::with_conditions(&upgraded, &cluster, now, &conditions) };
+        let time_rules = TimeRules::of(&upgraded, &cluster);
         drop(upgraded);
         Ok(View {
             version: versions::of_cib(&cib),
@@ -178,6 +229,8 @@ async fn compute(app: Arc<App>, user: User, with_secrets: bool) -> Result<View, 
             hidden_secrets: Arc::new(hidden_secrets),
             key: snapshot.key,
             computed_at,
+            confirmed_at: Mutex::new(computed_at),
+            time_rules,
             with_secrets,
             only_for,
             rendered: Mutex::default(),
