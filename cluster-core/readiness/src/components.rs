@@ -33,7 +33,7 @@ use std::sync::Arc;
 /// A smaller configuration is predicted quickly enough as a whole.
 const PRIMITIVES_MIN: usize = 20;
 /// The work for an instance of an anonymous clone, which has a history on one node only.
-const INSTANCE_WORK: usize = 4;
+const INSTANCE_WORK: usize = 8;
 /// The beginnings of the names of the node attributes that a simulated failure sets.
 const SIMULATED_ATTRIBUTES: [&str; 3] = ["fail-count-", "last-failure-", "master-"];
 
