@@ -32,8 +32,10 @@ impl Awaited {
             rest::VOLUME_CREATE.name,
             rest::VOLUME_ATTACH.name,
         ];
+        // A creation has no node of its own, and the volume's name tells it from another administrator's.
+        let subject = if command == rest::VOLUME_CREATE.name { "name" } else { "node" };
         let mut request = WaitOf::default();
-        (request.command, request.node) = (command.to_owned(), params["node"].as_str().map(str::to_owned));
+        (request.command, request.node) = (command.to_owned(), params[subject].as_str().map(str::to_owned));
         planned.contains(&command).then_some(Awaited::PlannedWork(request))
     }
 
@@ -222,5 +224,15 @@ mod tests {
     #[test]
     fn without_a_status_the_text_is_general() {
         assert_eq!(Awaited::Stop.describe(None), "Waiting for the cluster to stop");
+    }
+
+    #[test]
+    fn two_creations_of_volumes_ask_for_different_progress() {
+        let request =
+            |name: &str| match Awaited::planned_work(rest::VOLUME_CREATE.name, &json!({"name": name})) {
+                Some(Awaited::PlannedWork(request)) => request,
+                other => panic!("{other:?}"),
+            };
+        assert_ne!(request("data"), request("logs"));
     }
 }

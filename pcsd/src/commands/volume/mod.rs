@@ -70,9 +70,9 @@ pub enum Part {
 struct Command<'a>(&'a Ctx);
 
 impl<'a> Command<'a> {
-    /// Lets the client see the steps.
-    fn publishing(ctx: &'a Ctx, command: &str, node: Option<&str>) -> Command<'a> {
-        waits::publish(ctx, command, node);
+    /// Lets the client see the steps. `subject` is the node of an attachment, or the volume of a creation.
+    fn publishing(ctx: &'a Ctx, command: &str, subject: Option<&str>) -> Command<'a> {
+        waits::publish(ctx, command, subject);
         Command(ctx)
     }
 }
@@ -142,7 +142,7 @@ pub async fn plan(ctx: &Ctx, request: CreateVolume) -> Done<VolumePlan> {
 }
 
 pub async fn create(ctx: &Ctx, request: CreateVolume) -> Done<VolumePlan> {
-    let site = Command::publishing(ctx, rhapsody_rest::VOLUME_CREATE.name, None);
+    let site = Command::publishing(ctx, rhapsody_rest::VOLUME_CREATE.name, Some(&request.name));
     let creation = prepare(&site, &request).await?;
     procedure::create(&site, &creation, &request.identities).await?;
     ctx.unlock_cluster();
