@@ -1,4 +1,4 @@
-//! What a creation needs of the cluster: its nodes online, fencing, and a link.
+//! What a creation needs of the cluster: its nodes in service, fencing, and a link.
 
 use crate::commands::{Ctx, Done};
 use crate::diagnosis::probes::fencings::switching::switches_power;
@@ -36,10 +36,20 @@ pub async fn gather(ctx: &Ctx, request: &CreateVolume) -> Done<Setting> {
     ))
 }
 
-fn obstacles(view: &View, request: &CreateVolume, now: i64) -> Vec<String> {
+pub(super) fn obstacles(view: &View, request: &CreateVolume, now: i64) -> Vec<String> {
     let (options, mut obstacles) = (ClusterOptions::at(&view.cib, now), Vec::new());
     if !view.cib.have_quorum() {
         obstacles.push("the cluster has no quorum".to_owned());
+    }
+    if options.maintenance_mode() {
+        obstacles.push("the cluster is in maintenance mode, and would not start the volume".to_owned());
+    }
+    for (node, state) in request.disks.keys().filter_map(|node| Some((node, view.node(node)?))) {
+        if state.standby {
+            obstacles.push(format!("{node} is in standby, and would not start the volume"));
+        } else if state.maintenance && !options.maintenance_mode() {
+            obstacles.push(format!("{node} is in maintenance, and would not start the volume"));
+        }
     }
     if !options.fencing_enabled() {
         obstacles.push("fencing is disabled, and a mirror without fencing can lose writes".to_owned());

@@ -63,6 +63,32 @@ fn a_request_with_text_that_could_reach_drbds_file_is_refused() {
 }
 
 #[test]
+fn a_creation_is_refused_where_the_cluster_would_not_start_the_volume() {
+    let rows = [
+        ("x", "y", None),
+        ("maintenance-mode", "y", Some("the cluster is in maintenance mode")),
+        ("x", "standby", Some("n2 is in standby")),
+        ("x", "maintenance", Some("n2 is in maintenance")),
+    ];
+    for (property, attribute, expected) in rows {
+        let cib = format!(
+            r#"<cib validate-with="pacemaker-3.9" have-quorum="1"><configuration><crm_config>
+            <cluster_property_set id="p"><nvpair id="p1" name="{property}" value="true"/></cluster_property_set>
+            </crm_config><nodes><node id="1" uname="n1"/><node id="2" uname="n2">
+            <instance_attributes id="a"><nvpair id="a1" name="{attribute}" value="true"/></instance_attributes>
+            </node></nodes><resources/><constraints/></configuration><status>
+            <node_state id="1" uname="n1" in_ccm="true" crmd="online" join="member" expected="member"/>
+            <node_state id="2" uname="n2" in_ccm="true" crmd="online" join="member" expected="member"/>
+            </status></cib>"#
+        );
+        let view = rhapsody_procedures::View::parse(cib.into(), 0).unwrap();
+        let all = super::setting::obstacles(&view, &request(["/dev/vg/1", "/dev/vg/2"]), 0);
+        let found = all.iter().filter_map(|it| it.strip_suffix(", and would not start the volume"));
+        assert_eq!(Vec::from_iter(found), Vec::from_iter(expected));
+    }
+}
+
+#[test]
 fn the_file_of_each_version_is_fenced_and_takes_another_disk() {
     for version in [8, 9] {
         let file = with_disk(&record(version).file(), "n2", "/dev/vg/2", "/dev/vg/new").unwrap();
