@@ -63,7 +63,9 @@ pub fn advice(memory: &Memory) -> String {
     if !lines.is_empty() {
         format!("Your logins have these contexts; type the line of one:{lines}")
     } else if logins.is_empty() {
-        "Log in to a cluster's nodes with 'rhapsody host auth NODE... -u hacluster'".to_owned()
+        // Without a host, root's `host auth` on a node stores the machine's tokens, which give no context.
+        let host = if super::is_root() && super::is_node() { "--host NODE " } else { "" };
+        format!("Log in to a cluster's nodes with 'rhapsody {host}host auth NODE... -u hacluster'")
     } else {
         format!(
             "None of your logins ({}) has shown a cluster; 'rhapsody host list' has their state, and \

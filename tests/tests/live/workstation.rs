@@ -220,6 +220,9 @@ fn only_the_logins_of_new_nodes_are_forwarded() {
     desk.ok("rhapsody host auth n3 -u hacluster -p rhapsody && rhapsody --context db cluster config");
 
     // With a remote host, root's logins on a node are its own, and the cluster keeps its tokens.
+    c.refused("n1", "HOME=/run rhapsody --context db status", &["rhapsody --host NODE host auth NODE..."]);
+    c.ok("n1", "HOME=/run rhapsody --host n3 host auth n3 -u hacluster -p rhapsody");
+    c.ok("n1", "HOME=/run rhapsody --context db cluster config");
     c.ok("n1", "HOME=/run RHAPSODY_HOST=n3 rhapsody host deauth");
     assert!(knows("n1", "n2"));
 
