@@ -72,3 +72,17 @@ fn lock(directory: &Path) -> std::io::Result<File> {
     }
     Err(std::io::Error::other("another command holds its lock"))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_contexts_of_a_release_are_read_whole() {
+        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/fixtures/0.7.0/contexts");
+        let memory: Memory = StateFile::read_json(&path, FORMAT_VERSION).into_result().unwrap().unwrap();
+        assert_eq!((memory.chosen.as_ref().map(|it| &*it.name), memory.hosts.len()), (Some("kept"), 3));
+        let stored: Value = serde_json::from_slice(&std::fs::read(path).unwrap()).unwrap();
+        assert_eq!(memory.document(), stored);
+    }
+}

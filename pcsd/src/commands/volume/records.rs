@@ -23,3 +23,18 @@ pub fn store(paths: &Paths, name: &str, record: Option<&Record>) -> Reply {
     };
     stored.map_err(|error| format!("cannot write {}: {error}", path.display()))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::path::Path;
+
+    #[test]
+    fn the_unfinished_creation_of_a_release_is_read_whole() {
+        let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/fixtures/0.7.0/unfinished");
+        let paths = Paths::below(root);
+        let records = load(&paths).unwrap();
+        assert_eq!(json!(records).to_string(), std::fs::read_to_string(paths.volumes()).unwrap());
+        assert_eq!(records["data"].nodes(), ["n1", "n2"]);
+    }
+}
