@@ -6,8 +6,8 @@
 //! `docs/internals/benchmarks.md` lists the parts. If a row's peer is not installed, the row shows only Rhapsody. The
 //! recorded scheduler cases are measured if DIR contains them.
 //!
-//! `--older PROGRAM,...` compares the part `files`, `api`, `idle`, `start` or `scheduler` with older builds of `rhapsody`
-//! instead of the peer; without `--only`, the part is `scheduler`.
+//! `--older PROGRAM,...` compares the part `files`, `api`, `idle`, `start`, `large` or `scheduler` with older builds of
+//! `rhapsody` instead of the peer; without `--only`, the part is `scheduler`.
 //! `--sizes NODESxRESOURCES,...` sets the clusters of `start`.
 //! `PEER=no` in the environment measures Rhapsody alone.
 
@@ -26,10 +26,12 @@ mod empty_cib;
 mod engines;
 mod http_check;
 mod idle;
+mod large;
 mod large_input;
 mod live;
 mod loss;
 mod machines;
+mod most_nodes;
 mod older;
 mod options;
 mod probed;
@@ -41,6 +43,7 @@ mod stack;
 mod start;
 mod table;
 mod temp;
+mod touched;
 mod witness;
 
 use options::{Options, Part};
@@ -108,10 +111,15 @@ fn measure_beside_older(table: &mut Table, options: &Options) -> Result<(), Stri
         Part::Api => api::measure_beside_older(table, *runs, older),
         Part::Idle => older.iter().for_each(|older| idle::measure(table, *runs, Some(older))),
         Part::Start => older.iter().for_each(|older| start::measure(table, *runs, sizes, Some(older))),
+        Part::Large => older.iter().for_each(|older| large::measure(table, *runs, Some(older))),
         Part::Scheduler => {
             older.iter().for_each(|older| scheduler::measure_beside_older(table, *runs, older))
         }
-        _ => return Err("--older works only with the parts files, api, idle, start and scheduler".to_owned()),
+        _ => {
+            return Err(
+                "--older works only with the parts files, api, idle, start, large and scheduler".to_owned()
+            );
+        }
     }
     Ok(())
 }
@@ -175,6 +183,12 @@ fn measure_live(table: &mut Table, options: &Options) {
     }
     if options.selects(Part::Start) {
         start::measure(table, runs, &options.sizes, None);
+    }
+    if options.selects(Part::Large) {
+        large::measure(table, runs, None);
+    }
+    if options.selects(Part::Nodes) {
+        most_nodes::measure(table, runs);
     }
     if options.selects(Part::Churn) {
         churn::measure(table);

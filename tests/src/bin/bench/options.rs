@@ -26,6 +26,8 @@ pub enum Part {
     Pauses,
     Loss,
     Start,
+    Large,
+    Nodes,
     Churn,
     Idle,
     Rolling,
@@ -36,7 +38,7 @@ pub enum Part {
     Reboots,
 }
 
-const PART_NAMES: [(&str, Part); 25] = [
+const PART_NAMES: [(&str, Part); 27] = [
     ("files", Part::Files),
     ("probed", Part::Probed),
     ("input", Part::Input),
@@ -54,6 +56,8 @@ const PART_NAMES: [(&str, Part); 25] = [
     ("pauses", Part::Pauses),
     ("loss", Part::Loss),
     ("start", Part::Start),
+    ("large", Part::Large),
+    ("nodes", Part::Nodes),
     ("churn", Part::Churn),
     ("idle", Part::Idle),
     ("rolling", Part::Rolling),

@@ -4,27 +4,12 @@
 use crate::clusters::Size;
 use crate::process::TICKS_PER_SECOND;
 use crate::table::Table;
-use rhapsody_tests::{Cluster, bin_dir, until};
+use crate::touched::{self, numbers_on_all_nodes};
+use rhapsody_tests::{Cluster, bin_dir};
 use std::path::Path;
-use std::time::{Duration, Instant, SystemTime};
+use std::time::Instant;
 
 pub const DEFAULT_SIZES: &str = "16x300,8x1000";
-
-const START_TIMEOUT: Duration = Duration::from_secs(900);
-/// Long, because polling costs processor time, and the files record the exact start times.
-const POLL_INTERVAL: Duration = Duration::from_secs(2);
-
-const AGENT: &str = r#"#!/bin/sh
-state=/run/touched/$OCF_RESOURCE_INSTANCE
-case $1 in
-start) : > "$state" ;;
-stop) exec rm -f "$state" ;;
-monitor) test -e "$state" || exit 7 ;;
-meta-data) echo '<resource-agent name="Touch"><version>1.0</version><parameters/><actions>
-<action name="start" timeout="60s"/><action name="stop" timeout="60s"/>
-<action name="monitor" timeout="60s" interval="30s"/></actions></resource-agent>' ;;
-esac
-"#;
 
 /// Makes the cluster's calls for each resource: a probe for each node, a start and a monitor. Its arguments are the
 /// numbers of nodes and resources. It runs one loop for each processor.
@@ -42,12 +27,6 @@ wait"#;
 const TICKS: &str = "for p in $(pgrep rhapsody-core); do cut -d' ' -f14-17 /proc/$p/stat || true; done";
 /// Prints the number of UDP datagrams that the node has sent.
 const DATAGRAMS: &str = "awk '/^Udp: [0-9]/ { print $5 }' /proc/net/snmp";
-/// Prints the KiB of anonymous and shared memory of the core's processes.
-const MEMORY: &str = "for p in $(pgrep rhapsody-core); do \
-    awk '/^Pss_(Anon|Shmem)/ { print $2 }' /proc/$p/smaps_rollup || true; done";
-/// Prints the start time of each resource on the node, in seconds since 1970.
-const START_TIMES: &str = "find /run/touched -type f -printf '%T@ '";
-
 /// The cost of starting all resources once.
 struct Sample {
     wall_seconds: f64,
@@ -102,24 +81,20 @@ fn add_rows(table: &mut Table, size: Size, ours: &[Sample], older: &[Sample]) {
 
 /// Sets up a new cluster with `program`, and creates all resources in one batch.
 fn start_resources(program: &Path, size: Size) -> Sample {
-    let lab = set_up(program, size.nodes);
+    let lab = touched::boot(program, size.nodes);
+    touched::set_up(&lab, touched::PATIENT_TOTEM);
     let shell_loop_seconds = time_shell_loop(&lab, size);
-    let create = |n| format!("resource create r{n} ocf:bench:Touch op monitor interval=30s timeout=60s\n");
-    lab.write("n1", "/tmp/commands", (0..size.primitives).map(create).collect::<String>());
     let total = |script: &str| numbers_on_all_nodes(&lab, script).iter().sum::<f64>();
     let (ticks_before, datagrams_before) = (total(TICKS), total(DATAGRAMS));
 
-    let began = SystemTime::UNIX_EPOCH.elapsed().expect("the clock is after 1970");
-    lab.ok("n1", "rhapsody batch < /tmp/commands");
-    let last_start = await_last_start(&lab, size.primitives);
-    lab.ok("n1", "rhapsody status wait 300");
+    let wall_seconds = touched::start_resources(&lab, size.primitives);
 
     Sample {
-        wall_seconds: last_start - began.as_secs_f64(),
+        wall_seconds,
         shell_loop_seconds,
         processor_seconds: (total(TICKS) - ticks_before) / TICKS_PER_SECOND,
         datagrams: total(DATAGRAMS) - datagrams_before,
-        core_mib: largest_core_mib(&lab),
+        core_mib: touched::largest_mib(&lab, "rhapsody-core"),
     }
 }
 
@@ -131,50 +106,4 @@ fn time_shell_loop(lab: &Cluster, size: Size) -> f64 {
     let seconds = began.elapsed().as_secs_f64();
     lab.ok("n1", "find /run/touched -type f -delete");
     seconds
-}
-
-/// Waits until all resources run, and returns the start time of the last, in seconds since 1970.
-fn await_last_start(lab: &Cluster, resources: usize) -> f64 {
-    until("all resources are started", START_TIMEOUT, || {
-        std::thread::sleep(POLL_INTERVAL);
-        let times = numbers_on_all_nodes(lab, START_TIMES);
-        if times.len() == resources {
-            Ok(times.into_iter().fold(0.0, f64::max))
-        } else {
-            Err(times.len().to_string())
-        }
-    })
-}
-
-fn largest_core_mib(lab: &Cluster) -> f64 {
-    let kib_by_node = lab.nodes().iter().map(|node| numbers(lab, node, MEMORY).iter().sum::<f64>());
-    kib_by_node.fold(0.0, f64::max) / 1024.0
-}
-
-/// Runs a script on a node, and parses the numbers that it prints.
-fn numbers(lab: &Cluster, node: &str, script: &str) -> Vec<f64> {
-    lab.ok(node, script).split_whitespace().map(|word| word.parse().expect("a number")).collect()
-}
-
-fn numbers_on_all_nodes(lab: &Cluster, script: &str) -> Vec<f64> {
-    lab.nodes().iter().flat_map(|node| numbers(lab, node, script)).collect()
-}
-
-fn set_up(program: &Path, nodes: usize) -> Cluster {
-    let lab = Cluster::boot_from(program, "bench-start", nodes, &[]);
-    for node in lab.nodes() {
-        lab.install_agent(node, "bench/Touch", AGENT);
-        lab.ok(node, "mkdir /run/touched");
-    }
-    let names = lab.nodes().join(" ");
-    for command in [
-        &format!("host auth {names} -u hacluster -p rhapsody"),
-        &format!("cluster setup bench {names} totem token=1000 token_coefficient=650 --start --wait=300"),
-        &format!("stonith create switch fence_rhapsody_lab pcmk_host_list='{names}' pcmk_reboot_action=off"),
-        "resource defaults update resource-stickiness=100",
-        "status wait 120",
-    ] {
-        lab.ok("n1", &format!("rhapsody {command}"));
-    }
-    lab
 }
