@@ -142,9 +142,11 @@ fn old_devices_fall_through_to_a_person() {
     let c = Cluster::start("glue", 3, &["totem token=1000"]);
     for line in [
         // One of the addresses still answers, and the BMC does not exist, so the first two devices fail.
+        // A real ipmitool, if this machine has one, would try for longer than this test waits.
         "primitive s1 stonith:external/stonith-helper params hostlist=n3 dead_check_target='10.77.0.13 10.77.0.11' \
          standby_wait_time=1",
-        "primitive s2 stonith:external/ipmi params hostname=n3 ipaddr=10.77.0.99 userid=admin passwd=x",
+        "primitive s2 stonith:external/ipmi params hostname=n3 ipaddr=10.77.0.99 userid=admin passwd=x \
+         ipmitool=/bin/false",
         "primitive s3 stonith:meatware params hostlist=n3",
         "group grpStonith3 s1 s2 s3",
         "primitive r ocf:heartbeat:Dummy",
