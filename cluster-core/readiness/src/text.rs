@@ -275,7 +275,7 @@ pub fn report_with_facts(checked: &Checked, is_full: bool) -> Vec<String> {
     let mut remarks = tested.map(facts).unwrap_or_default();
     remarks.extend(findings);
     // The verdict says all about a cluster that is merely new.
-    if !readiness.ready || claims::only_not_run(checked).is_none() {
+    if !readiness.ready || claims::only_untested(checked).is_none() {
         remarks.extend(doubts(checked));
     }
     remarks.extend(conditions.unchecked.iter().map(|what| format!("Not checked: {}", what.sentence())));

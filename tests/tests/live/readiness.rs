@@ -125,7 +125,7 @@ mod long {
             let report = c.on("n1", "rhapsody cluster rehearse --yes --watch 1s");
             assert!(report.code == 2 && report.stdout.contains(reason), "{}", report.all());
         };
-        says(&["Not proven", "site has not run on n2 yet"]);
+        says(&["Not proven", "site has not been tested on n2 yet"]);
 
         c.ok("n2", "rm /etc/app/pricing.py");
         fails("FAILED: the start of app failed on n2");

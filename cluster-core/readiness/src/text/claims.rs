@@ -95,8 +95,13 @@ pub fn doubts(checked: &Checked) -> Vec<String> {
         alike.entry((node, doubt.sentence())).or_insert((doubt, Vec::new())).1.push(service);
     }
     for (doubt, services) in alike.into_values() {
-        doubts.push(doubt.clone());
-        doubts.last_mut().into_iter().for_each(|doubt| doubt.resources = vec![list(&services)]);
+        let mut doubt = doubt.clone();
+        doubt.resources = vec![list(&services)];
+        // The released phrase denies any run, but pcsd misses one between two of its looks, or while it is stopped.
+        if doubt.kind == Kind::NotRun {
+            doubt.text = "it has not been tested there yet".to_owned();
+        }
+        doubts.push(doubt);
     }
     let line = |doubt: &Condition| format!("Unknown: {}{}", doubt.to_assumption(), rehearse(doubt));
     doubts.iter().map(line).collect()
@@ -110,8 +115,8 @@ fn rehearse(doubt: &Condition) -> String {
     }
 }
 
-/// A sentence about the services that have not run on their spares, if nothing else is unknown.
-pub fn only_not_run(checked: &Checked) -> Option<String> {
+/// A sentence about the services that have not been tested on their spares, if nothing else is unknown.
+pub fn only_untested(checked: &Checked) -> Option<String> {
     let (names, unknown) =
         (ServiceNames::new(checked.tested.as_ref()), Vec::from_iter(checked.conditions.unknowns()));
     let services = BTreeSet::from_iter(unknown.iter().map(|it| names.of(it.resource())));
@@ -120,12 +125,11 @@ pub fn only_not_run(checked: &Checked) -> Option<String> {
     let place = if nodes.len() == 1 { nodes.first()? } else { "their spares" };
     let (services, advice) = (list(services), rehearse(unknown.first()?));
     match Vec::from_iter(BTreeSet::from_iter(unknown.iter().map(|it| it.kind)))[..] {
-        [Kind::NotRun] => Some(format!("{services} {verb} not run on {place} yet{advice}")),
+        [Kind::NotRun] | [Kind::NotRun, Kind::RunTooShort] => {
+            Some(format!("{services} {verb} not been tested on {place} yet{advice}"))
+        }
         [Kind::RunTooShort] => {
             Some(format!("the run of {services} on {place} was too short for a proof{advice}"))
-        }
-        [Kind::NotRun, Kind::RunTooShort] => {
-            Some(format!("{services} {verb} not run long enough on {place}{advice}"))
         }
         _ => None,
     }
@@ -150,7 +154,7 @@ pub fn conclusion(checked: &Checked) -> String {
     if let Some(replica) = findings().find(|it| it.has(Trait::Present) && it.denies_proof()) {
         return format!("Not proven. {}.", replica.text);
     }
-    match only_not_run(checked).or_else(|| doubted(checked)) {
+    match only_untested(checked).or_else(|| doubted(checked)) {
         Some(doubt) => format!("Not proven. No loss is predicted, but {doubt}."),
         None => reach(checked),
     }

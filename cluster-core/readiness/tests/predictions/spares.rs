@@ -137,13 +137,28 @@ fn a_service_with_a_process_is_ready_only_where_it_has_run() {
     assert!(!report.concat().contains("Unknown"), "{report:#?}");
     assert_eq!(
         report.last().unwrap(),
-        "Not proven. No loss is predicted, but svc has not run on n2 yet; \
+        "Not proven. No loss is predicted, but svc has not been tested on n2 yet; \
          run 'rhapsody cluster rehearse' at a quiet time."
     );
     assert_eq!(
         Verdict::of(&check(&cluster.cib(), &with_standing(&cluster, Ok(NOW)), Scope::All)),
         Verdict::Ready
     );
+}
+
+#[test]
+fn the_report_does_not_deny_a_run_that_pcsd_may_have_missed() {
+    let cluster = with_process();
+    let mut readiness = check(&cluster.cib(), &cluster.site(), Scope::All);
+    assert_eq!(unknowns(&readiness), ["whether svc can start on n2: it has not run there yet"]);
+    // Beside an obstacle, each doubt has a line of its own.
+    readiness.ready = false;
+    let report = text::report(&readiness).join("\n");
+    assert!(
+        report.contains("Unknown: whether svc can start on n2: it has not been tested there yet"),
+        "{report}"
+    );
+    assert!(!report.contains("not run"), "{report}");
 }
 
 #[test]
