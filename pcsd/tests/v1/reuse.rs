@@ -112,6 +112,10 @@ async fn a_date_in_a_rule_ends_the_reuse() {
     set_cib(&core, "third", &meta);
     core.state.lock().unwrap().event += 1;
     assert!(shows(&api, DB, "third").await);
-    tokio::time::sleep(Duration::from_millis(4100)).await;
+    // The first request comes just before the rule passes, and the second just after.
+    let until = |ms| (start + Duration::from_millis(ms)).duration_since(jiff::Timestamp::now()).try_into();
+    tokio::time::sleep(until(700).unwrap_or_default()).await;
+    api.call(DB).await;
+    tokio::time::sleep(until(1050).unwrap_or_default()).await;
     assert_eq!(api.call(DB).await.1["status"]["instances"][0]["managed"], false);
 }

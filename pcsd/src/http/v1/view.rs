@@ -18,6 +18,7 @@ use rhapsody_engine::{Coalesced, EngineError, VersionKey};
 use rhapsody_rest::state::Members;
 use rhapsody_status::Status;
 use std::collections::{BTreeSet, HashMap};
+use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
@@ -51,9 +52,11 @@ pub struct View {
     key: Option<VersionKey>,
     /// The time just before the engine was queried, so the view has every change that is older than this.
     computed_at: Instant,
-    /// The last time at which the quorum and `time_rules` were found unchanged.
+    /// The last time at which the quorum was found unchanged.
     confirmed_at: Mutex<Instant>,
     time_rules: TimeRules,
+    /// The last second since 1970 in which `time_rules` held. Rules have no finer times.
+    rules_held_s: AtomicI64,
     /// Whether the view is for users who may see secrets.
     with_secrets: bool,
     /// Set while ACLs are enabled, because each user then has a different view.
@@ -89,26 +92,35 @@ impl View {
     /// Whether the view is recent enough for a request that began at `requested_at`, when the CIB had the state `key`.
     fn is_current(&self, key: Option<VersionKey>, requested_at: Instant) -> bool {
         let is_newer_than_request = self.computed_at >= requested_at;
-        // Without a key, there is no way to know that the CIB is unchanged.
-        let is_cib_unchanged = key.is_some() && self.key == key;
         let is_expired = self.computed_at + AGE_MAX <= requested_at;
-        is_newer_than_request || (is_cib_unchanged && !is_expired)
+        is_newer_than_request || (!is_expired && self.is_unchanged(key))
+    }
+
+    /// Whether the CIB is the same, and the clock has not changed its meaning. Without a key, that cannot be known.
+    fn is_unchanged(&self, key: Option<VersionKey>) -> bool {
+        let now_s = rhapsody_host::unix_seconds() as i64;
+        let rules_hold =
+            || self.rules_held_s.load(Ordering::Relaxed) == now_s || self.time_rules.hold_at(now_s);
+        let is_unchanged = key.is_some() && self.key == key && rules_hold();
+        if is_unchanged {
+            self.rules_held_s.store(now_s, Ordering::Relaxed);
+        }
+        is_unchanged
     }
 
     /// Whether the objects may be read from this view, provided that it has been confirmed recently.
     fn has_objects_of(&self, key: Option<VersionKey>, requested_at: Instant) -> bool {
-        key.is_some() && self.key == key && requested_at < self.computed_at + OBJECTS_AGE_MAX
+        requested_at < self.computed_at + OBJECTS_AGE_MAX && self.is_unchanged(key)
     }
 
     fn is_confirmed(&self, requested_at: Instant) -> bool {
         requested_at < *lock(&self.confirmed_at) + AGE_MAX
     }
 
-    /// Checks what can change the objects or the [`STALE`] header without a new state of the CIB.
+    /// Checks the quorum, which can change the objects or the [`STALE`] header without a new state of the CIB.
     async fn confirm(&self, app: &App) -> Result<bool, EngineError> {
         let began = Instant::now();
-        let holds = self.time_rules.hold_at(rhapsody_host::unix_seconds() as i64)
-            && app.engine().quorum().await? == self.quorum;
+        let holds = app.engine().quorum().await? == self.quorum;
         if holds {
             *lock(&self.confirmed_at) = began;
         }
@@ -231,6 +243,7 @@ async fn compute(app: Arc<App>, user: User, with_secrets: bool) -> Result<View, 
             computed_at,
             confirmed_at: Mutex::new(computed_at),
             time_rules,
+            rules_held_s: AtomicI64::new(now),
             with_secrets,
             only_for,
             rendered: Mutex::default(),
