@@ -10,7 +10,7 @@ all_events() {
     patroni) echo lower_limit two_lost wal_gone "${patroni_events[@]}" ;;
     paf) echo lower_limit wal_gone two_lost ;;
     pgsql) echo lower_limit wal_gone alone ;;
-    mariadb) echo alone alone_ordered stalled stalled_long local_statement replica_error ;;
+    mariadb) echo alone alone_ordered stalled stalled_long local_statement replica_error replica_returns ;;
     redis) echo alone ;;
   esac
 }
@@ -180,6 +180,20 @@ event_replica_error() {
   ok "$behind" mariadb -e "STOP SLAVE; SET GLOBAL gtid_slave_pos = '0-9-9999999'; START SLAVE"
   await says "replica of mariadb on $behind has stopped at the error 1236" "$old" rhapsody status
   refused 'error 1236' "$old" rhapsody node drain
+}
+
+# The replica attaches while the primary's kernel has backed off on its old connection, between the retransmissions after
+# 51 s and 102 s. An ICMP error would shorten that interval.
+event_replica_returns() {
+  block "$old" 'ip protocol icmp'
+  crash "$behind"
+  sleep 55
+  boot "$behind"
+  rejoin "$behind"
+  await ready "$behind"
+  ok "$old" timeout 15 mariadb -e 'SELECT 1'
+  unblock "$old"
+  [ "$(holder)" = "$old" ] || fail "the replica's return has moved the primary"
 }
 
 # copy_data NODE
