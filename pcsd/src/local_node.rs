@@ -5,6 +5,7 @@ use crate::cluster_files;
 use crate::duties::{Id, Job, Next, Work};
 use rhapsody_engine::{EngineError, Leftovers, Snapshot};
 use rhapsody_host::files;
+use rhapsody_procedures::records;
 use rhapsody_rest::state::Members;
 use serde_json::{Value, json};
 use std::sync::Arc;
@@ -131,7 +132,10 @@ pub async fn status(app: &Arc<App>) -> Result<Value, String> {
     };
     let attribute = |name: &str| cib.attr(state, name).unwrap_or_default();
     let online = rhapsody_engine::node_state::is_online(&cib, state);
-    let joined = attribute("join") == "member";
+    // The DC lists an added node a moment after its join, and the status omits it until then. Without quorum the DC
+    // cannot list it, so a wait would never end.
+    let awaits_entry = cib.have_quorum() && records::nodes(&cib).all(|(name, _)| name != members.local);
+    let joined = attribute("join") == "member" && !awaits_entry;
     if joined {
         // Apply the start state, so that a command after `cluster start --wait` finds it in the configuration.
         crate::commands::rolling::start_state::apply(app).await;

@@ -173,6 +173,27 @@ async fn requests_reach_the_core() {
 }
 
 #[tokio::test]
+async fn a_member_is_pending_until_a_quorate_cluster_lists_it() {
+    let (pcsd, core, token) = with_core().await;
+    for (quorum, is_listed, is_online) in [("1", false, false), ("0", false, true), ("1", true, true)] {
+        let mut cib = rhapsody_cib::Cib::parse(crate::fake_core::CIB).unwrap();
+        let (root, nodes) = (cib.root(), cib.nodes().unwrap());
+        cib.set_attr(root, "have-quorum", quorum);
+        if !is_listed {
+            cib.clear(nodes);
+        }
+        core.state.lock().unwrap().cib = cib;
+        let text = pcsd.get(&token, "/remote/pacemaker_node_status").await.1;
+        let status: serde_json::Value = serde_json::from_str(&text).unwrap();
+        assert_eq!(
+            (&status["online"], &status["pending"]),
+            (&json!(is_online), &json!(!is_online)),
+            "{text}"
+        );
+    }
+}
+
+#[tokio::test]
 async fn operations_change_the_live_cib() {
     let (pcsd, core, token) = with_core().await;
     let set = |more: serde_json::Value| {
