@@ -252,7 +252,11 @@ run_event() {
   echo "$test: $1: $old -> $(holder), outage $(outage "$work/acknowledged" "$from") s$compared, lost $lost, repairs:${repairs:- none}"
   [ "$lost" = 0 ] || may_lose "$1" || fail "$1 has lost $lost acknowledged writes"
   [ "$recipe" != patroni ] || check_patroni "$1"
-  if on n1 crm_mon -1 | grep -q 'Failed Resource Actions'; then ok n1 rhapsody resource cleanup && await is_redundant; fi
+  on n1 crm_mon -1 | grep -q 'Failed Resource Actions' || return 0
+  # The cleanup of a primary can restart its address, and the next event needs a holder.
+  ok n1 rhapsody resource cleanup
+  try n1 rhapsody status wait 3min
+  await is_redundant
 }
 
 # write HOSTS FIRST FILE
