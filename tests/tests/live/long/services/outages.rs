@@ -303,8 +303,13 @@ fn a_spent_budget_stays_spent(engine: &str) {
     everywhere(&c, "rm /srv/database");
     c.shows(
         "n1",
-        "rhapsody cluster check",
+        "rhapsody cluster check --json",
         &[&format!("checked-check fails on {second}"), "resource cleanup"],
+    );
+    c.shows(
+        "n1",
+        "rhapsody cluster check",
+        &[&format!("Check checked-check has failed on {second}"), "resource cleanup checked-check"],
     );
     take_starts(&c);
     sleep(Duration::from_secs(35));
