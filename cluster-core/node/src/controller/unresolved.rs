@@ -16,7 +16,7 @@ const RECHECK_MS: u64 = 500;
 impl Controller {
     /// Defers a ready action if it has to wait for a name. Returns whether it does.
     pub(super) fn defer_for_name(&mut self, cx: &Reads, action: &Action) -> bool {
-        let Some(runner) = self.phase.runner_mut().filter(|_| cx.fencer.awaits_names(cx)) else {
+        let Some(runner) = self.phase.runner_mut().filter(|_| cx.fencer.has_unresolved_peers()) else {
             return false;
         };
         if is_awaiting_fence(cx, action) {

@@ -59,7 +59,12 @@ impl Fencer {
         resolved_at.is_some_and(|at| at.is_none_or(|at| cx.now.mono_ms < at.saturating_add(join_ms())))
     }
 
-    /// Whether [`awaits_name_of`](Self::awaits_name_of) holds for any node.
+    /// Whether a member has published an unseen peer. That may be one which only the CIB still lists here.
+    pub fn has_unresolved_peers(&self) -> bool {
+        !self.unresolved.resolved_at.is_empty()
+    }
+
+    /// Whether [`awaits_name_of`](Self::awaits_name_of) holds for any node of corosync.conf.
     pub fn awaits_names(&self, cx: &Reads) -> bool {
         !self.awaited_peers(cx).is_empty()
     }
