@@ -215,7 +215,12 @@ impl World {
         if armed.has_fired(machine.watchdog.driver, now) {
             return self.reset(m, Reset::Timeout);
         }
-        if now >= machine.paused_until.max(machine.watchdog.hung_until) {
+        let is_running = now >= machine.paused_until.max(machine.watchdog.hung_until);
+        // The run is not over before a pill is read. Lost or slow disks can delay that beyond its writer's wait.
+        if machine.watchdog.pills.iter().any(Option::is_some) {
+            self.checks.expect_fencing_until(now + 2 * timing::TICK_MS);
+        }
+        if is_running {
             self.read_disks(m);
             self.run_feeder(m);
         }
