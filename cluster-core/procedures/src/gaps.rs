@@ -140,6 +140,19 @@ fn has_failed_with_another(view: &View, id: &str, node: &str) -> bool {
     own.any(|own| has_another_failed_at(view, id, node, own.time))
 }
 
+/// Whether a replica has just failed, and has not run under the latest promotion. Its crash may have gone unnoticed
+/// while the previous primary took writes.
+fn has_failed_before_promotion(view: &View, id: &str, node: &str, old: &History, promotion: &str) -> bool {
+    let window_s = view.reattach_time().as_secs() / 2;
+    let mut own = view.failures().into_iter().filter(|failure| failure.id == id && failure.node == node);
+    old.present_at.as_deref().is_some_and(|last| last != promotion && !is_host_of(last, node))
+        && own.any(|own| own.time.abs_diff(view.now) <= window_s)
+}
+
+fn is_host_of(promotion: &str, node: &str) -> bool {
+    promotion.split('|').next() == Some(node)
+}
+
 /// Whether an instance on another node than this one has failed at about this time.
 fn has_another_failed_at(view: &View, id: &str, node: &str, time: i64) -> bool {
     let window_s = view.reattach_time().as_secs() / 2;
@@ -162,7 +175,7 @@ pub(crate) fn update(view: &View, has_attached: impl Fn(&str, &str) -> bool) -> 
         let has_primary = instances.iter().any(|instance| instance.promoted);
         for node in view.members() {
             let old = History::read(&view.cib, id, node);
-            let is_host = promotion.split('|').next() == Some(node);
+            let is_host = is_host_of(promotion, node);
             let is_present = match instances.iter().find(|instance| instance.node == node) {
                 Some(instance) => {
                     instance.promoted || !has_primary || old.missed.is_none() || has_attached(id, node)
@@ -176,14 +189,16 @@ pub(crate) fn update(view: &View, has_attached: impl Fn(&str, &str) -> bool) -> 
                 && new.missed.is_some()
                 && new.missed != new.present_at
                 && has_another_failed_at(view, id, node, view.now);
-            new.has_gap |= !is_host && (has_unseen_primary || has_failed_with_another(view, id, node));
+            let has_unseen_absence =
+                has_unseen_primary || has_failed_before_promotion(view, id, node, &old, promotion);
+            new.has_gap |= !is_host && (has_unseen_absence || has_failed_with_another(view, id, node));
             if new == old {
                 continue;
             }
             let cib = updated.get_or_insert_with(|| view.cib.clone());
             new.write(cib, id, node);
             // An acknowledgement covers only the gaps that there were when it was given.
-            if old.gets_gap(promotion) || has_unseen_primary {
+            if old.gets_gap(promotion) || has_unseen_absence {
                 let name = acknowledged::property(&finding(id, node).id());
                 for set in property_sets(cib) {
                     nvpair::remove(cib, set, &name);

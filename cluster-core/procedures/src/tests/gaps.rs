@@ -150,3 +150,21 @@ fn a_recent_failure_shows_a_primary_that_no_observation_has_seen() {
         );
     }
 }
+
+#[test]
+fn a_replica_that_has_failed_just_before_a_promotion_may_have_a_gap() {
+    for (failed, age_s, position, is_possible) in [
+        ("n2", 1, "n1|3|4", true),
+        ("n2", 500, "n1|3|4", false),
+        ("n2", 1, "n1|1|4", false),
+        // The previous primary has all writes.
+        ("n1", 1, "n2|3|4", false),
+    ] {
+        let view = recorded(&mysql(""), |cib| {
+            promotion(position)(cib);
+            set_transient(cib, failed, "fail-count-db#promote_0", "1");
+            set_transient(cib, failed, "last-failure-db#promote_0", &(NOW - age_s).to_string());
+        });
+        assert_eq!(gaps::is_possible(&view.cib, "db", failed), is_possible, "{failed} {age_s} {position}");
+    }
+}
