@@ -9,6 +9,8 @@
 //! checks and alerts.
 
 mod attribute;
+#[doc(hidden)]
+pub mod disk_error;
 pub mod failover;
 #[doc(hidden)]
 pub mod log;

@@ -103,7 +103,8 @@ fn a_full_disk_refuses_changes_and_nothing_else() {
     let after = c.view("n1").expect("status still answers");
     assert_eq!(after.online, view.online);
     assert!(!c.ok("n1", "rhapsody cluster cib --config").contains("note"));
-    assert!(c.ok("n1", "rhapsody status").contains("cannot store the configuration"));
+    // The warning ends after a few seconds, because the present configuration still fits.
+    assert!(c.ok("n1", "rhapsody log").contains("No space left"));
     for node in ["n1", "n2"] {
         c.ok(node, "rm -f /var/lib/rhapsody/cib/filler");
     }

@@ -61,6 +61,8 @@ pub enum LoopEvent {
     Persisted {
         seq: u64,
         result: Result<(), String>,
+        /// The [cause](rhapsody_story::disk_error::cause_of) of a failure.
+        cause: Option<&'static str>,
     },
     /// The write of this version of corosync.conf has ended. `key` is the authkey that the file names.
     CorosyncConfStored {
@@ -120,7 +122,10 @@ impl Shell {
                 self.snapshots.on_written(self.driver.node(), key, response);
                 None
             }
-            LoopEvent::Persisted { seq, result } => self.handle(Input::Persisted { seq, result }),
+            LoopEvent::Persisted { seq, result, cause } => {
+                self.report_disk_error(cause);
+                self.handle(Input::Persisted { seq, result })
+            }
             LoopEvent::CorosyncConfStored { version, result, key } => {
                 self.use_key_if_current(version, key);
                 self.driver.on_corosync_conf_stored(now(), result);

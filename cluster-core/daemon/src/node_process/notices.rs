@@ -9,6 +9,7 @@ use rhapsody_options::{
     AUTHKEY_ATTRIBUTE, IGNORED_OPTIONS_ATTRIBUTE, WITNESS_ATTRIBUTE, WITNESS_DISK_ATTRIBUTE,
 };
 use rhapsody_protocol::{EventData, Request};
+use rhapsody_story::disk_error;
 use rhapsody_story::unused_cib::{self, UnusedCib};
 
 /// Names the file of a configuration that lost in a merge. The status shows it until this node restarts.
@@ -25,6 +26,8 @@ pub struct Notices {
     pub sbd_disks: Option<String>,
     /// Why this process has started without the prepared `cib.xml`.
     pub unusable_cib_file: Option<String>,
+    /// Why the last write of the configuration has failed.
+    disk_error: Option<&'static str>,
     /// The files that the log has named.
     unused_cib_files: Vec<UnusedCib>,
     /// The authkey on this disk is not the one in use.
@@ -82,6 +85,7 @@ impl Shell {
             (MISFIT_ATTRIBUTE, node.watchdog_misfit()),
             (AUTHKEY_ATTRIBUTE, flag_value(self.setup.has_former_key || has_key_mismatch)),
             (DISKS_ATTRIBUTE, self.notices.sbd_disks.clone()),
+            (disk_error::ATTRIBUTE, self.notices.disk_error.map(str::to_owned)),
             (RESET_ATTRIBUTE, self.workers.before_reset()),
             (UNUSABLE_CIB_FILE_ATTRIBUTE, self.notices.unusable_cib_file.clone()),
             (unused_cib::ATTRIBUTE, unused_cib::to_attribute(&self.notices.unused_cib_files)),
@@ -100,6 +104,13 @@ impl Shell {
         self.notices.sbd_disks.clone_from(&disks);
         self.set_attribute(DISKS_ATTRIBUTE, disks);
         self.carry_out_effects()
+    }
+
+    /// Publishes why a write of the configuration has failed, or that it has not. The caller must carry out the effects.
+    pub fn report_disk_error(&mut self, cause: Option<&'static str>) {
+        if std::mem::replace(&mut self.notices.disk_error, cause) != cause {
+            self.set_attribute(disk_error::ATTRIBUTE, cause.map(str::to_owned));
+        }
     }
 
     /// Publishes the file name of a configuration that lost in a merge.

@@ -241,6 +241,7 @@ impl Controller {
         if is_due || self.changes.preparing().is_some_and(is_polled) {
             self.decide_change(cx);
         }
+        self.resign_if_disk_refuses(cx);
     }
 
     pub(super) fn check_changes(&self, cx: &Reads) -> Checked {

@@ -64,6 +64,26 @@ impl Controller {
         self.decide_change(cx);
     }
 
+    /// Called while this node's disk is slow or fails. A change no longer waits for it.
+    pub fn on_disk_failing(&mut self, cx: &mut Context) {
+        let Some(view) = cx.view().filter(|_| cx.is_dc()) else { return };
+        if !view.cannot_persist.contains(&view.dc) {
+            cx.sequence(Entry::Persisting { node: view.dc, ok: false });
+        }
+        self.decide_change(cx);
+    }
+
+    /// A DC whose disk returns errors hands over between two changes, if another member's disk works. Of two nodes,
+    /// only the DC's disk is awaited while it is slow. Slowness is no reason: on a slow storage that all nodes share,
+    /// the role would keep moving, and the clients would lose their responses with it.
+    pub(super) fn resign_if_disk_refuses(&self, cx: &mut Context) {
+        let Some(view) = cx.view().filter(|_| cx.replica.disk_refuses()) else { return };
+        let has_successor = view.members.keys().any(|id| *id != view.dc && !view.cannot_persist.contains(id));
+        if has_successor && self.changes.is_idle() && cx.log.is_applied() {
+            cx.emit(Effect::Resign);
+        }
+    }
+
     /// Commits if enough disks have the change, and rolls back if that can no longer happen.
     pub(super) fn decide_change(&mut self, cx: &mut Context) {
         let Some(change) = self.changes.preparing() else { return };
@@ -87,6 +107,7 @@ impl Controller {
 
     fn commit_change(&mut self, cx: &mut Context, slow_members: &BTreeSet<NodeId>, recording: Recording) {
         let Some(change) = self.changes.take_preparing() else { return };
+        cover!(ChangeCommittedWithoutDcDisk, !change.stored.contains(&cx.me()));
         for &node in slow_members {
             cx.sequence(Entry::Persisting { node, ok: false });
         }
@@ -162,53 +183,63 @@ impl Controller {
 impl Reads<'_> {
     /// Decides about a prepared change from the reports that have arrived.
     ///
-    /// It is committed when the DC's disk has it, and enough others: at once with the
-    /// [usual votes](Self::votes_to_commit_at_once), or with the minimum when no other disk is worth waiting for. It is
-    /// rolled back if the DC's disk has failed, if the minimum is out of reach, or if the disks have stalled.
+    /// It is committed when enough disks have it: at once with the [usual votes](Self::votes_to_commit_at_once), or
+    /// with the minimum when no other disk is worth waiting for. It is rolled back if the minimum is out of reach, or if
+    /// the disks have stalled.
+    ///
+    /// The DC's own disk is awaited until it counts as failing. From then on, the executor keeps what that disk lacks.
     fn decision_on(&self, change: &Preparing, view: &View) -> Decision {
-        let votes = crate::quorum::votes(&self.config);
-        let votes_of =
-            |nodes: &BTreeSet<NodeId>| -> u32 { nodes.iter().filter_map(|id| votes.get(id)).sum() };
         let (now, members) = (self.now.mono_ms, view.ids());
-        let stored_votes = votes_of(&change.stored);
+        let stored_votes = self.votes_of(&change.stored);
 
         let awaited = self.awaited_disks(change, view);
         let is_late = now >= self.slow_disks_at(change);
         let is_wait_over = awaited.is_empty() || is_late;
 
-        let has_enough_disks = stored_votes >= self.votes_to_commit_at_once(view, votes_of(&members))
-            || (is_wait_over && self.reaches_minimum(change, view, stored_votes));
+        let has_enough_disks = stored_votes >= self.votes_to_commit_at_once(view, self.votes_of(&members))
+            || (is_wait_over && self.reaches_minimum(change, view, &change.stored));
         // The witness may have stored such a change already, so it must not be rolled back.
         let was_sent_to_witness = change.recording_until.is_some();
-        if (change.stored.contains(&view.dc) && has_enough_disks) || was_sent_to_witness {
+        let awaits_own_disk = !change.stored.contains(&view.dc) && !self.replica.disk_is_failing();
+        if (has_enough_disks && !awaits_own_disk && !change.stored.is_empty()) || was_sent_to_witness {
             let needs_witness =
                 view.witness.is_some() && view.quorum.quorate && stored_votes < view.quorum.quorum;
             let slow_members = if is_late { awaited } else { BTreeSet::new() };
             return Decision::Commit { needs_witness, slow_members };
         }
 
-        // A DC whose own disk fails rolls the change back before it hands over.
-        let has_failed = change.refused.contains(&view.dc)
-            || (is_wait_over && !self.reaches_minimum(change, view, votes_of(&(&members - &change.refused))));
+        let has_failed = is_wait_over && !self.reaches_minimum(change, view, &(&members - &change.refused));
         let has_stalled = is_late && now >= change.since + STALL_MS;
         if has_failed || has_stalled { Decision::RollBack } else { Decision::Wait }
     }
 
-    /// Whether disks with these votes are the fewest that are safe: a quorum together with the quorum device's votes.
-    /// A forced change needs only one vote.
-    fn reaches_minimum(&self, change: &Preparing, view: &View, disk_votes: u32) -> bool {
-        let minimum_votes = if change.force { 1 } else { view.quorum.quorum };
-        disk_votes + self.device_votes() >= minimum_votes
+    fn votes_of(&self, nodes: &BTreeSet<NodeId>) -> u32 {
+        let votes = crate::quorum::votes(&self.config);
+        nodes.iter().filter_map(|id| votes.get(id)).sum()
     }
 
-    /// The members that have not reported yet. A disk that is known to fail is awaited only in a two-node cluster.
+    /// Whether these disks are the fewest that are safe: at least one, and a quorum together with the quorum device's
+    /// votes. A forced change needs only one vote.
+    fn reaches_minimum(&self, change: &Preparing, view: &View, disks: &BTreeSet<NodeId>) -> bool {
+        let minimum_votes = if change.force { 1 } else { view.quorum.quorum };
+        !disks.is_empty() && self.votes_of(disks) + self.device_votes() >= minimum_votes
+    }
+
+    /// The members that have not reported yet. A disk that is known to fail is awaited only if it is the peer's in a
+    /// two-node cluster, because its report shows that the peer has the change in memory.
     fn awaited_disks(&self, change: &Preparing, view: &View) -> BTreeSet<NodeId> {
         let is_two_node = self.has_both_nodes();
         view.members
             .keys()
             .copied()
             .filter(|id| !change.stored.contains(id) && !change.refused.contains(id))
-            .filter(|id| is_two_node || !view.cannot_persist.contains(id))
+            .filter(|id| {
+                if *id == view.dc {
+                    !self.replica.disk_is_failing()
+                } else {
+                    is_two_node || !view.cannot_persist.contains(id)
+                }
+            })
             .collect()
     }
 

@@ -160,6 +160,8 @@ pub(crate) enum Effect {
     RecordAtWitness(rhapsody_witness::Revision),
     /// A change is decided. Its entries must be applied before the next one is built.
     ChangeDecided,
+    /// Another member should be the DC.
+    Resign,
     /// Only counted, for statistics.
     TransitionStarted,
     /// A result of the scheduler was dropped. Only counted, for statistics.

@@ -234,14 +234,6 @@ impl Membership {
         self.view_state.broken |= self.view().is_some();
     }
 
-    /// A DC that cannot persist hands over if another member can.
-    pub fn resign_as_dc(&mut self, cx: &Reads) {
-        let Some(view) = self.view().filter(|view| view.dc == cx.me()) else { return };
-        if view.members.keys().any(|id| *id != cx.me() && !view.cannot_persist.contains(id)) {
-            self.break_view();
-        }
-    }
-
     /// Excludes a peer that is fenced and does not know it yet.
     fn leave_out(&mut self, cx: &mut Context, id: NodeId) {
         let (incarnation, until) = (self.incarnation_of(cx, id), self.out_of_matrix_at(cx));
@@ -286,9 +278,6 @@ impl Membership {
             }
             Entry::Persisting { node, ok: true } => {
                 view.cannot_persist.remove(node);
-                if cx.replica.disk_is_failing() {
-                    self.resign_as_dc(cx);
-                }
             }
             Entry::Persisting { node, ok: false } => {
                 view.cannot_persist.insert(*node);

@@ -46,7 +46,7 @@ impl Node {
                 }
             }
             Effect::DiskHealthChanged => self.publish_disk_health(),
-            Effect::CannotPersist => self.membership(|m, cx| m.resign_as_dc(cx)),
+            Effect::CannotPersist => self.controller(Controller::on_disk_failing),
             Effect::Committed => {
                 self.local(LocalOperations::probe_removed);
                 self.controller(|c, cx| c.forget_removed(cx));
@@ -152,6 +152,7 @@ impl Node {
                 self.apply_log();
                 self.controller(Controller::next_change);
             }
+            Effect::Resign => self.membership.break_view(),
             Effect::TransitionStarted => self.transitions = self.transitions.wrapping_add(1),
             Effect::ScheduleWasStale => self.counters.schedules_stale += 1,
             Effect::Fence(action) => self.fencer(|f, cx| f.handle_action(cx, &action)),

@@ -104,11 +104,14 @@ impl Replica {
         let stamp = self.newest().stamp.clone();
         self.prune_rollbacks(cx, &stamp);
         self.disk.reserve_views(cx.promised);
-        if !self.disk.needs_write(&stamp) {
-            return;
+        if self.disk.needs_write(&stamp) {
+            self.write_newest(cx);
         }
+    }
+
+    fn write_newest(&mut self, cx: &mut Context) {
         let document = self.newest().document(&self.disk.persistent);
-        let seq = self.disk.begin_write(stamp, cx.now.mono_ms);
+        let seq = self.disk.begin_write(self.newest().stamp.clone(), cx.now.mono_ms);
         cx.output(Output::Persist { seq, document });
     }
 
@@ -184,8 +187,12 @@ impl Replica {
             self.after_write(cx);
         }
         if self.disk.retry_at.is_some_and(|at| now >= at) {
-            self.disk.retry_at = None;
             self.persist_newest(cx);
+            // After a rollback the disk lacks nothing, but only a write shows whether it works again.
+            if self.disk.writing.is_none() {
+                cover!(FailedDiskProbed);
+                self.write_newest(cx);
+            }
         }
     }
 

@@ -93,7 +93,7 @@ pub(crate) enum Effect {
     Stored { stamp: Stamp, ok: bool },
     /// The disk has begun or ceased to fail.
     DiskHealthChanged,
-    /// The disk is failing, so another member should be the DC.
+    /// The disk is failing, so the DC should not wait for it.
     CannotPersist,
     /// A new configuration is in force.
     Committed,

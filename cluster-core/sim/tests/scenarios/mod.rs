@@ -3,6 +3,7 @@
 mod agents;
 mod corosync_conf;
 mod departures;
+mod disks;
 mod driver;
 mod fencing;
 mod links;

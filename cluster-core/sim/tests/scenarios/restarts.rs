@@ -81,7 +81,8 @@ fn a_new_process_has_the_changes_that_its_disk_has_refused() {
     assert_eq!(run_without_fencing(1, plan).matches("ACKNOWLEDGED").count(), 2);
 }
 
-/// The DC's disk refuses a change, so the DC rolls it back and hands over. The other node has left the view by then.
+/// The DC's disk refuses a change and the other's is slow, so the DC rolls it back. The other node misses that, and
+/// restarts with the change on its disk.
 #[test]
 fn a_refused_change_stays_refused_where_the_withdrawal_is_missed() {
     let mut refused = 0;
@@ -89,11 +90,12 @@ fn a_refused_change_stays_refused_where_the_withdrawal_is_missed() {
         let mut plan = quiet(seed, 2);
         plan.inject(8000, "a change that the coordinator's disk refuses", |world| {
             world.machines[0].disk.refuses_until = 12_000;
+            world.machines[1].disk.stalled_until = 10_100;
             let Some(marker) = world.change(0, |_| {}) else { return };
-            world.network.link(0, 1).cut = true;
-            world.later(40, |world| restart(world, 1));
-            world.later(60, |world| world.network.heal());
-            world.later(3000, move |world| Checks::refused(world, 0, &marker));
+            world.later(1990, |world| world.network.link(0, 1).cut = true);
+            world.later(2140, |world| restart(world, 1));
+            world.later(2160, |world| world.network.heal());
+            world.later(5000, move |world| Checks::refused(world, 0, &marker));
         });
         refused += run_without_fencing(seed, plan).matches("was refused").count();
     }
@@ -266,14 +268,17 @@ fn node_with_an_outdated_incarnation_joins() {
 fn refused_change_stays_rolled_back_after_a_missed_view() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = Plan { fencing: false, ..quiet(seed, 3) };
-        plan.inject(8000, "a change that the coordinator's disk refuses", |world| {
+        plan.inject(8000, "a change that two disks refuse", |world| {
             let Some(dc) = world.dc() else { return };
-            world.machines[dc].disk.refuses_until = 10_000;
+            world.machines[dc].disk.refuses_until = 16_000;
+            // This disk fails last and recovers first, so its node becomes the DC.
+            let disk = &mut world.machines[(dc + 2) % 3].disk;
+            (disk.refuses_until, disk.stalled_until) = (10_000, 8200);
             let marker = world.change(dc, |_| {});
             world.checks.must_stay_refused.extend(marker);
-            world.later(1, move |world| world.isolate((dc + 1) % 3));
+            world.later(100, move |world| world.isolate((dc + 1) % 3));
         });
-        plan.inject(12_000, "heal", |world| world.network.heal());
+        plan.inject(15_000, "heal", |world| world.network.heal());
         no_violation(&run(seed, plan, true))
     }
     check(scenario, Cover::FormerDcReportsRollback);

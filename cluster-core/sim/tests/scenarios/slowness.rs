@@ -105,11 +105,12 @@ fn a_change_waits_for_stalled_disks() {
 }
 
 #[test]
-fn a_change_behind_another_is_stale_and_not_uncertain_when_the_dcs_disk_stalls() {
+fn a_change_behind_another_is_stale_and_not_uncertain_when_the_dc_crashes() {
     let mut plan = healthy(3);
     stall_disks(&mut plan, 6000, 1, 5000);
     change(&mut plan, 7000, 2, 10);
     plan.inject(7700, "a second change", |world| _ = world.change(2, |_| {}));
+    plan.inject(8000, "the core of n1 crashes", |world| restart(world, 0));
     let report = reaches(Cover::OvertakenChangeResent, plan);
     assert_eq!(
         (seen(&report, "Stale").len(), seen(&report, "Uncertain").len()),

@@ -5,7 +5,8 @@ use rhapsody_api::conditions::{Advice, Condition, Kind, by_value, quote};
 use rhapsody_scheduler::Cluster;
 use rhapsody_scheduler::config::Node;
 use rhapsody_scheduler::observe::NodeState;
-use rhapsody_story::unused_cib;
+use rhapsody_story::{disk_error, unused_cib};
+use std::collections::BTreeMap;
 
 /// The node's configuration lost a conflict. The value names the file in which it was saved.
 const LOST_CONFIGURATION: &str = "#lost-configuration";
@@ -159,13 +160,17 @@ fn disks(cluster: &Cluster) -> Vec<Condition> {
                 stop or a power cut of all nodes can lose them. Check the disks of /var/lib/rhapsody";
     let mut found =
         Vec::from_iter(has_unstored_records(cluster).then(|| Kind::ConfigurationNotStored.says(text)));
-    if let Some(nodes) = nodes_with(cluster, DISK_REFUSES) {
+    let mut by_advice: BTreeMap<_, Vec<&str>> = BTreeMap::new();
+    for (node, state) in nodes_with_states(cluster).filter(|(_, state)| state.attr(DISK_REFUSES).is_some()) {
+        let advice = disk_error::advice(state.attr(disk_error::ATTRIBUTE));
+        by_advice.entry(advice).or_default().push(node.name.as_str());
+    }
+    for ((cause, remedy), nodes) in by_advice {
         let text = format!(
-            "{} cannot store the configuration: only the disks of the others keep what is changed now. \
-             Check the free space in /var/lib/rhapsody there",
+            "{} cannot store the configuration: only the disks of the others keep what is changed now. {cause}",
             nodes.join(", ")
         );
-        found.push(Kind::DiskRefuses.says(text).on_all(nodes).fix("make room in /var/lib/rhapsody"));
+        found.push(Kind::DiskRefuses.says(text).on_all(nodes).fix(remedy));
     }
     found
 }

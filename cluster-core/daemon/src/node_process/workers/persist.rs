@@ -10,6 +10,7 @@ use rhapsody_conf::Conf;
 use rhapsody_host::{Paths, files};
 use rhapsody_node::Document;
 use rhapsody_node::config::CorosyncConf;
+use rhapsody_story::disk_error;
 use std::ops::ControlFlow;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -45,7 +46,7 @@ pub(super) fn start(
     to_loop: SyncSender<LoopEvent>,
 ) -> std::io::Result<Sender<Job>> {
     let (queue, jobs) = channel();
-    let mut worker = Worker { paths, store, conf_store, cib_copy, to_loop };
+    let mut worker = Worker { paths, store, conf_store, cib_copy, to_loop, last_error: None };
     threads::spawn("persist", STACK_BYTES, move || {
         let _ = worker.run(&jobs);
     })?;
@@ -59,6 +60,8 @@ struct Worker {
     conf_store: ConfStore,
     cib_copy: Arc<CibCopy>,
     to_loop: SyncSender<LoopEvent>,
+    /// The error of the last write. The node keeps trying, and the log needs each error once.
+    last_error: Option<String>,
 }
 
 impl Worker {
@@ -92,12 +95,17 @@ impl Worker {
 
     /// Reports the result for each of the `seqs`, whose configurations this one includes.
     fn write_configuration(&mut self, document: Document, seqs: &[u64]) -> ControlFlow<()> {
-        let result = self.store.write(&document).map_err(|error| format!("{error:#}"));
+        let result = self.store.write(&document);
+        let cause = result.as_ref().err().map(|error| disk_error::cause_of(error.downcast_ref()));
+        let result = result.map_err(|error| format!("{error:#}"));
         match &result {
             Ok(()) => self.cib_copy.update(document.xml),
+            Err(error) if self.last_error.as_ref() == Some(error) => {}
             Err(error) => log::error(format!("the configuration is not on disk: {error}")),
         }
-        seqs.iter().try_for_each(|&seq| self.report(LoopEvent::Persisted { seq, result: result.clone() }))
+        self.last_error = result.clone().err();
+        seqs.iter()
+            .try_for_each(|&seq| self.report(LoopEvent::Persisted { seq, result: result.clone(), cause }))
     }
 
     fn save_loser(&mut self, origin: &str, document: &Document) -> ControlFlow<()> {

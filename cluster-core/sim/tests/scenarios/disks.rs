@@ -1,0 +1,69 @@
+//! Changes beside disks that fail or are slow.
+
+use super::*;
+
+/// The time at which the faults of these scenarios are over.
+const REPAIRED_MS: u64 = 25_000;
+
+/// The disks of the DC and of the `others` that follow it are full, and then a change is made.
+fn change_on_full_disks(seed: u64, nodes: usize, others: usize, until: u64) -> Report {
+    let mut plan = quiet(seed, nodes, Rack::default());
+    plan.inject(8000, "change", move |world| {
+        let dc = world.dc().unwrap();
+        for m in dc..=dc + others {
+            world.machines[m % nodes].disk.refuses_until = until;
+        }
+        world.change(seed as usize % nodes, |_| {});
+    });
+    run(seed, plan, true)
+}
+
+#[test]
+fn a_change_needs_no_disk_on_the_dc() {
+    let scenario = |seed| {
+        [2, 3].into_iter().try_for_each(|nodes| {
+            let report = change_on_full_disks(seed, nodes, 0, REPAIRED_MS);
+            must(
+                &report,
+                after(&report, 8.0, "ACKNOWLEDGED").first().is_some_and(|at| *at < 9.0),
+                "it is made",
+            )
+        })
+    };
+    check(scenario, "ChangeCommittedWithoutDcDisk");
+}
+
+#[test]
+fn a_change_needs_a_quorum_of_disks_and_their_warning_ends_by_itself() {
+    let scenario = |seed| {
+        [2, 3].into_iter().try_for_each(|nodes| {
+            let report = change_on_full_disks(seed, nodes, 1, 15_000);
+            must(
+                &report,
+                seen(&report, "was refused: the change is not on disk").len() == 1,
+                "it is refused",
+            )?;
+            let repaired = after(&report, 8.0, "the disk takes changes again");
+            let is_timely = repaired.len() == 2 && repaired.iter().all(|at| (15.0..21.0).contains(at));
+            must(&report, is_timely, "both nodes notice the repair")
+        })
+    };
+    check(scenario, "FailedDiskProbed");
+}
+
+#[test]
+fn slow_disks_beside_a_writing_agent_change_no_view() {
+    for (seed, nodes) in seeds().flat_map(|seed| [(seed, 2), (seed, 3)]) {
+        let mut plan = quiet(seed, nodes, Rack::default());
+        plan.inject(7000, "slow disks", |world| {
+            world.machines.iter_mut().for_each(|machine| machine.disk.slow_until = REPAIRED_MS);
+        });
+        plan.inject(8000, "change", |world| _ = world.change(1, |_| {}));
+        for at in [8500, 13_500, 18_500] {
+            plan.inject(at, "record", |world| _ = world.record(0));
+        }
+        let report = run(seed, plan, true);
+        let is_calm = after(&report, 7.0, "view_installed").is_empty();
+        must(&report, is_calm && report.acknowledged >= 1, "the DC stays, and makes the change").unwrap();
+    }
+}
