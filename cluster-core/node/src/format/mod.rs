@@ -21,8 +21,8 @@ use std::fmt;
 use tree::Tree;
 
 /// The protocol versions that this build supports: at least its own and the one before. Version 2 added the quorum
-/// device, version 3 the power check, and version 4 the agents' records.
-pub const SPEAKS: Versions = Versions(1, 4);
+/// device, version 3 the power check, version 4 the agents' records, and version 5 the wait after a pause.
+pub const SPEAKS: Versions = Versions(1, 5);
 
 /// The protocol before versions were negotiated. It is recognised, but not supported.
 pub(crate) const VERSION_0: Versions = Versions(0, 0);
