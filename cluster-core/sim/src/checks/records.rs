@@ -2,7 +2,7 @@
 
 use super::Checks;
 use super::changes::allows_two_quorums;
-use crate::machine::machine_index;
+use crate::machine::{machine_index, node_id};
 use crate::world::World;
 use crate::xml::has_marker;
 use rhapsody_node::membership::view::{View, ViewId};
@@ -10,6 +10,9 @@ use std::collections::BTreeMap;
 
 #[derive(Default)]
 pub(crate) struct Records {
+    /// The records that have no response yet, by marker. The value is the view that held the record when a quorum formed
+    /// without any of its holders.
+    open: BTreeMap<String, Option<ViewId>>,
     /// The records that must stay in force, by marker.
     held: BTreeMap<String, Held>,
     /// The marker of each deleted record, with that of the change which deletes it.
@@ -21,9 +24,21 @@ struct Held {
     since: ViewId,
     /// The machines that have the record in memory, each with its boot.
     holders: BTreeMap<usize, u64>,
+    /// The holders had quorum only by a witness without storage.
+    is_unrecorded: bool,
 }
 
 impl Records {
+    /// Called before an agent writes the record with this marker.
+    pub fn expect(&mut self, marker: String) {
+        self.open.insert(marker, None);
+    }
+
+    /// Called for each response to a change.
+    pub fn on_response(&mut self, marker: &str) {
+        self.open.remove(marker);
+    }
+
     /// Called when the machine's node has shut down.
     pub fn forget_holder(&mut self, m: usize) {
         self.held.values_mut().for_each(|held| _ = held.holders.remove(&m));
@@ -32,6 +47,25 @@ impl Records {
 
 fn is_in_force(world: &World, m: usize, marker: &str) -> bool {
     world.machines[m].node().is_some_and(|node| has_marker(&node.configuration().to_xml(), marker))
+}
+
+/// Marks the records without a response that only nodes outside of this quorate view hold.
+fn find_bypassed_records(world: &mut World, view: &View) {
+    let mut open = std::mem::take(&mut world.checks.records.open);
+    for (marker, bypassed_in) in &mut open {
+        let holders: Vec<usize> = (0..world.plan.nodes).filter(|m| is_in_force(world, *m, marker)).collect();
+        if holders.iter().all(|m| !view.members.contains_key(&node_id(*m))) {
+            let holder = holders.first().and_then(|m| world.machines[*m].node());
+            *bypassed_in = holder.and_then(|node| node.view_id()).or(*bypassed_in);
+        }
+    }
+    world.checks.records.open = open;
+}
+
+/// Whether a side has lost the merge although a witness without storage had voted for it (docs/witness.md). Its records
+/// go with its changes.
+fn lacks_unrecorded_change(world: &World, m: usize) -> bool {
+    world.checks.unrecorded.iter().any(|change| !is_in_force(world, m, change))
 }
 
 impl Checks {
@@ -50,7 +84,13 @@ impl Checks {
                 );
             }
         }
-        world.checks.records.held.insert(marker, Held { since, holders });
+        // The cluster has gone on without the record, and the holders have not noticed that yet.
+        if world.checks.records.open.get(&marker) == Some(&Some(since)) {
+            return;
+        }
+        let machines: Vec<usize> = holders.keys().copied().collect();
+        let is_unrecorded = world.plan.witness_is_stateless && !Self::is_majority(world, m, &machines);
+        world.checks.records.held.insert(marker, Held { since, holders, is_unrecorded });
     }
 
     /// From here on the record may be gone, and it must be if the `deletion` survives.
@@ -63,6 +103,9 @@ impl Checks {
 
     /// A quorate view must have each record that one of its members holds. One without such a member may lose it.
     pub(super) fn view_keeps_records(world: &mut World, m: usize, view: &View) {
+        if view.quorum.quorate {
+            find_bypassed_records(world, view);
+        }
         for (marker, mut held) in std::mem::take(&mut world.checks.records.held) {
             held.holders.retain(|m, boot| world.machines[*m].powered && world.machines[*m].boot == *boot);
             let has_holder = view.members.keys().any(|id| held.holders.contains_key(&machine_index(*id)));
@@ -71,7 +114,8 @@ impl Checks {
             } else if held.holders.is_empty() || (view.quorum.quorate && !has_holder) {
                 continue;
             } else if view.quorum.quorate && view.id > held.since {
-                if !allows_two_quorums(world) {
+                let has_lost_merge = held.is_unrecorded && lacks_unrecorded_change(world, m);
+                if !allows_two_quorums(world) && !has_lost_merge {
                     Self::fail(world, format!("S15: view {} lacks {marker}, which a member held", view.id));
                 }
                 continue;
@@ -82,7 +126,7 @@ impl Checks {
 
     /// Checks the `configuration` of the settled cluster, which has no unstored records.
     pub(super) fn records_are_stored(world: &mut World, configuration: &str) {
-        let Records { held, deleted } = std::mem::take(&mut world.checks.records);
+        let Records { held, deleted, .. } = std::mem::take(&mut world.checks.records);
         for marker in held.keys().filter(|marker| !has_marker(configuration, marker)) {
             Self::fail(world, format!("S15: {marker} was in force and is gone"));
         }

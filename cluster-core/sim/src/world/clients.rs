@@ -54,7 +54,7 @@ impl World {
     pub fn change(&mut self, m: usize, edit: impl Fn(&mut Cib)) -> Option<String> {
         // Before its first quorum a node accepts changes alone, which is what `change_alone` is for.
         let node = self.machines[m].node().filter(|node| !node.awaits_first_quorum())?;
-        let marker = format!("change-{}", self.next_request);
+        let marker = self.next_marker();
         let mut edited = node.configuration().clone();
         edit(&mut edited);
         let crm_config = edited.crm_config_mut();
@@ -72,7 +72,12 @@ impl World {
         let process =
             self.machines[m].process.as_mut().filter(|process| !process.node().awaits_first_quorum())?;
         process.driver.expect_from_operation(self.next_request);
+        self.checks.records.expect(self.next_marker());
         self.change(m, |_| {})
+    }
+
+    fn next_marker(&self) -> String {
+        format!("change-{}", self.next_request)
     }
 
     /// An administrator on node `m` deletes the record with this marker, if it is in force there.
@@ -126,6 +131,11 @@ impl World {
         let Some(marker) = self.pending_changes.remove(&(m, id)) else {
             return self.log_line(m, || format!("response: {response:?}"));
         };
+        self.handle_change_response(m, marker.clone(), response);
+        self.checks.records.on_response(&marker);
+    }
+
+    fn handle_change_response(&mut self, m: usize, marker: String, response: Response) {
         match response {
             Response::Applied { version } => {
                 let (admin_epoch, epoch) = (version.admin_epoch, version.epoch);

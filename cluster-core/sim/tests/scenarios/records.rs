@@ -71,6 +71,31 @@ fn holder_misses_the_deletion(seed: u64) -> Result<(), String> {
     must(&report, seen(&report, "lost against the other").len() == 1, "the log names the record")
 }
 
+/// No disk has the number of the first quorate view. n2 forgets it in a power cut, and n1 and n2 use a lower one.
+fn view_number_is_reused(seed: u64) -> Result<(), String> {
+    let mut plan = Plan { fencing: false, policy: "stop", ..quiet(seed, 3, Rack::default()) };
+    fail_disks(&mut plan, 0, 0..3, 28_000);
+    plan.inject(8000, "n1 is cut off", |world| world.isolate(0));
+    for at in [10_000, 12_000, 14_000] {
+        plan.inject(at, "n3 restarts", |world| restart(world, 2));
+    }
+    plan.inject(17_000, "n2 changes sides", |world| {
+        world.power_off(1, "power cut");
+        world.later(2000, |world: &mut World| world.boot(1));
+        world.network.heal();
+        world.isolate(2);
+    });
+    record(&mut plan, 23_000, 0);
+    plan.inject(26_000, "the split ends", |world| world.network.heal());
+    let report = run(seed, plan, true);
+    must(&report, goes_on(&report, 23.0), "the agent goes on within a second")
+}
+
+#[test]
+fn a_record_outranks_an_earlier_view_with_a_higher_number() {
+    check(view_number_is_reused, "RecordsOrderedByIncarnation");
+}
+
 #[test]
 fn a_returning_node_does_not_replace_a_record() {
     check(equal_primary_returns, "RecordsMerged");

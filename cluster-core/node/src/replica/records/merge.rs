@@ -22,14 +22,25 @@ fn quorate_view(flush: &FlushState) -> ViewId {
     flush.others.tickets.records.quorate_view.max(durable_view(flush))
 }
 
+/// Whether a node was in the member's last quorate view, and after a restart in that of `other`.
+fn has_restarted_into(flush: &FlushState, other: &FlushState) -> bool {
+    let later_members = &other.others.tickets.records.quorate_members;
+    let mut members = flush.others.tickets.records.quorate_members.iter();
+    members.any(|(id, incarnation)| later_members.get(id).is_some_and(|later| later > incarnation))
+}
+
 /// Whether `other` has gone on without the member, even if its view has a lower number. Numbers that no quorum of disks
 /// has can be used again after a power cut.
 fn is_left_behind(flush: &FlushState, other: &FlushState) -> bool {
     // A change of a view that the member knows is ordered against its records by the horizon.
     let has_unknown_change =
         other.stamp.made_in > durable_view(flush) && !flush.lineage.descends_from(&other.stamp);
-    durable_view(other) > durable_view(flush)
-        && (has_unknown_change || (other.was_quorate && !flush.was_quorate))
+    let is_behind_durable_view = durable_view(other) > durable_view(flush)
+        && (has_unknown_change || (other.was_quorate && !flush.was_quorate));
+    // The node that both views share has forgotten the first number, but its incarnations show their order.
+    let is_behind_restart = has_restarted_into(flush, other) && !has_restarted_into(other, flush);
+    cover!(RecordsOrderedByIncarnation, is_behind_restart && quorate_view(flush) > quorate_view(other));
+    is_behind_durable_view || is_behind_restart
 }
 
 /// The records of the members that come from the latest quorate view, or were active if views are not ordered.
@@ -62,7 +73,10 @@ pub(crate) fn tables(rule: Rule, flushes: &BTreeMap<NodeId, FlushState>) -> Tabl
         merged.records.clear();
     }
     cover!(RecordsMerged, !merged.records.is_empty() && flushes.len() > 1);
+    let latest = related().filter(is_current).map(|flush| &flush.others.tickets.records);
+    let latest = latest.max_by_key(|table| table.quorate_view);
     Table {
+        quorate_members: latest.map(|table| table.quorate_members.clone()).unwrap_or_default(),
         since: related().map(durable_view).max().unwrap_or_default(),
         quorate_view: latest_view,
         ..merged
@@ -77,6 +91,7 @@ impl Table {
             return;
         }
         self.quorate_view = view.id;
+        self.quorate_members.clone_from(&view.members);
         if view.version < RECORDS_VERSION
             && let Some(mut cib) = self.laid_over(configuration)
         {

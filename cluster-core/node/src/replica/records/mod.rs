@@ -15,7 +15,7 @@ use crate::bugs::planted;
 use crate::coverage::cover;
 use crate::membership::view::ViewId;
 use crate::resources::settings::Unmanaged;
-use crate::{Cib, Start, kept};
+use crate::{Cib, Incarnation, NodeId, Start, kept};
 use edit::Edit;
 use rhapsody_protocol::EventData;
 use serde::{Deserialize, Serialize};
@@ -44,6 +44,9 @@ pub(crate) struct Table {
     records: Vec<Record>,
     /// The latest quorate view that has had this table.
     quorate_view: ViewId,
+    /// The members of that view.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    quorate_members: BTreeMap<NodeId, Incarnation>,
     /// The configuration's `since`, which a failing disk does not keep for the next process.
     since: ViewId,
 }
