@@ -1,5 +1,6 @@
 //! `cleanup` and `refresh`: failures, or whole histories, are erased, so that the resources are probed again.
 
+use super::primaries::ErasedPrimaries;
 use super::{Context, Reads};
 use crate::coverage::cover;
 use crate::local::started;
@@ -92,7 +93,7 @@ impl Context<'_> {
     }
 
     /// Sequences the entries that erase the selected histories and fail counts, and responds to the client.
-    pub(super) fn clean(&mut self, origin: Origin, request: Cleanup) {
+    pub(super) fn clean(&mut self, origin: Origin, request: Cleanup, primaries: &mut ErasedPrimaries) {
         let scope = match self.cleanup_scope(request) {
             Ok(scope) => scope,
             Err(error) => return self.respond(origin, Response::Error(error)),
@@ -100,6 +101,7 @@ impl Context<'_> {
         for (&node, state) in self.status().nodes.iter().filter(|(node, _)| scope.selects_node(**node)) {
             for (history_id, history) in state.resources.iter().filter(|(id, _)| scope.selects_history(id)) {
                 if let Some(erasure) = self.erasure_of(&scope, node, state, history_id, history) {
+                    primaries.before_erasure(node, history_id, history);
                     self.erase(&scope, &erasure);
                 }
             }

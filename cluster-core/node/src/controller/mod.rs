@@ -16,6 +16,7 @@ mod in_flight;
 mod no_quorum;
 mod node_list;
 mod outcome;
+mod primaries;
 mod receipts;
 mod records;
 mod related;
@@ -57,6 +58,7 @@ pub(crate) struct Controller {
     changes: Changes,
     records: records::Records,
     stop_leases: StopLeases,
+    primaries: primaries::ErasedPrimaries,
     /// `start-failure-is-fatal`, as the scheduler evaluated it for the last transition.
     start_failure_is_fatal: Option<bool>,
     /// When the scheduler runs again without a change: after `cluster-recheck-interval`, a rule's date or a
@@ -213,6 +215,7 @@ impl Controller {
         let now = cx.now.mono_ms;
         self.term = Term { dirty_since: Some(now), housekeeping_at: Some(now), ..Term::default() };
         self.adopt_operations(cx, installed);
+        self.primaries.on_view(cx, installed);
         cx.probe_after_maintenance();
         self.adopt_dampened(cx);
         self.records.on_view();

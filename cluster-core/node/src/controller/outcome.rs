@@ -113,6 +113,7 @@ impl Controller {
 
     /// Confirms or fails the operation's action, and aborts the transition if it did not expect this result.
     fn operation_ended(&mut self, cx: &mut Context, outcome: &Outcome) {
+        self.primaries.on_outcome(outcome);
         let record = &outcome.record;
         let failed =
             outcome.blocks_dependents() || (outcome.failed && planted!(cx.config, RetriesNotifications));

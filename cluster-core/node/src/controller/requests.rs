@@ -30,10 +30,18 @@ impl Controller {
             }
             Request::Cleanup { resource, node, operation, interval_ms, strict } => {
                 let operation = operation.map(|op| format!("{op}_{}", interval_ms.unwrap_or(0)));
-                cx.clean(origin, Cleanup { resource, strict, node, operation, is_refresh: false });
+                cx.clean(
+                    origin,
+                    Cleanup { resource, strict, node, operation, is_refresh: false },
+                    &mut self.primaries,
+                );
             }
             Request::Refresh { resource, node, strict } => {
-                cx.clean(origin, Cleanup { resource, strict, node, operation: None, is_refresh: true });
+                cx.clean(
+                    origin,
+                    Cleanup { resource, strict, node, operation: None, is_refresh: true },
+                    &mut self.primaries,
+                );
             }
             Request::Fence { node, action } => cx.request_fencing(origin, node, action),
             Request::ConfirmFenced { node } => cx.confirm_fenced(origin, node),

@@ -96,7 +96,8 @@ impl Controller {
         let request = cx.next_schedule;
         self.phase = Phase::Scheduling { request, since: now, stale: false };
         let snapshot = Box::new(cx.scheduler_input(Some(self)));
-        let basis = Basis::new(cx, self.term.in_flight.keys().cloned().collect());
+        let mut basis = Basis::new(cx, self.term.in_flight.keys().cloned().collect());
+        basis.primaries = self.primaries.by_probe(cx);
         cx.output(Output::Schedule { request, picture: snapshot, basis, now: cx.wall_s() });
     }
 
@@ -133,7 +134,7 @@ impl Controller {
         self.recheck_at = cx.next_recheck_at(transition);
         self.start_failure_is_fatal = Some(transition.start_failure_is_fatal);
         if transition.actions.is_empty() {
-            return;
+            return self.give_up_unprobed_primaries(cx);
         }
         let (number, actions) = (runner.number, transition.actions.len());
         let unplanned = self.unplanned_operations(cx, transition);
@@ -143,6 +144,7 @@ impl Controller {
         self.limit_actions(cx);
         self.announce_transition(cx, Milestone::Began, number, actions);
         self.fire_ready(cx);
+        self.follow_probes_of_primaries(cx);
         self.end_transition_if_over(cx);
     }
 
@@ -236,6 +238,7 @@ impl Reads<'_> {
         self.list_nodes_for_scheduler(&mut snapshot.configuration);
         if let Some(controller) = controller {
             controller.apply_stop_leases(&mut snapshot.configuration);
+            controller.primaries.show_promoted(self, &mut snapshot.status);
         }
         self.allow_self_fencing(&mut snapshot.configuration);
         self.standby_newcomers(&mut snapshot.status);

@@ -1,5 +1,6 @@
 //! Prepares a transition on the scheduler's thread, because tens of thousands of actions would stall the event loop.
 
+use super::primaries::Primaries;
 use super::runner::Runner;
 use super::{deleted, instance_names, op_key, ordering};
 use crate::NodeId;
@@ -23,6 +24,7 @@ pub struct Basis {
     in_flight: BTreeSet<(NodeId, String)>,
     in_maintenance: BTreeSet<NodeId>,
     deleted: Arc<Deleted>,
+    pub(crate) primaries: Primaries,
 }
 
 #[derive(Debug, Clone)]
@@ -42,7 +44,13 @@ impl Basis {
             .filter(|node| is_node_in_maintenance(cib, *node))
             .filter_map(|node| cib.attr(node, "id")?.parse().ok())
             .collect();
-        Box::new(Basis { nodes, in_flight, in_maintenance, deleted: cx.replica.deleted().clone() })
+        Box::new(Basis {
+            nodes,
+            in_flight,
+            in_maintenance,
+            deleted: cx.replica.deleted().clone(),
+            primaries: Primaries::default(),
+        })
     }
 
     /// Adds this crate's orderings to the scheduler's graph, and builds the runner for
@@ -64,7 +72,14 @@ impl Basis {
         if !self.in_flight.is_empty() {
             ordering::drop_repeated_notifications(&mut transition, |action| self.is_under_way(action));
         }
-        Box::new(Runner::new(transition))
+        let instance_of = |action: &Action| {
+            Some((self.nodes.get(action.node.as_ref()?)?.id, action.resource.as_ref()?.id.clone()))
+        };
+        let has_only_probes = self.primaries.keep_only_probes(&mut transition, instance_of);
+        self.primaries.drop_what_awaits_probes(&mut transition, instance_of);
+        let mut runner = Box::new(Runner::new(transition));
+        runner.has_only_probes = has_only_probes;
+        runner
     }
 
     /// The primitives that have a matching history on a member.

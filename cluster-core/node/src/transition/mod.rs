@@ -5,6 +5,7 @@ mod deleted;
 mod graph;
 mod instance_names;
 pub(crate) mod ordering;
+pub(crate) mod primaries;
 pub(crate) mod runner;
 
 use crate::ocf::Task;

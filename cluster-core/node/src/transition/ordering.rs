@@ -117,7 +117,7 @@ pub(super) fn drop_unsafe_promotions(transition: &mut Transition, unknown: &BTre
 }
 
 /// Keeps the action from running, but leaves it in the graph, so that the orderings through it still hold.
-fn skip(action: &mut Action) {
+pub(super) fn skip(action: &mut Action) {
     action.kind = ActionKind::Pseudo;
 }
 
@@ -168,14 +168,14 @@ pub(super) fn drop_repeated_notifications(
 
 /// The operation that a pre-notification announces.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct AnnouncedOperation {
+pub(super) struct AnnouncedOperation {
     resource: String,
     task: String,
 }
 
 impl AnnouncedOperation {
     /// `None` if the action is not a pre-notification.
-    fn new(action: &Action) -> Option<AnnouncedOperation> {
+    pub fn new(action: &Action) -> Option<AnnouncedOperation> {
         let is_pre_notification = action.kind == ActionKind::Resource
             && Task::of(action) == Task::Notify
             && action.meta("notify_type") == Some("pre");
@@ -184,7 +184,7 @@ impl AnnouncedOperation {
         Some(AnnouncedOperation { resource: resource.id.clone(), task: task.to_owned() })
     }
 
-    fn matches(&self, action: &Action) -> bool {
+    pub fn matches(&self, action: &Action) -> bool {
         action.task == self.task
             && action.resource.as_ref().is_some_and(|resource| resource.id == self.resource)
     }

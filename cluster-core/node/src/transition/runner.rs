@@ -104,6 +104,8 @@ pub struct Runner {
     deferred: BTreeSet<(u64, usize)>,
     /// The reason of the abort, if there was one.
     pub(crate) aborted: Option<String>,
+    /// The scheduler's other actions were [dropped](super::primaries).
+    pub(crate) has_only_probes: bool,
 }
 
 impl Runner {
@@ -123,6 +125,7 @@ impl Runner {
             in_flight: BTreeSet::new(),
             deferred: BTreeSet::new(),
             aborted: None,
+            has_only_probes: false,
         };
         for i in 0..runner.steps.len() {
             runner.make_ready(i);
