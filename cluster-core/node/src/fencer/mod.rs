@@ -334,7 +334,7 @@ impl Fencer {
 }
 
 impl Reads<'_> {
-    /// How much longer a target that was never seen gets to boot (`dc-deadtime`).
+    /// How much longer the target gets to boot or to resume.
     fn boot_wait_ms(&self, target: &str) -> u64 {
         let until = self.id_of(target).map_or(0, |id| self.awaited_until(id));
         cover!(BootingNodeAwaited, until > self.now.mono_ms);

@@ -8,7 +8,8 @@
 //! so that both sides of a split notice it together.
 //!
 //! After a local stall, each peer gets three heartbeat intervals before it is suspected, since its packets may be
-//! queued or dropped. It gets no more, so that a stall cannot hide a loss of quorum.
+//! queued or dropped. It gets no more, so that a stall cannot hide a loss of quorum. After a stall of `token` or more,
+//! such a peer may have paused too, and counts again with its first heartbeat.
 //!
 //! A peer with no [protocol version](crate::format) in common counts as disconnected, and disturbs no view.
 
@@ -67,6 +68,8 @@ pub struct Heartbeat {
     last_poll: Option<u64>,
     /// See [`Connectivity::late_ms`].
     late_ms: u64,
+    /// One `token` after the end of the last stall that was as long.
+    resuming_until: u64,
     /// The rows of the last report; `None` if the next report is needed even if they are unchanged.
     reported: Option<BTreeMap<NodeId, Arc<Row>>>,
     /// The matrix may have changed since the last report.
@@ -126,6 +129,7 @@ impl Heartbeat {
             next_send_at: 0,
             last_poll: None,
             late_ms: 0,
+            resuming_until: 0,
             reported: None,
             dirty: true,
             rows: BTreeMap::new(),
@@ -265,6 +269,9 @@ impl Heartbeat {
             return;
         }
         self.late_ms = self.late_ms.max(gap);
+        if gap >= self.token_ms {
+            self.resuming_until = now_ms + self.token_ms;
+        }
         // The stall does not count as the peers' silence, so their `last_heard` is moved forward by its length. But it
         // is never moved beyond `grace_limit`, the value with which a peer is lost one grace period from now.
         let grace_limit = (now_ms + grace_ms(self.token_ms)).saturating_sub(self.lost_after_ms());
@@ -290,7 +297,9 @@ impl Heartbeat {
                 // A lost peer counts as connected again after half a `token` at the earliest, so that a flapping link
                 // causes fewer views. Corosync tests a link for about as long. With a longer time, a node that has
                 // returned would still be fenced.
-                peer.trusted_from = now_ms + self.token_ms / 2;
+                if now_ms >= self.resuming_until {
+                    peer.trusted_from = now_ms + self.token_ms / 2;
+                }
                 // Advertise the change at once.
                 self.next_send_at = 0;
             } else if !peer.is_connected && is_heard && now_ms >= peer.trusted_from {

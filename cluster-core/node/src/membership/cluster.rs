@@ -125,10 +125,11 @@ impl<'a> Cluster<'a> {
         !self.status().nodes.contains_key(&id) && !self.quorum_memory().met.contains(&id)
     }
 
-    /// Until when a node that was never seen may still be booting, and is not fenced (`dc-deadtime`); 0 if it was seen.
+    /// Until when a node is not fenced. One that was never seen may still be booting (`dc-deadtime`), and another may
+    /// have paused with this node.
     pub fn awaited_until(&self, id: NodeId) -> u64 {
         if !self.is_unseen(id) {
-            return 0;
+            return self.spared_after_pause_until(id);
         }
         self.membership.begun_at + self.options().duration_ms("dc-deadtime")
     }

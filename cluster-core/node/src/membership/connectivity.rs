@@ -13,6 +13,7 @@ impl Membership {
     pub fn handle_connectivity(&mut self, cx: &mut Context, net: Connectivity) {
         if net.late_ms >= cx.token_ms() {
             self.handle_stall(cx, net.late_ms);
+            self.await_peers_after_pause(cx);
         }
         let were_connected = self.connected_peers(cx);
         if !have_same_links(&self.net, &net) {

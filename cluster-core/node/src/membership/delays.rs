@@ -14,6 +14,7 @@ impl Membership {
             .max(self.delay_for_corosync_conf(cx, needed_since))
             .max(self.delay_for_new_members(cx))
             .max(self.delay_for_paused(cx))
+            .max(self.delay_after_pause(cx))
             .max(self.target.awake_from)
     }
 

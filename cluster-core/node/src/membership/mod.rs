@@ -28,6 +28,7 @@ mod flush;
 mod incarnations;
 pub mod install;
 mod loss;
+mod pause;
 mod peers;
 mod progress;
 mod promises;

@@ -19,6 +19,8 @@ pub(super) struct Peers {
     pub stand_ins: StandIns,
     /// When each peer's current incarnation was first seen.
     pub first_seen: BTreeMap<NodeId, u64>,
+    /// For the peers that have been in no view since a long [pause](super::pause): the end of the wait for them.
+    pub may_resume_until: BTreeMap<NodeId, u64>,
     /// When the links of the matrix last changed.
     pub matrix_changed_at: u64,
 }
@@ -59,6 +61,7 @@ impl Peers {
     pub fn on_view(&mut self, members: &BTreeSet<NodeId>) {
         for id in members {
             self.suspected.remove(id);
+            self.may_resume_until.remove(id);
             if self.unresponsive.remove(id) {
                 self.excluded.remove(id);
             }
