@@ -288,3 +288,19 @@ fn the_queries_of_all_members_do_not_overlap() {
     }
     check_each(scenario, "PermitOfAnotherMember");
 }
+
+#[test]
+fn the_survivors_do_not_wait_for_a_dc_that_they_have_fenced() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = with_long_wait(seed, 2 + seed as usize % 2, Rack::default());
+        plan.properties.push(("fencing-power-check", "false".to_owned()));
+        plan.inject(FAULT_MS, "the DC is fenced", |world| {
+            let dc = world.dc().unwrap();
+            world.request(dc, Request::Fence { node: format!("n{}", dc + 1), action: FenceAction::Reboot });
+        });
+        let report = run(seed, plan, true);
+        let waited_s = delay_s(&report, "is the DC") - delay_s(&report, "POWER OFF (fenced)");
+        must(&report, waited_s < 1.0 && fenced(&report).len() == 1, "another DC follows at once")
+    }
+    check_each(scenario, "FencedDcAdvertisedOff");
+}

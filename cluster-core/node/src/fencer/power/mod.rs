@@ -105,9 +105,12 @@ impl Fencer {
         true
     }
 
-    /// The incarnations that were found off, for this node's heartbeats.
+    /// The incarnations that were found off, for this node's heartbeats. They include those whose fencing no DC has
+    /// sequenced yet, because the DC may be the one that was fenced.
     pub fn powered_off(&self) -> BTreeMap<NodeId, Incarnation> {
-        self.power.found_off.iter().map(|(node, off)| (*node, off.incarnation)).collect()
+        cover!(FencedDcAdvertisedOff, !self.confirmed.is_empty());
+        let found_off = self.power.found_off.iter().map(|(node, off)| (*node, off.incarnation));
+        self.confirmed.clone().into_iter().chain(found_off).collect()
     }
 }
 
