@@ -33,9 +33,8 @@ pub fn print_status(context: &mut Context, text: &str) -> Done {
         return Ok(());
     }
     context.flush()?;
-    // A closed terminal is not an error of the command.
-    let _ =
-        anstream::stdout().write_all(lay_out(&coloured(&rhapsody_text::printable::lines(text))).as_bytes());
+    let text = lay_out(&coloured(&rhapsody_text::printable::lines(text)));
+    rhapsody_crm::say::note_output(anstream::stdout().write_all(text.as_bytes()));
     Ok(())
 }
 
@@ -50,7 +49,8 @@ pub fn print_log_line(context: &mut Context, priority: Priority, text: &str) {
         Priority::Notice => Style::new().bold(),
         Priority::Info => Style::new(),
     };
-    let _ = writeln!(anstream::stdout(), "{style}{}{style:#}", rhapsody_text::printable::line(text));
+    let text = rhapsody_text::printable::line(text);
+    rhapsody_crm::say::note_output(writeln!(anstream::stdout(), "{style}{text}{style:#}"));
 }
 
 /// Colours the sections of warnings and failures as a whole, and only the state in all other lines.

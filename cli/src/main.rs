@@ -69,14 +69,28 @@ fn main() -> ExitCode {
             return ExitCode::FAILURE;
         }
     };
+    if program == compat::store::audit::WRITER {
+        return compat::store::audit::append(&words);
+    }
     warn_of_typographic_characters(&words);
     if let Some(code) = compat::run(&program, &words) {
-        return ExitCode::from(code);
+        return unless_output_is_lost(code);
     }
     if words.first().is_some_and(|word| word == "lab") {
         return commands::lab::run(&words[1..]);
     }
-    ExitCode::from(run_with_hosts(words, true))
+    unless_output_is_lost(run_with_hosts(words, true))
+}
+
+/// A script must not take half a backup for a whole one.
+fn unless_output_is_lost(code: u8) -> ExitCode {
+    match rhapsody_crm::say::lost_output() {
+        Some(reason) if code == 0 => {
+            eprintln!("Error: unable to write the output: {reason}");
+            ExitCode::FAILURE
+        }
+        _ => ExitCode::from(code),
+    }
 }
 
 /// Warns of typographic quotes and dashes, which a command that was copied from a web page may contain.

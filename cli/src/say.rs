@@ -1,11 +1,11 @@
-//! Print macros that ignore write errors. `crm_mon | grep -q` closes the pipe early, and `println!` would then panic.
+//! Print macros that leave write errors to the exit code. `crm_mon | grep -q` closes the pipe early, and `println!` would then panic.
 //! They also escape control characters; see [`rhapsody_text::printable`].
 
 use rhapsody_text::printable;
 use std::io::Write;
 
 pub fn to_stdout(text: &str) {
-    let _ = std::io::stdout().write_all(printable::for_stdout(text).as_bytes());
+    rhapsody_crm::say::note_output(std::io::stdout().write_all(printable::for_stdout(text).as_bytes()));
 }
 
 pub fn to_stderr(text: &str) {

@@ -108,6 +108,20 @@ fn closed_and_full_streams_cause_no_panic() {
 }
 
 #[test]
+fn a_tool_fails_if_its_output_is_lost_but_not_for_a_closed_pipe() {
+    let dir = TestDir::new();
+    for line in ["tools cibadmin -Q", "crm configure show", "tools crm_mon -1"] {
+        let run = |stdout: Stdio| {
+            let mut command = Command::new(env!("CARGO_BIN_EXE_rhapsody"));
+            command.args(line.split(' ')).env("CIB_file", dir.file()).stdout(stdout).output().unwrap()
+        };
+        let full = fs::File::options().write(true).open("/dev/full").unwrap();
+        assert_refused(&run(full.into()), "unable to write the output");
+        assert!(run(std::io::pipe().unwrap().1.into()).status.success(), "{line}");
+    }
+}
+
+#[test]
 fn missing_permissions_are_reported() {
     let dir = TestDir::new();
     let (file, mode) = (dir.file(), |mode| fs::Permissions::from_mode(mode));

@@ -9,6 +9,7 @@ use crate::request_cost::{cost, is_too_costly};
 use crate::serve::{Peer, kib};
 use axum::body::{Body, Bytes, HttpBody};
 use axum::http::{HeaderMap, HeaderName, header};
+use rhapsody_host::home;
 use std::time::Duration;
 use tokio::sync::OwnedSemaphorePermit;
 
@@ -53,7 +54,12 @@ pub async fn owner(app: &App, token: &str) -> Lookup<Option<User>> {
 /// as the user in pcs's cookies.
 pub async fn authenticate(app: &App, peer: &Peer, headers: &HeaderMap) -> Lookup<Option<User>> {
     if let Some(uid) = peer.uid {
-        return Box::pin(User::of_uid(&app.paths, uid)).await;
+        let mut user = Box::pin(User::of_uid(&app.paths, uid)).await?;
+        if let Some(root) = user.as_mut().filter(|_| app.paths.is_administrator(uid)) {
+            let name = header_text(headers, HeaderName::from_static(home::SUDO_HEADER));
+            root.origin.sudo_user = name.filter(|name| home::is_sudo_user(name)).map(str::to_owned);
+        }
+        return Ok(user);
     }
     let Some(token) = token(headers) else { return Ok(None) };
     let cookies = cookies::parse(header_text(headers, header::COOKIE).unwrap_or_default());

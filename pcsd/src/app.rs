@@ -59,6 +59,7 @@ pub struct App {
     pub refusals: Refusals,
     /// The limit for logging the requests that lack a permission.
     pub denials: crate::commands::audit::refusals::Rates,
+    pub audit_log: Arc<crate::commands::audit::writer::Writer>,
     pub status: crate::status::Cache,
     pub mirrors: crate::commands::volume::watch::Mirrors,
     /// The cached results of `cluster check`.
@@ -106,6 +107,7 @@ impl App {
             retry_lock: Arc::default(),
             refusals: Refusals::default(),
             denials: Default::default(),
+            audit_log: crate::commands::audit::writer::Writer::new(paths.clone()),
             status: crate::status::Cache::default(),
             mirrors: Default::default(),
             readiness: Default::default(),
@@ -134,7 +136,11 @@ fn create_directories(paths: &Paths) -> anyhow::Result<()> {
         .with_context(|| format!("cannot make {}", pcsd_directory.display()))?;
     // The logs are not world-readable either, because the output of agents may be sensitive.
     let logs = paths.log();
-    std::fs::create_dir_all(&logs)
-        .and_then(|()| std::fs::set_permissions(&logs, Permissions::from_mode(0o750)))
-        .with_context(|| format!("cannot make {}", logs.display()))
+    let made = std::fs::create_dir_all(&logs)
+        .and_then(|()| std::fs::set_permissions(&logs, Permissions::from_mode(0o750)));
+    // Root needs its commands most when a disk has failed.
+    if let Err(error) = made {
+        tracing::error!("cannot make {}: {error}", logs.display());
+    }
+    Ok(())
 }

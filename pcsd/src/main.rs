@@ -61,6 +61,8 @@ use tokio::signal::unix::{SignalKind, signal};
 /// The runtime has the same size on every host, whatever its number of cores.
 const WORKER_THREADS: usize = 2;
 const BLOCKING_THREADS_MAX: usize = 16;
+/// The threads for blocking work are kept, so that commands still work while the host allows no new thread.
+const BLOCKING_THREAD_LIFETIME: std::time::Duration = std::time::Duration::from_secs(u32::MAX as u64);
 
 const HELP: &str = "\
 Usage: rhapsody-pcsd            serve in the foreground until SIGTERM
@@ -86,6 +88,7 @@ fn main() -> ExitCode {
     let result = match words.as_slice() {
         [] => run_daemon(),
         ["--stdio"] => stdio::serve(),
+        [diagnosis::spares::reader::WORKER_OPTION] => diagnosis::spares::reader::serve_stdin(),
         ["--help" | "-h" | "help"] => {
             print!("{HELP}");
             Ok(())
@@ -109,29 +112,33 @@ fn main() -> ExitCode {
             return ExitCode::FAILURE;
         }
     };
-    match result {
+    let code = match result {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             let text = format!("{error:#}");
-            eprintln!("Error: {text}");
+            logging::print_error(&format!("Error: {text}"));
             // `systemctl status` shows this text.
             let _ = sd_notify::notify(&[sd_notify::NotifyState::Status(&text)]);
             ExitCode::FAILURE
         }
-    }
+    };
+    logging::flush();
+    code
 }
 
 fn run_daemon() -> anyhow::Result<()> {
     allocator::limit();
-    logging::init();
+    logging::init().context("cannot start the log")?;
     let paths = Paths::from_env();
     let settings = Settings::load(&paths)?;
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(WORKER_THREADS)
         .max_blocking_threads(BLOCKING_THREADS_MAX)
+        .thread_keep_alive(BLOCKING_THREAD_LIFETIME)
         .enable_all()
         .build()
         .context("cannot start")?;
+    runtime.spawn_blocking(|| ());
     let result = runtime.block_on(serve_until_signal(paths, settings));
     // Do not wait for work that still runs, such as a password check or a request to a peer. The runtime is not shut
     // down, because the timers of a duty's running step would panic.
@@ -168,6 +175,8 @@ async fn serve_until_signal(paths: Paths, settings: Settings) -> anyhow::Result<
     let _ = stop.send(true);
     app.digests.close();
     let _ = serving.await;
+    app.audit_log.report_unwritten();
+    diagnosis::spares::reader::kill_stuck_workers();
     Ok(())
 }
 

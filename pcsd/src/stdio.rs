@@ -75,8 +75,10 @@ async fn run_command(
 ) -> anyhow::Result<Option<String>> {
     let (reports, redacted) = (Sink::for_client(client.clone()), commands::without_secrets(&command));
     let is_read = commands::is_read(&command.command_name);
+    let mut root = User::root();
+    root.origin.sudo_user = rhapsody_host::home::sudo_user();
     let (finish, result) = tokio::select! {
-        done = commands::run(app.clone(), User::root(), command, reports.clone()) => done,
+        done = commands::run(app.clone(), root, command, reports.clone()) => done,
         _ = client.changed(), if is_read => return Ok(None),
     };
     let result = reports.serialized_result().map_or(Ok(result), |json| serde_json::from_str(&json))?;

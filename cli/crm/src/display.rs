@@ -30,7 +30,7 @@ pub fn print(settings: &Settings, commands: &str) {
     if uses_color(settings) {
         // `say::line` would escape the color codes, so the text is escaped before they are added.
         let colored = mark_keywords(&printable::lines(&text), |word| format!("{YELLOW}{word}{RESET}"));
-        let _ = writeln!(std::io::stdout(), "{colored}");
+        say::note_output(writeln!(std::io::stdout(), "{colored}"));
     } else {
         say::line(text);
     }

@@ -158,7 +158,7 @@ impl Helper for ShellCompleter<'_, '_> {}
 
 fn history_file() -> Option<PathBuf> {
     let home = std::env::var_os("HOME").filter(|home| !home.is_empty())?;
-    Some(PathBuf::from(home).join(".cache/crm/history"))
+    Some(PathBuf::from(home).join(".cache/crm/history")).filter(|file| crate::settings::answers(file))
 }
 
 fn load_history(editor: &mut LineEditor) {
@@ -170,18 +170,18 @@ fn load_history(editor: &mut LineEditor) {
 
 fn save_history(history: &DefaultHistory) -> std::io::Result<()> {
     let Some(path) = history_file() else { return Ok(()) };
-    if let Some(directory) = path.parent() {
-        std::fs::create_dir_all(directory)?;
-    }
     let oldest = history.len().saturating_sub(HISTORY_LINES_MAX);
     let text: String = (oldest..history.len())
         .filter_map(|index| history.get(index, SearchDirection::Forward).ok().flatten())
         .map(|line| format!("{}\n", line.entry))
         .collect();
-    let mut file = std::fs::File::create(path)?;
-    // The history may contain passwords of fence devices.
-    file.set_permissions(std::fs::Permissions::from_mode(0o600))?;
-    file.write_all(text.as_bytes())
+    rhapsody_host::home::write_as_owner(&path, || {
+        path.parent().map_or(Ok(()), std::fs::create_dir_all)?;
+        let mut file = std::fs::File::create(&path)?;
+        // The history may contain passwords of fence devices.
+        file.set_permissions(std::fs::Permissions::from_mode(0o600))?;
+        file.write_all(text.as_bytes())
+    })
 }
 
 #[cfg(test)]

@@ -72,10 +72,18 @@ fn config_file() -> Option<PathBuf> {
     Some(directory.join("crm/crm.conf"))
 }
 
+/// Whether a file in the home directory can be read without hanging. Warns if not.
+pub(crate) fn answers(file: &std::path::Path) -> bool {
+    let warn =
+        |error: &std::io::Error| crate::say::warning(format!("{} is not used: {error}", file.display()));
+    rhapsody_host::home::check_answers(&[file]).inspect_err(warn).is_ok()
+}
+
 impl Settings {
     /// Reads the saved preferences. An unreadable file counts as empty, so that it does not block every command.
     pub fn load() -> Settings {
-        let text = config_file().and_then(|file| read_settings(file).ok()).unwrap_or_default();
+        let text = config_file().filter(|file| answers(file)).and_then(|file| read_settings(file).ok());
+        let text = text.unwrap_or_default();
         let saved = lines_with_preferences(&text).filter_map(|(_, preference)| preference).collect();
         Settings { saved, ..Settings::default() }
     }
@@ -110,16 +118,18 @@ impl Settings {
             return Err("there is no home directory to keep preferences in".to_owned());
         };
         let write_error = |error: std::io::Error| format!("cannot write {}: {error}", file.display());
-        if let Some(directory) = file.parent() {
-            std::fs::create_dir_all(directory).map_err(write_error)?;
-        }
+        rhapsody_host::home::check_answers(&[&file]).map_err(write_error)?;
         let old_text = if file.exists() {
             read_settings(&file).map_err(|error| format!("cannot read {}: {error}", file.display()))?
         } else {
             String::new()
         };
-        rhapsody_host::text_file::replace(&file, &with_preferences(&old_text, &self.saved))
-            .map_err(write_error)
+        let text = with_preferences(&old_text, &self.saved);
+        let write = || {
+            file.parent().map_or(Ok(()), std::fs::create_dir_all)?;
+            rhapsody_host::text_file::replace(&file, &text)
+        };
+        rhapsody_host::home::write_as_owner(&file, write).map_err(write_error)
     }
 }
 

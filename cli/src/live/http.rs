@@ -57,11 +57,20 @@ pub struct Post<'a> {
     pub body: &'a [u8],
     /// Asks the server to leave the connection open.
     pub keeps_alive: bool,
+    /// For the audit log of the local pcsd.
+    pub sudo_user: Option<&'a str>,
 }
 
 impl<'a> Post<'a> {
     pub fn json(path: &'a str, body: &'a [u8]) -> Post<'a> {
-        Post { path, content_type: "application/json", token: None, body, keeps_alive: false }
+        Post {
+            path,
+            content_type: "application/json",
+            token: None,
+            body,
+            keeps_alive: false,
+            sudo_user: None,
+        }
     }
 }
 
@@ -88,6 +97,9 @@ fn exchange(stream: Box<dyn Stream>, post: &Post) -> Result<Response, Error> {
         .header("Connection", if post.keeps_alive { "keep-alive" } else { "close" });
     if let Some(token) = post.token {
         request = request.header("Cookie", format!("token={token}"));
+    }
+    if let Some(user) = post.sudo_user {
+        request = request.header(rhapsody_host::home::SUDO_HEADER, user);
     }
     let mut response = request.send(post.body)?;
     let body = response.body_mut().with_config().limit(BODY_BYTES_MAX).read_to_vec()?;

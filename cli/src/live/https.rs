@@ -148,6 +148,7 @@ pub fn login(
         token: None,
         body: form.as_bytes(),
         keeps_alive: false,
+        sudo_user: None,
     };
     let response =
         http::post(stream, &request).map_err(|error| request_error(name, LOGIN_TIMEOUT, &error))?;

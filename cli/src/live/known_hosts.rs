@@ -2,12 +2,13 @@
 //! on a node also has the machine's tokens, whose file belongs to pcsd and is only read here.
 
 use super::{LiveError, is_node, is_root};
-use rhapsody_host::Paths;
 pub use rhapsody_host::known_hosts::{Destination, Host, HostsFile};
+use rhapsody_host::{Paths, home};
 use std::fs::DirBuilder;
 use std::io;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 
 /// `None` for a user without a home directory.
 pub(super) fn own_path() -> Option<PathBuf> {
@@ -30,8 +31,20 @@ fn read(path: &Path) -> Result<HostsFile, LiveError> {
     })
 }
 
+/// Fails if the directory of the user's own files hangs. A process finds that out once.
+pub(super) fn check_home() -> Result<(), LiveError> {
+    static ERROR: OnceLock<Option<String>> = OnceLock::new();
+    let check = || {
+        let path = own_path()?;
+        let error = home::check_answers(&[&path, &path.with_file_name("contexts")]).err()?;
+        Some(format!("cannot read {}: {error}", path.display()))
+    };
+    ERROR.get_or_init(check).clone().map_or(Ok(()), |text| Err(LiveError::Unusable(text)))
+}
+
 /// Reads the user's own logins.
 pub fn load() -> Result<HostsFile, LiveError> {
+    check_home()?;
     own_path().map_or_else(|| Ok(HostsFile::default()), |path| read(&path))
 }
 
@@ -58,8 +71,11 @@ pub fn save(mut file: HostsFile) -> Result<(), LiveError> {
     let write_error =
         |error: io::Error| LiveError::Unusable(format!("cannot write {}: {error}", path.display()));
     file.data_version += 1;
-    if let Some(directory) = path.parent() {
-        DirBuilder::new().recursive(true).mode(0o700).create(directory).map_err(write_error)?;
-    }
-    file.write(&path).map_err(write_error)
+    let write = || {
+        if let Some(directory) = path.parent() {
+            DirBuilder::new().recursive(true).mode(0o700).create(directory)?;
+        }
+        file.write(&path)
+    };
+    home::write_as_owner(&path, write).map_err(write_error)
 }

@@ -41,7 +41,8 @@ impl Selection<'_> {
                     "RHAPSODY_HOST is empty, but a token is set; name the hosts there, or give --host";
                 return unusable(Source::Variable, reason);
             }
-            _ if !Memory::exists() || why_no_stored_choice().is_some() => {
+            // In this order a node does not touch the home directory, which may hang.
+            _ if why_no_stored_choice().is_some() || !Memory::exists() => {
                 return Remote::new(None, environment::default_hosts().as_deref());
             }
             _ => (Source::StoredChoice, stored_choice().transpose()?),

@@ -35,7 +35,9 @@ fn post_to_daemon(socket: &Path, path: &str, body: &[u8], timeout: Duration) -> 
     };
     stream.set_read_timeout(Some(timeout)).map_err(request_error)?;
     stream.set_write_timeout(Some(WRITE_TIMEOUT)).map_err(request_error)?;
-    http::post(stream, &Post::json(path, body)).map_err(request_error)
+    let sudo_user = rhapsody_host::home::sudo_user();
+    http::post(stream, &Post { sudo_user: sudo_user.as_deref(), ..Post::json(path, body) })
+        .map_err(request_error)
 }
 
 #[cfg(test)]

@@ -41,6 +41,8 @@ pub struct Record {
     pub needs_summary: bool,
     /// For a request that was refused for lack of permission: how many earlier ones of this user have no record.
     unlogged_refusals: Option<u64>,
+    /// Who has become root with sudo, as root's own program says.
+    sudo_user: Option<String>,
 }
 
 /// Refusals have files of their own, so that a user without any permission cannot push the commands out.
@@ -87,7 +89,13 @@ impl Record {
             is_change: false,
             needs_summary: false,
             unlogged_refusals: None,
+            sudo_user: None,
         }
+    }
+
+    #[doc(hidden)]
+    pub fn through_sudo(self, sudo_user: Option<String>) -> Record {
+        Record { sudo_user, ..self }
     }
 
     /// Makes it the record of a request that was refused for lack of permission, after `unlogged` others.
@@ -99,6 +107,8 @@ impl Record {
     /// The command with its origin and outcome, such as `'cluster stop --all' from 192.0.2.7, which failed`.
     pub fn text(&self) -> String {
         let origin = self.address.as_ref().map_or("locally".to_owned(), |address| format!("from {address}"));
+        let origin =
+            self.sudo_user.iter().fold(origin, |origin, user| format!("{origin} through sudo by {user}"));
         const REFUSED: &str = ", which was refused for lack of permission";
         let outcome = match self.unlogged_refusals {
             None if self.has_failed => ", which failed".to_owned(),
@@ -132,6 +142,9 @@ impl Record {
         event.wall_ms = self.began_ms;
         event.fields["command"] = command.into();
         event.fields["address"] = self.address.clone().into();
+        if let Some(user) = &self.sudo_user {
+            event.fields["sudo_user"] = user.clone().into();
+        }
         event.fields["failed"] = self.has_failed.into();
         event.fields["versions"] = versions.into();
         event.fields["id"] = self.id.clone().into();
@@ -142,18 +155,34 @@ impl Record {
     /// Appends the record. Returns the file, which the caller may flush to the disk.
     pub fn write(&self, paths: &Paths) -> io::Result<File> {
         let log = if self.unlogged_refusals.is_some() { Log::Refusals } else { Log::Commands };
-        let mut file = open(paths, log)?;
-        let length = file.metadata()?.len();
-        // A full disk or a crash may have left half a line.
-        let mut last = *b"\n";
-        file.read_at(&mut last, length.saturating_sub(1))?;
-        let start = if last == *b"\n" { "" } else { "\n" };
-        file.write_all(format!("{start}{}\n", serde_json::to_string(&self.event())?).as_bytes())?;
-        if length >= BYTES_MAX {
-            rotate(paths, log, &file);
-        }
-        Ok(file)
+        append_to(paths, log, &self.line())
     }
+
+    /// The record as the log stores it, for [`append`].
+    #[doc(hidden)]
+    pub fn line(&self) -> String {
+        serde_json::to_string(&self.event()).unwrap_or_default()
+    }
+}
+
+/// Appends the [`line`](Record::line) of a command that was not refused.
+#[doc(hidden)]
+pub fn append(paths: &Paths, line: &str) -> io::Result<File> {
+    append_to(paths, Log::Commands, line)
+}
+
+fn append_to(paths: &Paths, log: Log, line: &str) -> io::Result<File> {
+    let mut file = open(paths, log)?;
+    let length = file.metadata()?.len();
+    // A full disk or a crash may have left half a line.
+    let mut last = *b"\n";
+    file.read_at(&mut last, length.saturating_sub(1))?;
+    let start = if last == *b"\n" { "" } else { "\n" };
+    file.write_all(format!("{start}{line}\n").as_bytes())?;
+    if length >= BYTES_MAX {
+        rotate(paths, log, &file);
+    }
+    Ok(file)
 }
 
 fn now_ms() -> u64 {

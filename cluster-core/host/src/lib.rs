@@ -20,6 +20,8 @@ mod distribution;
 pub mod fence_marks;
 pub mod files;
 pub mod format;
+#[doc(hidden)]
+pub mod home;
 mod identity;
 pub mod known_hosts;
 #[doc(hidden)]

@@ -68,6 +68,8 @@ pub struct Origin {
     pub is_relayed: bool,
     /// See [`tokens::Tokens::expiry`].
     pub login_expires: Option<u64>,
+    /// Who has become root with sudo. Only root's own word is taken for that.
+    pub sudo_user: Option<String>,
 }
 
 impl PartialEq for Origin {

@@ -13,6 +13,9 @@ use tokio::sync::{Notify, oneshot};
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
+/// The pause after a step for which there was no thread.
+const THREAD_RETRY_INTERVAL: Duration = Duration::from_secs(1);
+
 /// A duty with its state. Each call takes one step, and blocks.
 pub(super) type Steps = Box<dyn FnMut(&Handle, &Arc<App>) -> Next + Send>;
 
@@ -136,17 +139,22 @@ async fn pause_for(time: Duration) {
 
 /// Returns `None` after a panic. The step gets a new thread, so that one which blocks takes none from the requests or from
 /// the other duties.
-async fn take_step(app: &Arc<App>, duty: &'static Duty, mut steps: Steps) -> Option<(Steps, Next)> {
+async fn take_step(app: &Arc<App>, duty: &'static Duty, steps: Steps) -> Option<(Steps, Next)> {
     let (sender, mut result) = oneshot::channel();
     let (runtime, own_app, fault) = (Handle::current(), app.clone(), planted_fault(duty));
-    let step = move || match fault {
-        Some("panic") => panic!("this fault is planted"),
-        Some("hang") => std::thread::sleep(Duration::MAX),
-        _ => _ = sender.send((steps(&runtime, &own_app), steps)),
+    // The state is handed over afterwards, so that it is not lost with a thread that cannot start.
+    let (hand_over, handed_over) = std::sync::mpsc::channel::<Steps>();
+    let step = move || match (fault, handed_over.recv()) {
+        (Some("panic"), _) => panic!("this fault is planted"),
+        (Some("hang"), _) => std::thread::sleep(Duration::MAX),
+        (_, Ok(mut steps)) => _ = sender.send((steps(&runtime, &own_app), steps)),
+        (_, Err(_)) => {}
     };
-    if let Err(error) = std::thread::Builder::new().name(duty.name.to_owned()).spawn(step) {
-        tracing::error!("cannot start a thread for the duty {}: {error}", duty.name);
+    if let Err(error) = thread_for(duty).spawn(step) {
+        let retry = Next::after(THREAD_RETRY_INTERVAL).resting(THREAD_RETRY_INTERVAL);
+        return Some((steps, retry.with_error(format!("cannot start a thread: {error}"))));
     }
+    let _ = hand_over.send(steps);
     let limit = if fault == Some("hang") { Duration::from_secs(1) } else { duty.limit };
     let ended = match tokio::time::timeout(limit, &mut result).await {
         Ok(ended) => ended,
@@ -158,6 +166,12 @@ async fn take_step(app: &Arc<App>, duty: &'static Duty, mut steps: Steps) -> Opt
         }
     };
     ended.ok().map(|(next, steps)| (steps, next))
+}
+
+fn thread_for(duty: &Duty) -> std::thread::Builder {
+    let builder = std::thread::Builder::new().name(duty.name.to_owned());
+    // No machine has room for this stack.
+    if cfg!(test) && duty.name == "without-threads" { builder.stack_size(1 << 60) } else { builder }
 }
 
 /// In a debug build, `RHAPSODY_DUTY_FAULT=NAME:panic` or `NAME:hang` replaces each step of that duty.
@@ -191,6 +205,18 @@ mod tests {
             app.duties.spawn(Id::Observe, async { panic!("in a job") });
             Next::after(Duration::from_secs(3600))
         }
+    }
+
+    #[tokio::test]
+    async fn a_lack_of_threads_is_an_ordinary_error_and_keeps_the_state() {
+        static STARVED: Duty = Duty { name: "without-threads", ..DUTIES[Id::Observe as usize] };
+        let root = tempfile::tempdir().unwrap();
+        let paths = rhapsody_host::Paths::below(root.path());
+        let app = App::new(paths.clone(), crate::settings::Settings::load(&paths).unwrap()).unwrap();
+        let (steps, next) = take_step(&app, &STARVED, Box::new(|_, _| Next::NEVER)).await.unwrap();
+        assert!(next.error.unwrap().contains("cannot start a thread"));
+        let (_, next) = take_step(&app, &DUTIES[Id::Observe as usize], steps).await.unwrap();
+        assert_eq!((next.error, next.delay), (None, None));
     }
 
     #[tokio::test]

@@ -135,10 +135,12 @@ impl ErrorFormat {
         }
     }
 
+    /// A lack of threads is named, because it makes the runtime panic, and the administrator can end it.
     fn internal_error(self) -> Reply {
-        match self {
-            ErrorFormat::V2 => Reply::v2_error(500, Some("Internal error; see the log of rhapsody-pcsd.")),
-            ErrorFormat::Text => Reply::new(500, HTML, "Internal error; see the log of rhapsody-pcsd"),
+        match (self, std::thread::Builder::new().spawn(|| ())) {
+            (_, Err(error)) => self.reply(500, &format!("rhapsody-pcsd cannot start a thread: {error}")),
+            (ErrorFormat::V2, _) => self.reply(500, "Internal error; see the log of rhapsody-pcsd."),
+            (ErrorFormat::Text, _) => self.reply(500, "Internal error; see the log of rhapsody-pcsd"),
         }
     }
 }

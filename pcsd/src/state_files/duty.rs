@@ -24,6 +24,7 @@ pub struct CheckFiles {
 
 impl Work for CheckFiles {
     async fn step(&mut self, app: &Arc<App>) -> Next {
+        app.audit_log.resume();
         let is_troubled = has_trouble(app);
         let is_swap_due = self.last_swap.is_none_or(|(at, is_complete)| {
             at.elapsed() >= INTERVAL
@@ -31,7 +32,7 @@ impl Work for CheckFiles {
         });
         if self.stamps.have_changed(|| scan::inputs(app))
             || (is_troubled && is_swap_due)
-            || self.report.store_errors != app.replication.store_errors()
+            || self.report.store_errors != super::store_errors(app)
             || self.report.failing_duties != app.duties.failing()
         {
             self.report = scan_and_record(app);

@@ -140,10 +140,16 @@ fn scan_and_record(app: &App) -> Report {
     if app.paths.corosync_conf().exists() {
         (report.damaged, report.keys) = scanner.scan(app);
         report.ignored = ignored_here(app);
-        report.store_errors = app.replication.store_errors();
+        report.store_errors = store_errors(app);
     }
     update(app, vec![report.clone()]);
     report
+}
+
+fn store_errors(app: &App) -> BTreeMap<String, String> {
+    let mut errors = app.replication.store_errors();
+    errors.extend(app.audit_log.problem().map(|reason| ("audit log".to_owned(), reason)));
+    errors
 }
 
 /// Records new reports. Those of hosts that are no members are dropped.

@@ -30,7 +30,7 @@ async fn a_resource_is_previewed_created_hidden_from_readers_and_deleted() {
     assert_eq!(api.call("DELETE /v1/groups/db").await.0, 404);
     assert_eq!(api.call("DELETE /v1/resources/db").await.0, 200);
     assert_eq!(api.call("GET /v1/resources/db").await.0, 404);
-    assert!(pcsd.log().contains("token:ci: 'put resource"));
+    until(async || pcsd.log().contains("token:ci: 'put resource")).await;
 }
 
 #[tokio::test]

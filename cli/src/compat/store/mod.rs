@@ -2,7 +2,7 @@
 //! possibly hacluster, can connect to the engine. Other users go through pcsd, which forwards the requests that they
 //! are permitted to make.
 
-mod audit;
+pub mod audit;
 mod change;
 pub mod guards;
 

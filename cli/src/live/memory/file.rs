@@ -2,8 +2,8 @@
 
 use super::Memory;
 use crate::live::{LiveError, known_hosts};
-use rhapsody_host::files;
 use rhapsody_host::state::StateFile;
+use rhapsody_host::{files, home};
 use rustix::fs::{FlockOperation, flock};
 use serde_json::{Value, json};
 use std::fs::File;
@@ -19,9 +19,10 @@ fn path() -> Option<PathBuf> {
 }
 
 impl Memory {
-    /// False also if the home directory is that of another user, whose choice does not count.
+    /// False also if the home directory is that of another user, whose choice does not count. True if it hangs,
+    /// because a choice may be stored there.
     pub fn exists() -> bool {
-        path().is_some_and(|path| path.symlink_metadata().is_ok())
+        known_hosts::check_home().is_err() || path().is_some_and(|path| path.symlink_metadata().is_ok())
     }
 
     pub fn load() -> Result<Memory, LiveError> {
@@ -38,6 +39,7 @@ impl Memory {
 
     /// Returns the changed memory, and whether it could be stored. An unchanged one is not written.
     pub fn update(change: impl FnOnce(&mut Memory)) -> Result<(Memory, Result<(), LiveError>), LiveError> {
+        known_hosts::check_home()?;
         let path = path();
         let lock = path.as_deref().and_then(Path::parent).map(lock).transpose();
         let mut memory = Memory::load()?;
@@ -45,8 +47,8 @@ impl Memory {
         change(&mut memory);
         let after = memory.document();
         let Some(path) = path.filter(|_| after != before) else { return Ok((memory, Ok(()))) };
-        let written =
-            lock.and_then(|_held| files::write_whole(&path, format!("{after:#}\n").as_bytes(), 0o600));
+        let write = || files::write_whole(&path, format!("{after:#}\n").as_bytes(), 0o600);
+        let written = lock.and_then(|_held| home::write_as_owner(&path, write));
         Ok((
             memory,
             written.map_err(|error| LiveError::Unusable(format!("cannot write {}: {error}", path.display()))),

@@ -182,6 +182,7 @@ table! {
     OperationTimeout "" "ITEM-timeout@RESOURCE" "";
     EnabledAtBoot "" "enabled-at-boot@RESOURCE@NODE" "" StopsWork ForbidsTest;
     OrderedAfterCore "" "ordered-after-core@RESOURCE@NODE" "";
+    DropInMissing "DROP_IN_MISSING" "" "";
 
     // Replicas and data
     NoReplication "" "no-replication@RESOURCE" "" Error;

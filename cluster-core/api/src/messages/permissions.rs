@@ -12,6 +12,11 @@ pub fn account_lookup_failed(reason: impl Display) -> Message {
     reason_only(code::ACCOUNT_LOOKUP_FAILED, reason)
 }
 
+#[doc(hidden)]
+pub fn audit_record_not_written(reason: impl Display) -> Message {
+    reason_only(code::AUDIT_RECORD_NOT_WRITTEN, format!("This command is not in the audit log yet: {reason}"))
+}
+
 pub fn not_authorized(user: &str, command: &str) -> Message {
     let text = format!("user '{user}' is not permitted to run '{command}'");
     Message::new(code::NOT_AUTHORIZED, text).with("user", user).with("command", command)

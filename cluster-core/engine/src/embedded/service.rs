@@ -74,7 +74,7 @@ impl Service for Embedded {
 
     fn kill(&self) -> Pending<'_, ()> {
         Box::pin(async move {
-            self.supervisor.set_target_state(TargetState::Stopped)?;
+            self.supervisor.set_target_state_or_log(TargetState::Stopped);
             self.core.kill()?;
             // Stop the unit, or systemd would treat the kill as a crash and restart the core. An error is ignored,
             // because the kill itself has succeeded.

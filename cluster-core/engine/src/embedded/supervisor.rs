@@ -9,6 +9,7 @@ use crate::programs;
 use anyhow::Context;
 use rhapsody_host::{ExitWatch, Paths, Process, files};
 use std::fs::{File, OpenOptions};
+use std::io::Write;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
@@ -118,12 +119,15 @@ impl Supervisor {
 
     fn spawn_core(&self) -> anyhow::Result<Child> {
         let program = programs::find(PROGRAM)?;
-        let log = self.open_log()?;
+        // The core also runs without its log.
+        let log = self.open_log().inspect_err(|error| tracing::warn!("{error:#}")).ok();
+        let output =
+            || log.as_ref().and_then(|log| log.try_clone().ok()).map_or_else(Stdio::null, Stdio::from);
         // The core creates its own session, and inherits only the environment.
         let child = Command::new(&program)
             .stdin(Stdio::null())
-            .stdout(log.try_clone()?)
-            .stderr(log)
+            .stdout(output())
+            .stderr(output())
             .current_dir("/")
             .spawn()
             .with_context(|| format!("cannot run {}", program.display()))?;
@@ -191,7 +195,11 @@ impl Supervisor {
             TargetState::Stopped => "stopped",
         };
         let path = self.target_state_path();
+        // On a full /run the old text, which is as long, can still be overwritten. Otherwise a core that was stopped
+        // would be started again.
+        let overwrite = || OpenOptions::new().write(true).open(&path)?.write_all(text.as_bytes());
         files::write_whole(&path, text.as_bytes(), 0o644)
+            .or_else(|error| overwrite().map_err(|_| error))
             .with_context(|| format!("cannot write {}", path.display()))?;
         self.target_changed.notify_one();
         Ok(())

@@ -34,6 +34,8 @@ const ADDRESSES_DIFFER: &str = "#addresses-differ";
 const DISK_REFUSES: &str = "#disk-refuses";
 /// The node holds agents' records that are in force, but not stored.
 const UNSTORED_RECORDS: &str = "#unstored-records";
+/// The units that run on the node without the cluster's drop-in.
+const UNITS_WITHOUT_DROP_IN: &str = "#units-without-drop-in";
 /// The node's core is detached, and its resources are unmanaged.
 const DETACHED: &str = "#away";
 
@@ -42,6 +44,7 @@ pub fn node_warnings(cluster: &Cluster) -> Vec<Condition> {
         [stored_configurations(cluster), unused_cib_files(cluster), corosync_conf(cluster), links(cluster)]
             .concat();
     found.extend(unresolved_peers(cluster).chain(differing_addresses(cluster)).chain(disks(cluster)));
+    found.extend(missing_drop_ins(cluster));
     found.extend(detached_cores(cluster).into_iter().chain(differing_versions(cluster)));
     found
 }
@@ -219,6 +222,16 @@ fn words_of_members<'a>(
 ) -> impl Iterator<Item = (&'a str, &'a str)> {
     nodes_with_states(cluster).filter(|(_, state)| state.online).flat_map(move |(node, state)| {
         state.attr(attribute).unwrap_or_default().split_whitespace().map(|word| (node.name.as_str(), word))
+    })
+}
+
+fn missing_drop_ins(cluster: &Cluster) -> impl Iterator<Item = Condition> {
+    words_of_members(cluster, UNITS_WITHOUT_DROP_IN).map(|(node, unit)| {
+        let text = format!(
+            "{unit} runs on {node} without the cluster's drop-in, so systemd may restart it, or stop it too early \
+             at a shutdown"
+        );
+        Kind::DropInMissing.says(text).item(unit).on(node).advice("Check the free space and inodes in /run there")
     })
 }
 

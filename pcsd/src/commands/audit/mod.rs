@@ -4,10 +4,12 @@
 //! its journal and its stream of events.
 
 pub mod refusals;
+pub mod writer;
 
 use super::Sink;
 use crate::app::App;
 use crate::auth::User;
+use rhapsody_api::{Report, messages};
 use rhapsody_engine::audit::Record;
 use rhapsody_rest::words::{self, Detail};
 use rhapsody_rest::{Declaration, Effect};
@@ -29,7 +31,8 @@ pub struct PendingRecord {
 impl PendingRecord {
     /// A record that is written only when the command ends.
     pub fn new(app: &Arc<App>, user: &User, words: String) -> PendingRecord {
-        let record = Record::new(&user.name, user.origin.address.as_deref(), words);
+        let record = Record::new(&user.name, user.origin.address.as_deref(), words)
+            .through_sudo(user.origin.sudo_user.clone());
         PendingRecord { app: app.clone(), record, accepted_words: None }
     }
 
@@ -73,7 +76,11 @@ impl PendingRecord {
         if this.record.is_change && this.record.changes.is_empty() && refusals::is_among(&sink.list()) {
             refusals::log(&this.app, user, &this.record.words).await;
         } else {
+            let audit_log = this.app.audit_log.clone();
             this.write(succeeded).await;
+            if let Some(reason) = audit_log.problem() {
+                sink.push(Report::warning(messages::audit_record_not_written(reason)));
+            }
         }
     }
 
@@ -90,16 +97,9 @@ impl PendingRecord {
         let _ = tokio::join!(self.store(false), self.app.engine().audit(user, text));
     }
 
-    /// A full disk must not keep an administrator from repairing the cluster, so a failure is only logged.
+    /// A full disk must not keep an administrator from repairing the cluster, so a failure is only reported.
     async fn store(&self, is_durable: bool) {
-        let (record, paths) = (self.record.clone(), self.app.paths.clone());
-        let writing = tokio::task::spawn_blocking(move || {
-            let written =
-                record.write(&paths).and_then(|file| if is_durable { file.sync_data() } else { Ok(()) });
-            if let Err(error) = written {
-                tracing::error!("cannot write {}: {error}", paths.audit_log().display());
-            }
-        });
-        let _ = tokio::time::timeout(WRITE_TIMEOUT, writing).await;
+        let tried = self.app.audit_log.store(self.record.clone(), is_durable);
+        let _ = tokio::time::timeout(WRITE_TIMEOUT, tried).await;
     }
 }

@@ -28,7 +28,7 @@ pub fn expiring(reader: &Reader, usage: &Usage, id: &str, here: &str, now: i64) 
     }
     let examine = |path: &String| {
         // Some files in these directories block a reader, or are consumed by it.
-        let is_small = |metadata: std::fs::Metadata| (1..=FILE_BYTES_MAX).contains(&metadata.len());
+        let is_small = |metadata: super::reader::Metadata| (1..=FILE_BYTES_MAX).contains(&metadata.len());
         if files::is_below(path, &["/proc", "/sys", "/dev"]) || !reader.metadata(path).is_some_and(is_small) {
             return None;
         }

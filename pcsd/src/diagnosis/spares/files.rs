@@ -2,13 +2,12 @@
 //!
 //! Call these directly only for `/proc`. Other paths go through a [`Reader`](super::reader::Reader).
 
+use super::reader::Metadata;
 use crate::diagnosis::probes::host::free_if_full;
 use procfs_core::{FromRead, MountEntry};
 use rustix::fs::{Mode, OFlags, StatVfsMountFlags};
 use std::collections::BTreeMap;
-use std::fs::Metadata;
 use std::io::Read;
-use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 /// A file of this size or more is not compared.
@@ -40,10 +39,10 @@ pub fn text(path: impl AsRef<Path>) -> String {
     String::from_utf8_lossy(&head(path, TEXT_BYTES_MAX).unwrap_or_default()).into_owned()
 }
 
-/// Reads a file for a comparison. Returns `None` for large or binary files, and for keys and certificates, which may
-/// differ between nodes.
-pub fn comparable(path: &Path) -> Option<String> {
-    let bytes = head(path, COMPARED_BYTES_MAX).filter(|bytes| (bytes.len() as u64) < COMPARED_BYTES_MAX)?;
+/// The text of a file for a comparison. Returns `None` for large or binary files, and for keys and certificates, which
+/// may differ between nodes.
+pub fn comparable(bytes: Vec<u8>) -> Option<String> {
+    let bytes = Some(bytes).filter(|bytes| (bytes.len() as u64) < COMPARED_BYTES_MAX)?;
     String::from_utf8(bytes).ok().filter(|text| !text.contains('\0') && !text.contains("-----BEGIN"))
 }
 
@@ -98,11 +97,6 @@ fn mount_table() -> Vec<(String, String)> {
 
 pub fn is_shared_file_system(kind: &str) -> bool {
     SHARED_FILE_SYSTEMS.contains(&kind)
-}
-
-/// When the contents were last written, in milliseconds since 1970.
-pub fn written_ms(metadata: &Metadata) -> i64 {
-    metadata.mtime().saturating_mul(1000).saturating_add(metadata.mtime_nsec() / 1_000_000)
 }
 
 /// The bits that permit reading, writing and executing.

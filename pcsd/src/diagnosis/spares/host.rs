@@ -5,7 +5,7 @@ use super::firewall::Firewall;
 use super::masks::Masks;
 use super::network::{self, Socket};
 use super::processes::{Processes, ServiceProcesses};
-use super::reader::Reader;
+use super::reader::{Metadata, Reader};
 use super::runs::Records;
 use super::unit::{Unit, units};
 use crate::app::{App, agent_surroundings};
@@ -18,8 +18,6 @@ use rhapsody_cib::Cib;
 use rhapsody_readiness::{Candidate, Layout, has_process};
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::Metadata;
-use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -136,7 +134,7 @@ impl Host {
         let Some(unit) = self.units.get(id) else { return false };
         self.reader
             .metadata(path)
-            .is_some_and(|it| it.is_file() && unit.starting_ms.contains(&files::written_ms(&it)))
+            .is_some_and(|it| it.is_file() && unit.starting_ms.contains(&it.written_ms()))
     }
 
     pub fn firewall(&self) -> &Firewall {

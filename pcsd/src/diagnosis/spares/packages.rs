@@ -1,6 +1,6 @@
 //! Queries dpkg or rpm for the packages that own given files, and for their versions.
 
-use super::{files, masks, programs};
+use super::{masks, programs};
 use rhapsody_api::conditions::{Condition, Kind};
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::MetadataExt;
@@ -36,7 +36,10 @@ pub fn install_times() -> Vec<i64> {
     }
     let entries = std::fs::read_dir("/var/lib/dpkg/info").into_iter().flatten().flatten();
     let lists = entries.filter(|entry| entry.file_name().as_encoded_bytes().ends_with(b".list"));
-    lists.filter_map(|list| list.metadata().ok()).map(|it| files::written_ms(&it)).collect()
+    lists
+        .filter_map(|list| list.metadata().ok())
+        .map(|it| super::reader::Metadata::from(it).written_ms())
+        .collect()
 }
 
 fn has_dpkg() -> bool {

@@ -2,35 +2,41 @@
 //!
 //! A call that hangs below a mount of the cluster would keep it busy, and one below an automount would trigger it. So
 //! each path is resolved one component at a time, and is given up before it enters one of those. Any other path may
-//! hang too, so a worker thread makes the calls, and is left behind if one does not return.
+//! hang too, so a [`worker`] process makes the calls, and is left behind if one does not return.
+
+pub mod account;
+mod metadata;
+mod worker;
+
+pub use metadata::Metadata;
+pub use worker::{OPTION as WORKER_OPTION, TailError, serve_stdin};
 
 use super::files;
+use account::{Account, Tail};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
-use std::fs::Metadata;
 use std::io::{self, ErrorKind};
-use std::os::unix::fs::MetadataExt;
+use std::os::unix::ffi::OsStringExt;
 use std::path::{Component, Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak, mpsc};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
+use worker::{Call, Worker};
 
 /// How long the first path that hangs is waited for. Further ones get a quarter of that.
 const TIMEOUT: Duration = Duration::from_secs(2);
 /// The kernel's limit for the links in one path.
 const LINKS_MAX: usize = 40;
-/// With this many threads left behind, no further path is tried until one returns.
+/// With this many workers left behind, no further path is tried until one returns.
 const STUCK_MAX: usize = 32;
 
-/// The path that a worker is at.
-type Position = Mutex<PathBuf>;
-type Job = Box<dyn FnOnce(&Position) + Send>;
-
-/// The paths on which a worker hangs. An entry ends with its thread, so no path ever holds two.
-static STUCK: Mutex<Vec<(PathBuf, Weak<Position>)>> = Mutex::new(Vec::new());
+/// The paths on which a worker hangs. An entry ends with its worker, so no path ever holds two.
+static STUCK: Mutex<Vec<(PathBuf, Worker)>> = Mutex::new(Vec::new());
 
 /// The reason why a path gives no result.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum Miss {
     Absent,
     /// It leads to this path, which is below a mount or link of the cluster, or below an automount.
@@ -60,19 +66,16 @@ pub struct Entry {
     pub access: Vec<[u32; 3]>,
 }
 
-struct Worker {
-    jobs: mpsc::Sender<Job>,
-    position: Arc<Position>,
-}
-
 #[derive(Default)]
 pub struct Reader {
-    avoided: Arc<Vec<PathBuf>>,
+    avoided: Vec<PathBuf>,
     /// The mounts of file servers. If one path hangs there, all do.
     remote: Vec<PathBuf>,
     worker: RefCell<Option<Worker>>,
     has_timed_out: Cell<bool>,
     entries: RefCell<BTreeMap<String, Result<Entry, Miss>>>,
+    /// Many paths share their directories, and each call costs a round trip.
+    directories: RefCell<BTreeMap<PathBuf, Metadata>>,
     unanswered: RefCell<BTreeSet<String>>,
 }
 
@@ -86,22 +89,21 @@ impl Reader {
         let mut avoided: Vec<PathBuf> = files::automounts().into_iter().map(PathBuf::from).collect();
         avoided.extend(moving_paths.iter().map(PathBuf::from).filter(|path| path.is_absolute()));
         let remote = points(files::is_shared_file_system).collect();
-        let reader = Reader { avoided: Arc::new(avoided.clone()), remote, ..Reader::default() };
+        let reader = Reader { avoided: avoided.clone(), remote, ..Reader::default() };
 
         // A resource may name its mount point by way of a link, while a service uses the real path.
         for path in moving_paths.iter().map(Path::new) {
             let (Some(parent), Some(name)) = (path.parent().and_then(Path::to_str), path.file_name()) else {
                 continue;
             };
-            let name = name.to_owned();
-            avoided.extend(reader.run(parent, move |parent| Ok(parent.join(name))));
+            avoided.extend(reader.with_entry(parent, |parent| Ok(Path::new(&parent.target).join(name))));
         }
-        Reader { avoided: Arc::new(avoided), ..reader }
+        Reader { avoided, ..reader }
     }
 
     pub fn entry(&self, path: &str) -> Result<Entry, Miss> {
         let known = self.entries.borrow().get(path).cloned();
-        let entry = known.unwrap_or_else(|| self.on_worker(path, Ok));
+        let entry = known.unwrap_or_else(|| self.with_entry(path, Ok));
         // A path that hangs is tried again, so that each service that uses it hears of it.
         if !matches!(entry, Err(Miss::Unanswered)) {
             self.entries.borrow_mut().insert(path.to_owned(), entry.clone());
@@ -113,33 +115,61 @@ impl Reader {
         self.entry(path).ok().map(|entry| entry.metadata)
     }
 
-    /// Runs `operation` on the resolved path.
-    pub fn run<T: Send + 'static>(
-        &self,
-        path: &str,
-        operation: impl FnOnce(&Path) -> io::Result<T> + Send + 'static,
-    ) -> Result<T, Miss> {
-        self.on_worker(path, |entry| Ok(operation(Path::new(&entry.target))?))
-    }
-
     /// See [`files::head`].
     pub fn head(&self, path: &str, bytes_max: u64) -> Option<Vec<u8>> {
-        self.run(path, move |path| Ok(files::head(path, bytes_max))).ok()?
+        self.call_resolved::<()>(path, &Call::Head(bytes_max)).ok().map(|((), bytes)| bytes)
     }
 
     /// See [`files::comparable`].
     pub fn comparable(&self, path: &str) -> Option<String> {
-        self.run(path, |path| Ok(files::comparable(path))).ok()?
+        files::comparable(self.head(path, files::COMPARED_BYTES_MAX)?)
     }
 
     /// See [`files::entries`].
     pub fn names(&self, directory: &str) -> Option<Vec<String>> {
-        self.run(directory, |path| Ok(files::entries(path))).ok()?
+        self.call_resolved(directory, &Call::Names).ok()?.0
+    }
+
+    /// All names in a directory, however many there are.
+    pub fn all_names(&self, directory: &str) -> Vec<String> {
+        self.call_resolved(directory, &Call::AllNames).map(|(names, _)| names).unwrap_or_default()
     }
 
     /// See [`files::unwritable`].
-    pub fn unwritable(&self, directory: &str) -> Option<&'static str> {
-        self.run(directory, |path| Ok(files::unwritable(path))).ok()?
+    pub fn unwritable(&self, directory: &str) -> Option<String> {
+        self.call_resolved(directory, &Call::Unwritable).ok()?.0
+    }
+
+    /// A file's capabilities, as they are stored.
+    pub fn capabilities(&self, path: &str) -> Option<Vec<u8>> {
+        self.call_resolved::<()>(path, &Call::Capabilities).ok().map(|((), bytes)| bytes)
+    }
+
+    /// Looks at an entry of a directory without following it. `None` if there is none, and otherwise the path to which
+    /// it leads, if it is a link.
+    pub fn link_in(&self, directory: &str, name: &str) -> Result<Option<Option<PathBuf>>, Miss> {
+        self.with_entry(directory, |directory| {
+            let directory = Path::new(&directory.target);
+            match self.call::<Metadata>(&directory.join(name), &Call::Stat) {
+                Ok((found, text)) => {
+                    Ok(Some(found.is_symlink().then(|| directory.join(OsString::from_vec(text)))))
+                }
+                Err(Miss::Unanswered) => Err(Miss::Unanswered),
+                Err(_) => Ok(None),
+            }
+        })
+    }
+
+    /// See [`Account::tail`]. That follows no link, so it gets the path as it is named.
+    pub fn tail(
+        &self,
+        path: &str,
+        account: Account,
+        bytes_max: u64,
+    ) -> Result<Result<Tail, TailError>, Miss> {
+        let (modified_s, bytes): (Result<i64, TailError>, _) =
+            self.with_entry(path, |_| self.call(Path::new(path), &Call::Tail(account, bytes_max)))?;
+        Ok(modified_s.map(|modified_s| Tail { bytes, modified_s }))
     }
 
     /// The regular files below a directory, the shallow ones first. At most `visits_max` paths are examined.
@@ -164,119 +194,108 @@ impl Reader {
         self.unanswered.take()
     }
 
-    fn on_worker<T: Send + 'static>(
-        &self,
-        path: &str,
-        then: impl FnOnce(Entry) -> Result<T, Miss> + Send + 'static,
-    ) -> Result<T, Miss> {
-        let (sender, receiver) = mpsc::channel();
-        let (owned, avoided) = (PathBuf::from(path), self.avoided.clone());
-        let job = move |position: &Position| {
-            // The receiver is gone after a timeout.
-            let _ = sender.send(resolve(&owned, &avoided, position).and_then(then));
-        };
-        let result = self.submit(Box::new(job)).then(|| {
-            receiver.recv_timeout(if self.has_timed_out.get() { TIMEOUT / 4 } else { TIMEOUT }).ok()
-        });
-        let result = result.flatten().unwrap_or_else(|| {
-            self.abandon_worker();
-            Err(Miss::Unanswered)
-        });
+    fn call_resolved<T: DeserializeOwned>(&self, path: &str, call: &Call) -> Result<(T, Vec<u8>), Miss> {
+        self.with_entry(path, |entry| self.call(Path::new(&entry.target), call))
+    }
+
+    fn with_entry<T>(&self, path: &str, then: impl FnOnce(Entry) -> Result<T, Miss>) -> Result<T, Miss> {
+        let result = self.resolve(Path::new(path)).and_then(then);
         if matches!(result, Err(Miss::Unanswered)) {
             self.unanswered.borrow_mut().insert(path.to_owned());
         }
         result
     }
 
-    /// Returns false if there is no worker, and none can be started.
-    fn submit(&self, job: Job) -> bool {
-        let mut worker = self.worker.borrow_mut();
-        if worker.is_none() && stuck().len() < STUCK_MAX {
-            let (jobs, queue) = mpsc::channel::<Job>();
-            let position = Arc::new(Position::default());
-            let shared = position.clone();
-            let work = move || queue.into_iter().for_each(|job| job(&shared));
-            *worker = std::thread::Builder::new().spawn(work).ok().map(|_| Worker { jobs, position });
-        }
-        worker.as_ref().is_some_and(|worker| worker.jobs.send(job).is_ok())
-    }
-
-    fn abandon_worker(&self) {
-        let Some(Worker { position, .. }) = self.worker.take() else { return };
-        self.has_timed_out.set(true);
-        let path = lock(&position).clone();
-        let mount = self.remote.iter().rfind(|point| path.starts_with(point));
-        stuck().push((mount.cloned().unwrap_or(path), Arc::downgrade(&position)));
-    }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-fn stuck() -> MutexGuard<'static, Vec<(PathBuf, Weak<Position>)>> {
-    let mut stuck = lock(&STUCK);
-    stuck.retain(|(_, worker)| worker.strong_count() > 0);
-    stuck
-}
-
-fn resolve(path: &Path, avoided: &[PathBuf], position: &Position) -> Result<Entry, Miss> {
-    if !path.is_absolute() {
-        return Err(Miss::Absent);
-    }
-    let (mut pending, mut access) = (reversed_names(path), Vec::new());
-    let (mut resolved, mut links, mut linked_ms) = (PathBuf::from("/"), 0, 0);
-    while let Some(name) = pending.pop() {
-        if name == ".." {
-            resolved.pop();
-            continue;
-        }
-        let next = resolved.join(name);
-        if avoided.contains(&next) {
-            return Err(Miss::Avoided(pending.iter().rev().fold(next, |path, name| path.join(name))));
-        }
-        if stuck().iter().any(|(path, _)| *path == next) {
+    fn call<T: DeserializeOwned>(&self, path: &Path, call: &Call) -> Result<(T, Vec<u8>), Miss> {
+        let start = || (stuck().len() < STUCK_MAX).then(Worker::start)?.ok();
+        let mut worker = self.worker.take().or_else(start).ok_or(Miss::Unanswered)?;
+        let timeout = if self.has_timed_out.get() { TIMEOUT / 4 } else { TIMEOUT };
+        let Ok((result, bytes)) = worker.call::<Result<T, Miss>>(call, path, timeout) else {
+            self.has_timed_out.set(true);
+            let mount = self.remote.iter().rfind(|point| path.starts_with(point));
+            worker.abandon();
+            stuck().push((mount.map_or(path, PathBuf::as_path).to_owned(), worker));
             return Err(Miss::Unanswered);
-        }
-        lock(position).clone_from(&next);
-        let metadata = match std::fs::symlink_metadata(&next) {
-            Ok(metadata) => metadata,
-            // A resource creates the parents of its mount point too.
-            Err(error) => {
-                let whole = pending.iter().rev().fold(next, |path, name| path.join(name));
-                let is_avoided = avoided.iter().any(|path| whole.starts_with(path));
-                return Err(if is_avoided { Miss::Avoided(whole) } else { error.into() });
-            }
         };
-        if !metadata.is_symlink() {
-            access.extend(metadata.is_dir().then(|| [metadata.mode(), metadata.uid(), metadata.gid()]));
-            resolved = next;
-            continue;
-        }
-        links += 1;
-        if links > LINKS_MAX {
-            return Err(Miss::Failed);
-        }
-        let target = std::fs::read_link(&next)?;
-        if target.is_absolute() {
-            resolved = PathBuf::from("/");
-        }
-        pending.extend(reversed_names(&target));
-        linked_ms = linked_ms.max(changed_ms(&metadata));
+        self.worker.replace(Some(worker));
+        Ok((result?, bytes))
     }
-    let metadata = std::fs::symlink_metadata(&resolved)?;
-    let target = resolved.into_os_string().into_string().map_err(|_| Miss::Failed)?;
-    Ok(Entry { target, changed_ms: linked_ms.max(changed_ms(&metadata)), metadata, access })
+
+    /// Does not follow a link, and returns its text too.
+    fn stat(&self, path: &Path) -> Result<(Metadata, Vec<u8>), Miss> {
+        if let Some(directory) = self.directories.borrow().get(path) {
+            return Ok((*directory, Vec::new()));
+        }
+        let (metadata, text) = self.call::<Metadata>(path, &Call::Stat)?;
+        if metadata.is_dir() {
+            self.directories.borrow_mut().insert(path.to_owned(), metadata);
+        }
+        Ok((metadata, text))
+    }
+
+    fn resolve(&self, path: &Path) -> Result<Entry, Miss> {
+        if !path.is_absolute() {
+            return Err(Miss::Absent);
+        }
+        let (mut pending, mut access) = (reversed_names(path), Vec::new());
+        let (mut resolved, mut links, mut linked_ms) = (PathBuf::from("/"), 0, 0);
+        // The metadata of `resolved`, if the last step has read it.
+        let mut last = None;
+        while let Some(name) = pending.pop() {
+            last = None;
+            if name == ".." {
+                resolved.pop();
+                continue;
+            }
+            let next = resolved.join(name);
+            let whole = || pending.iter().rev().fold(next.clone(), |path, name| path.join(name));
+            if self.avoided.contains(&next) {
+                return Err(Miss::Avoided(whole()));
+            }
+            if stuck().iter().any(|(path, _)| *path == next) {
+                return Err(Miss::Unanswered);
+            }
+            let (metadata, link_text) = self.stat(&next).map_err(|miss| {
+                // A resource creates the parents of its mount point too.
+                let is_avoided = self.avoided.iter().any(|path| whole().starts_with(path));
+                if is_avoided && miss != Miss::Unanswered { Miss::Avoided(whole()) } else { miss }
+            })?;
+            if !metadata.is_symlink() {
+                access.extend(metadata.is_dir().then(|| [metadata.mode(), metadata.uid(), metadata.gid()]));
+                (resolved, last) = (next, Some(metadata));
+                continue;
+            }
+            links += 1;
+            if links > LINKS_MAX {
+                return Err(Miss::Failed);
+            }
+            let target = PathBuf::from(OsString::from_vec(link_text));
+            if target.is_absolute() {
+                resolved = PathBuf::from("/");
+            }
+            pending.extend(reversed_names(&target));
+            linked_ms = linked_ms.max(metadata.changed_ms());
+        }
+        let metadata = last.map_or_else(|| self.stat(&resolved).map(|(metadata, _)| metadata), Ok)?;
+        let target = resolved.into_os_string().into_string().map_err(|_| Miss::Failed)?;
+        Ok(Entry { target, changed_ms: linked_ms.max(metadata.changed_ms()), metadata, access })
+    }
+}
+
+/// Ends the workers that were left behind, as far as the kernel allows. They would otherwise outlive pcsd.
+pub fn kill_stuck_workers() {
+    stuck().iter_mut().for_each(|(_, worker)| worker.kill());
+}
+
+fn stuck() -> MutexGuard<'static, Vec<(PathBuf, Worker)>> {
+    let mut stuck = STUCK.lock().unwrap_or_else(PoisonError::into_inner);
+    stuck.retain_mut(|(_, worker)| !worker.has_ended());
+    stuck
 }
 
 fn reversed_names(path: &Path) -> Vec<OsString> {
     let is_step = |part: &Component| matches!(part, Component::Normal(_) | Component::ParentDir);
     path.components().rev().filter(is_step).map(|part| part.as_os_str().to_owned()).collect()
-}
-
-/// Unlike mtime, ctime also changes with the owner and the permissions, and a copy cannot preserve it.
-fn changed_ms(metadata: &Metadata) -> i64 {
-    metadata.ctime().saturating_mul(1000).saturating_add(metadata.ctime_nsec() / 1_000_000)
 }
 
 #[cfg(test)]
@@ -325,16 +344,17 @@ mod tests {
         let (_temp, root) = tree();
         let (data, other) = (format!("{root}/data"), format!("{root}/other"));
         std::fs::write(&other, "text").unwrap();
-        let (release, gate) = mpsc::channel::<()>();
+        let gate = PathBuf::from(format!("{root}/gate"));
+        rustix::fs::mkfifoat(rustix::fs::CWD, &gate, rustix::fs::Mode::RWXU).unwrap();
         let reader = Reader::default();
-        assert_eq!(reader.run(&data, move |_| Ok(gate.recv().is_ok())), Err(Miss::Unanswered));
+        assert_eq!(reader.call_resolved::<()>(&data, &Call::Open(gate.clone())), Err(Miss::Unanswered));
 
         let later = Reader::default();
         assert_eq!(later.entry(&format!("{data}/file")).err(), Some(Miss::Unanswered));
         assert_eq!(later.comparable(&other).unwrap(), "text");
         assert_eq!(later.take_unanswered(), [format!("{data}/file")].into());
 
-        drop(release);
+        std::fs::write(gate, "").unwrap();
         let answers_again = || {
             std::thread::sleep(Duration::from_millis(10));
             later.entry(&data).is_ok()

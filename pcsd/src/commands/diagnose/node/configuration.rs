@@ -7,7 +7,6 @@ use crate::diagnosis::spares::files::{self, parent};
 use crate::diagnosis::spares::reader::Reader;
 use crate::diagnosis::spares::{processes, settings};
 use std::collections::{BTreeSet, VecDeque};
-use std::os::unix::fs::MetadataExt;
 
 const FILES_MAX: usize = 60;
 const NAMED_MAX: usize = 8;

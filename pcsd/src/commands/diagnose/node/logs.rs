@@ -3,7 +3,6 @@
 //! Those are its journal, its standard output and error, the files below `/var/log` that it writes, and the logs that its
 //! settings name. Any other file is only named.
 
-use super::account::Account;
 use super::configuration::{NamedLog, Settings};
 use super::disks::{has_our_paths, written_files};
 use super::excerpt::{self, Entry, Line};
@@ -13,12 +12,10 @@ use crate::app::App;
 use crate::auth::accounts;
 use crate::commands::units::{agent_log, journal};
 use crate::diagnosis::spares::files::{is_below, parent};
-use crate::diagnosis::spares::reader::{Miss, Reader};
+use crate::diagnosis::spares::reader::{Miss, Reader, TailError, account::Account};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::BTreeMap;
-use std::io::ErrorKind;
-use std::os::unix::fs::MetadataExt;
 
 const FILES_MAX: usize = 8;
 const TAIL_BYTES: u64 = 256 << 10;
@@ -127,14 +124,13 @@ fn writer_of(reader: &Reader, running: &Running, settings: &Settings, log: &Name
 }
 
 fn quote(reader: &Reader, path: &str, account: Account, now: i64) -> Result<Vec<Line>, String> {
-    // The reader keeps out of the cluster's mounts, and survives a path that hangs. It follows links, so its path is not used.
-    let named = std::path::PathBuf::from(path);
-    let tail = match reader.run(path, move |_| Ok(account.tail(&named, TAIL_BYTES))) {
+    // The reader keeps out of the cluster's mounts, and survives a path that hangs.
+    let tail = match reader.tail(path, account, TAIL_BYTES) {
         Ok(Ok(tail)) => tail,
-        Ok(Err(error)) if error.kind() == ErrorKind::PermissionDenied => {
+        Ok(Err(TailError::Denied)) => {
             return Err("the account that writes it may not read it".to_owned());
         }
-        Ok(Err(error)) => return Err(error.to_string()),
+        Ok(Err(TailError::Other(reason))) => return Err(reason),
         Err(Miss::Avoided(_)) => return Err("reading it could fail the stop of its file system".to_owned()),
         Err(Miss::Unanswered) => return Err("its file system does not answer".to_owned()),
         Err(Miss::Absent | Miss::Failed) => return Err("it cannot be opened".to_owned()),

@@ -1,6 +1,5 @@
 //! A node's part of a diagnosis. It needs no CIB, so a remote node and one without a running cluster can do it too.
 
-mod account;
 mod configuration;
 pub mod disks;
 pub mod excerpt;

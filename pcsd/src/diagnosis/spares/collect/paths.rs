@@ -2,12 +2,10 @@
 
 use super::{Collector, VOLATILE_DIRECTORIES};
 use crate::diagnosis::spares::files::{self, is_below, parent};
-use crate::diagnosis::spares::reader::{Entry, Miss};
+use crate::diagnosis::spares::reader::{Entry, Metadata, Miss};
 use crate::diagnosis::spares::runs::START_MS;
 use crate::diagnosis::spares::usage::{Need, PathKind, PathUse};
 use crate::diagnosis::spares::{network, settings};
-use std::fs::Metadata;
-use std::os::unix::fs::{FileTypeExt, MetadataExt};
 
 /// The most paths that are recorded for one service.
 const PATHS_MAX: usize = 600;
@@ -70,8 +68,7 @@ impl Collector<'_> {
         } else if is_installed(path, &metadata) {
             // A wrapper script may have written it as its first step.
             let began_ms = self.host.services.get(&self.candidate.id).and_then(|service| service.began_ms);
-            let is_early =
-                began_ms.is_some_and(|ms| (ms..ms + START_MS).contains(&files::written_ms(&metadata)));
+            let is_early = began_ms.is_some_and(|ms| (ms..ms + START_MS).contains(&metadata.written_ms()));
             let need = if is_early { Need::Doubt } else { need };
             let kind = if files::is_executable(&metadata) { PathKind::Program } else { PathKind::File };
             self.add_installed_file(path, kind, need, named_by);

@@ -3,14 +3,13 @@
 use super::{Spare, parameter};
 use crate::diagnosis::spares::collect::paths::is_packaged;
 use crate::diagnosis::spares::files::{self, is_below};
-use crate::diagnosis::spares::reader::Miss;
+use crate::diagnosis::spares::reader::{Metadata, Miss};
 use crate::diagnosis::spares::usage::{Need, PathKind, PathUse};
 use crate::diagnosis::spares::{masks, runs::inputs};
 use rhapsody_api::conditions::{Advice, Kind};
 use rhapsody_procedures::copy::command_line;
 use rhapsody_readiness::{Candidate, FILE_DIFFERS_FIX};
 use std::collections::BTreeSet;
-use std::fs::Metadata;
 
 impl Spare<'_> {
     /// Compares all paths. `has_other_version` is true if one of the service's packages has another version here.
@@ -243,15 +242,8 @@ impl Spare<'_> {
             return;
         }
         // The reader does not follow the link itself, which moves.
-        let name = link[directory.len()..].trim_start_matches('/').to_owned();
-        let examine = move |directory: &std::path::Path| {
-            let link = directory.join(name);
-            Ok(link
-                .symlink_metadata()
-                .is_ok()
-                .then(|| link.read_link().ok().map(|text| directory.join(text))))
-        };
-        let existing = match host.reader.run(&format!("{directory}/"), examine) {
+        let name = link[directory.len()..].trim_start_matches('/');
+        let existing = match host.reader.link_in(&format!("{directory}/"), name) {
             Ok(Some(existing)) => existing,
             Err(Miss::Absent) => {
                 return self.result.losses.push(format!("{directory} is missing, where {id} makes its link"));

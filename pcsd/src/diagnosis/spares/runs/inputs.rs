@@ -10,8 +10,6 @@ use rhapsody_agents_run::local_secrets;
 use rhapsody_readiness::Candidate;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
-use std::os::unix::fs::MetadataExt;
-use std::path::Path;
 
 /// The directories in which the configuration of a program is named after it.
 const BY_NAME: [&str; 3] = ["/etc", "/etc/default", "/etc/sysconfig"];
@@ -139,7 +137,7 @@ pub fn state(reader: &Reader, name: &str) -> Option<String> {
     let stamp = stamp(reader, name, None).filter(|stamp| !stamp.value.is_empty())?;
     // Each node has its own change time, but a package gives the same modification time to all.
     Some(masks::digest(&match stamp.changed_ms.and_then(|ms| stamp.value.strip_suffix(&format!(" {ms}"))) {
-        Some(rest) => format!("{rest} {}", reader.metadata(name)?.mtime()),
+        Some(rest) => format!("{rest} {}", reader.metadata(name)?.written_ms().div_euclid(1000)),
         None => stamp.value,
     }))
 }
@@ -211,11 +209,8 @@ fn named_after(reader: &Reader, stems: &BTreeSet<String>) -> Vec<String> {
         !files::is_backup(name)
             && stems.iter().any(|stem| *stem == found || extends(stem, &found) || extends(&found, stem))
     };
-    let list = |path: &Path| -> std::io::Result<Vec<String>> {
-        Ok(path.read_dir()?.flatten().filter_map(|entry| entry.file_name().into_string().ok()).collect())
-    };
     let in_directory = |directory: &'static str| {
-        let names = reader.run(directory, list).unwrap_or_default().into_iter();
+        let names = reader.all_names(directory).into_iter();
         names.filter(is_related).map(move |name| format!("{directory}/{name}"))
     };
     BY_NAME.into_iter().flat_map(in_directory).collect()
@@ -249,17 +244,9 @@ fn stamp(reader: &Reader, name: &str, old: Option<&Stamp>) -> Option<Stamp> {
     {
         old.value.clone()
     } else {
-        let contents =
-            reader.run(name, |path| Ok((files::head(path, DIGESTED_BYTES_MAX), capabilities(path))));
-        let (bytes, capabilities) = contents.ok()?;
+        let (bytes, capabilities) = (reader.head(name, DIGESTED_BYTES_MAX)?, reader.capabilities(name)?);
         let access = (metadata.mode(), metadata.uid(), metadata.gid(), capabilities);
-        format!("{place} {} {}", masks::digest_bytes(&bytes?), masks::digest(&format!("{access:?}")))
+        format!("{place} {} {}", masks::digest_bytes(&bytes), masks::digest(&format!("{access:?}")))
     };
     Some(Stamp { value, changed_ms: Some(changed_ms), since_ms: None })
-}
-
-fn capabilities(path: &Path) -> Vec<u8> {
-    let mut value = [0; 32];
-    let length = rustix::fs::getxattr(path, "security.capability", &mut value[..]).unwrap_or(0);
-    value[..length].to_vec()
 }

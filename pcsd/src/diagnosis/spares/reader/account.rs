@@ -13,7 +13,7 @@ use std::path::{Component, Path};
 /// The group of an account whose own is not known.
 const NO_GROUP: u32 = 65534;
 
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
 pub struct Account {
     pub uid: u32,
     pub gid: u32,
@@ -50,7 +50,7 @@ impl Account {
         })
     }
 
-    /// Only the effective ids change. With the real one, that account could send signals to pcsd.
+    /// Only the effective ids change. With the real one, that account could send signals to this process.
     fn assume(&self) -> io::Result<()> {
         // The highest number means "leave unchanged" to the kernel.
         if [self.uid, self.gid].iter().chain(&self.groups).any(|id| *id == u32::MAX) {
