@@ -6,6 +6,7 @@
 use crate::clock;
 use crate::store::log_file::LogFile;
 use rustix::fs::{Stat, fstat};
+use rustix::net::{SendFlags, send};
 use std::io::Write;
 use std::path::Path;
 use std::sync::mpsc::{Receiver, SyncSender, channel, sync_channel};
@@ -157,7 +158,12 @@ fn write(level: Level, text: &str) {
 }
 
 fn append(line: Line) {
-    let _ = std::io::stderr().write_all(line.to_stderr.as_bytes());
+    if LOG.get().is_some_and(|log| log.stderr == Stderr::Journal) {
+        // The executor has no thread for its log, and must not wait for journald. The file still gets the line.
+        let _ = send(std::io::stderr(), line.to_stderr.as_bytes(), SendFlags::DONTWAIT | SendFlags::NOSIGNAL);
+    } else {
+        let _ = std::io::stderr().write_all(line.to_stderr.as_bytes());
+    }
     let Some(log) = LOG.get() else { return };
     let Ok(mut file) = log.file.lock() else { return };
     let _ = file.append(line.to_file.as_bytes());

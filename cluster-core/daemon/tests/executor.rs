@@ -311,6 +311,43 @@ fn operations_run_also_where_run_is_full() {
     assert_eq!(result["finished"]["stdout"], "hello\n");
 }
 
+/// A file in the place of the directory has the effect of a /run without inodes, and needs no root.
+#[test]
+fn an_operation_without_files_runs_and_can_be_cancelled() {
+    let mut fixture = Fixture::new();
+    let mut node = fixture.start_executor();
+    let directory = fixture.root.path().join("run/rhapsody/executor");
+    fs::remove_dir_all(&directory).unwrap();
+    fs::write(&directory, "").unwrap();
+    // The core recognises an agent's calls by this name.
+    node.run(1, "cat /proc/$PPID/comm; exit 7", 60_000);
+    let finished = node.finished(1)["finished"].clone();
+    assert_eq!((&finished["end"], &finished["stdout"]), (&json!({"exited": 7}), &json!("rhapsody-op\n")));
+    node.run(2, "sleep 100", 100_000);
+    node.send(json!({"do": "cancel", "id": 2}));
+    assert_eq!(node.finished(2)["lost"], false);
+}
+
+#[test]
+fn a_journal_that_takes_no_line_does_not_stop_the_executor() {
+    use std::io::Write;
+    let mut fixture = Fixture::new();
+    let (_journald, mut stream) = UnixStream::pair().unwrap();
+    stream.set_nonblocking(true).unwrap();
+    while stream.write(b"noise\n").is_ok() {}
+    stream.set_nonblocking(false).unwrap();
+    let identity = rustix::fs::fstat(&stream).unwrap();
+    let executor = Command::new(env!("CARGO_BIN_EXE_rhapsody-core"))
+        .env("RHAPSODY_ROOT", fixture.root.path())
+        .env("JOURNAL_STREAM", format!("{}:{}", identity.st_dev, identity.st_ino))
+        .stderr(std::os::fd::OwnedFd::from(stream))
+        .spawn();
+    fixture.executors.push(executor.unwrap());
+    fixture.connect();
+    let log = fs::read_to_string(fixture.root.path().join("var/log/rhapsody/core.log")).unwrap();
+    assert!(log.contains("adopted the node process"), "{log}");
+}
+
 /// Runs an operation that prints the pid of its supervisor, and returns that pid.
 fn supervisor_of_next_run(node: &mut Connection, id: u64, padding: &str) -> u32 {
     node.run(id, &format!("echo $PPID; : {padding}"), 5_000);

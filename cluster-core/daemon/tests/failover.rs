@@ -6,6 +6,7 @@
 
 use crate::support::{Cluster, LOSS_TOKEN_MS, TOKEN_MS, send, until};
 use rhapsody_protocol::{Request, Response};
+use rustix::process::Signal;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -20,6 +21,7 @@ start)
     touch "$state"
     echo "started $OCF_RESKEY_CRM_meta_on_node $(now)" >> "$OCF_RESKEY_log" ;;
 stop)
+    while [ -e "$OCF_RESKEY_log.hold" ]; do touch "$OCF_RESKEY_log.held"; sleep 0.05; done
     [ ! -e "$state" ] || echo "stopped $OCF_RESKEY_CRM_meta_on_node $(now)" >> "$OCF_RESKEY_log"
     rm -f "$state" ;;
 monitor)
@@ -224,6 +226,69 @@ fn detached_resources_go_on_and_are_adopted() {
     assert_eq!(lines(&log).last().unwrap().0, "stopped");
 }
 
+/// Starts one node whose resource does not finish its stop. Returns the log, and the file that holds the stop.
+fn node_with_a_held_stop(number: u8) -> (Cluster, PathBuf, PathBuf) {
+    let mut cluster = Cluster::new(number, 1, TOKEN_MS);
+    let log = install(&cluster, 1);
+    start_all(&mut cluster, 1);
+    create(&cluster, &log, "", "1s");
+    until(|| started_on(&log));
+    let hold = PathBuf::from(format!("{}.hold", log.display()));
+    std::fs::write(&hold, "").unwrap();
+    (cluster, log, hold)
+}
+
+fn await_end_of_core(cluster: &Cluster, log: &Path) {
+    let has_left = || {
+        let text = std::fs::read_to_string(cluster.root(1).join("var/log/rhapsody/core.log")).unwrap();
+        text.contains("left the cluster")
+            && ["core.pid", "node.pid"].iter().all(|it| cluster.process(1, it).is_none())
+    };
+    until(|| has_left().then_some(()));
+    assert_eq!(Vec::from_iter(lines(log).into_iter().map(|line| line.0)), ["starting", "started", "stopped"]);
+}
+
+#[test]
+fn a_node_that_crashes_during_its_stop_returns_and_finishes_it() {
+    for (number, is_by_signal) in [(71, true), (72, false)] {
+        let (cluster, log, hold) = node_with_a_held_stop(number);
+        let mut client = cluster.client(1);
+        if is_by_signal {
+            send(Signal::TERM, cluster.process(1, "core.pid").unwrap());
+        } else {
+            std::thread::spawn(move || client.request(Request::Stop).is_ok());
+        }
+        until(|| hold.with_extension("held").exists().then_some(()));
+        send(Signal::KILL, cluster.process(1, "node.pid").unwrap());
+        std::fs::remove_file(hold).unwrap();
+        await_end_of_core(&cluster, &log);
+    }
+}
+
+#[test]
+fn a_node_that_has_left_is_not_restarted_by_a_successor_of_its_executor() {
+    let (cluster, log, hold) = node_with_a_held_stop(73);
+    let (executor, node) = (cluster.process(1, "core.pid").unwrap(), cluster.process(1, "node.pid").unwrap());
+    std::fs::remove_file(hold).unwrap();
+    cluster
+        .change(1, |cib| {
+            let resource = cib.by_id("r").unwrap();
+            cib.remove(resource);
+        })
+        .unwrap();
+    until(|| (lines(&log).len() == 3).then_some(()));
+    cluster.request_ok(1, Request::Wait { timeout_ms: 10_000 });
+    // This executor never reads that the node has left.
+    send(Signal::STOP, executor);
+    let mut client = cluster.client(1);
+    std::thread::spawn(move || client.request(Request::Stop).is_ok());
+    until(|| (!cluster.root(1).join("run/rhapsody/corosync.conf").exists()).then_some(()));
+    send(Signal::KILL, executor);
+    await_end_of_core(&cluster, &log);
+    let last = std::fs::read_to_string(cluster.root(1).join("run/rhapsody/node.pid")).unwrap();
+    assert!(last.starts_with(&format!("{node} ")), "another node process was started");
+}
+
 #[test]
 fn a_node_that_shuts_down_moves_its_resources_first() {
     let mut cluster = Cluster::new(14, 3, TOKEN_MS);
@@ -233,7 +298,7 @@ fn a_node_that_shuts_down_moves_its_resources_first() {
     let node = until(|| started_on(&log));
     let pid = cluster.process(node, "core.pid").unwrap();
     // Sends SIGTERM, as systemd would.
-    send(rustix::process::Signal::TERM, pid);
+    send(Signal::TERM, pid);
     let next = until(|| started_on(&log).filter(|next| *next != node));
     until(|| cluster.process(node, "node.pid").is_none().then_some(()));
     let actions: Vec<_> = lines(&log).into_iter().map(|line| line.0).collect();

@@ -4,10 +4,19 @@ use super::operation_files::{self, OperationFiles};
 use procfs_core::FromRead;
 use procfs_core::process::Stat;
 use rhapsody_host::Process;
+use std::ffi::CStr;
 use std::path::Path;
 
 /// Bounds the walk, during which pids can be reused.
 const ANCESTORS_MAX: usize = 64;
+
+/// The process name of a supervisor whose operation has no files.
+const SUPERVISOR_NAME: &CStr = c"rhapsody-op";
+
+/// Makes the descendants of this process belong to an operation, although no file names its agent.
+pub(super) fn mark_this_supervisor() {
+    let _ = rustix::thread::set_name(SUPERVISOR_NAME);
+}
 
 /// Whether the process is a resource's running agent, or descends from one. `directory` has the operations' files.
 pub fn belongs_to_operation(directory: &Path, pid: i32) -> bool {
@@ -16,9 +25,10 @@ pub fn belongs_to_operation(directory: &Path, pid: i32) -> bool {
     let agents: Vec<Process> =
         operations.filter_map(|run| OperationFiles::new(directory, run.id).agent()).collect();
     let stat = |pid: i32| Stat::from_file(format!("/proc/{pid}/stat")).ok();
-    std::iter::successors(stat(pid), |child| stat(child.ppid))
-        .take(ANCESTORS_MAX)
-        .any(|stat| agents.contains(&Process { pid: stat.pid.unsigned_abs(), started: stat.starttime }))
+    std::iter::successors(stat(pid), |child| stat(child.ppid)).take(ANCESTORS_MAX).any(|stat| {
+        stat.comm.as_bytes() == SUPERVISOR_NAME.to_bytes()
+            || agents.contains(&Process { pid: stat.pid.unsigned_abs(), started: stat.starttime })
+    })
 }
 
 #[cfg(test)]
@@ -34,7 +44,7 @@ mod tests {
             let directory = tempfile::tempdir().unwrap();
             let files = OperationFiles::new(directory.path(), 1);
             files.create_locked(&Description { id: 1, tag: tag.to_owned(), label: String::new() }).unwrap();
-            files.write_supervisor(agent)(agent);
+            files.write_supervisor(agent).unwrap()(agent);
             let pid = std::process::id().try_into().unwrap();
             assert_eq!(belongs_to_operation(directory.path(), pid), belongs, "{tag} {agent}");
         }

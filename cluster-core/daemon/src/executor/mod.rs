@@ -20,7 +20,7 @@ use crate::{log, sys};
 use anyhow::Context;
 use link::Link;
 use lock::Lock;
-use protocol::{KnownOperation, Run, ToExecutor, ToNode};
+use protocol::{KnownOperation, Run, STOPPING_KEY, ToExecutor, ToNode};
 use remembered::Remembered;
 use rhapsody_host::{ExitWatch, Paths, Process, files};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
@@ -37,9 +37,12 @@ use supervised::Supervised;
 const OPERATIONS_MAX: usize = 1024;
 /// A running node process that has no connection for this long is replaced.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
-/// The time between SIGTERM and SIGKILL for a cancelled operation. A node process that has announced its exit gets
-/// the same time.
+/// The time between SIGTERM and SIGKILL for a cancelled operation.
 const GRACE: Duration = Duration::from_secs(5);
+/// The time for a node process that has announced its exit. It exceeds the sum of that process's last waits.
+const LEAVE_TIMEOUT: Duration = Duration::from_secs(30);
+/// After SIGTERM, a node process that crashes is restarted this often, so that it can finish the shutdown.
+const RESTARTS_WHILE_STOPPING: u32 = 3;
 /// How long a successor waits for the lock of the executor that has died.
 const SUCCESSOR_LOCK_TIMEOUT: Duration = Duration::from_millis(500);
 /// Makes the OOM killer choose this process last. Child processes reset the value.
@@ -88,6 +91,7 @@ struct Executor {
     remembered: Remembered,
     /// SIGTERM or SIGINT has arrived.
     terminate: bool,
+    restarts_while_stopping: u32,
     leaving: Option<Leaving>,
     /// The exit status of reaped node processes, by pid.
     reaped: HashMap<u32, WaitStatus>,
@@ -161,6 +165,7 @@ impl Executor {
             has_started_once: options.successor,
             operations: BTreeMap::new(),
             terminate: false,
+            restarts_while_stopping: 0,
             leaving: None,
             reaped: HashMap::new(),
             options,
@@ -185,6 +190,9 @@ impl Executor {
             self.connect_by = Some(Instant::now() + CONNECT_TIMEOUT);
             self.restart_at = None;
             self.has_started_once = true;
+        } else if !self.options.successor {
+            // The core was killed during a shutdown, and someone has now asked for a start.
+            self.remembered.set(STOPPING_KEY.to_owned(), None);
         }
     }
 
@@ -223,7 +231,10 @@ impl Executor {
             return Ok(Some(code));
         }
         if self.leaving.is_none() && self.restart_at.is_some_and(|at| now >= at) {
-            if self.terminate {
+            self.restarts_while_stopping += u32::from(self.terminate);
+            if self.terminate
+                && (!self.has_started_once || self.restarts_while_stopping > RESTARTS_WHILE_STOPPING)
+            {
                 log::warning("there is no node process to leave with; what runs is left running");
                 return Ok(Some(1));
             }
@@ -311,11 +322,13 @@ impl Executor {
                 }
             }
             ToExecutor::Remember { key, value } => self.remembered.set(key, value),
-            ToExecutor::Leave { detach } => {
-                self.remembered.retry_failed_writes();
-                self.leaving = Some(Leaving { detach, deadline: Instant::now() + GRACE });
-            }
+            ToExecutor::Leave { detach } => self.begin_leaving(detach),
         }
+    }
+
+    fn begin_leaving(&mut self, detach: bool) {
+        self.remembered.retry_failed_writes();
+        self.leaving = Some(Leaving { detach, deadline: Instant::now() + LEAVE_TIMEOUT });
     }
 
     /// Gives a node process that has connected the stored values and the unacknowledged operations.

@@ -2,7 +2,7 @@
 
 use super::{Executor, GRACE, NodeProcess};
 use crate::log;
-use crate::node_process::EXIT_CANNOT_START;
+use crate::node_process::{EXIT_CANNOT_START, EXIT_DETACHED, EXIT_LEFT};
 use anyhow::Context;
 use rhapsody_host::{ExitWatch, Process};
 use rustix::process::{Signal, WaitOptions, WaitStatus};
@@ -87,6 +87,10 @@ impl Executor {
         self.link = None;
         self.connect_by = None;
         let status = self.reaped.remove(&node.process.pid);
+        let code = status.and_then(WaitStatus::exit_status);
+        if self.leaving.is_none() && matches!(code, Some(EXIT_LEFT | EXIT_DETACHED)) {
+            self.begin_leaving(code == Some(EXIT_DETACHED));
+        }
         if let Some(leaving) = &self.leaving {
             if leaving.detach {
                 // Everything is kept for the next core.
@@ -97,7 +101,6 @@ impl Executor {
             }
             return Some(0);
         }
-        let code = status.and_then(WaitStatus::exit_status);
         if code == Some(EXIT_CANNOT_START) && !self.has_started_once {
             return Some(1);
         }

@@ -8,6 +8,8 @@
 //!
 //! The files hold no parameters, because the command is not written. They are written in place, which is cheaper than
 //! a rename. A reader treats an incomplete file or line as missing.
+//!
+//! An operation also runs without these files, as on a full /run. Only a successor of the executor does not find it.
 
 use super::protocol::OperationResult;
 use crate::log;
@@ -68,14 +70,15 @@ impl OperationFiles {
 
     /// Writes and locks the `run` file. The lock lasts until all copies of the returned descriptor are closed.
     pub fn create_locked(&self, description: &Description) -> anyhow::Result<File> {
-        let mut file =
-            self.create("run").with_context(|| format!("cannot make {}", self.path("run").display()))?;
-        flock(&file, FlockOperation::NonBlockingLockExclusive)?;
-        if let Err(error) = file.write_all(&serde_json::to_vec(description)?) {
-            // The operation still runs, but a successor of this executor would not find it.
-            log::warning(format!("cannot write {}: {error}", self.path("run").display()));
-        }
-        Ok(file)
+        let create = || -> anyhow::Result<File> {
+            let mut file = self.create("run")?;
+            flock(&file, FlockOperation::NonBlockingLockExclusive)?;
+            file.write_all(&serde_json::to_vec(description)?)?;
+            Ok(file)
+        };
+        create()
+            .inspect_err(|_| self.remove())
+            .with_context(|| format!("cannot write {}", self.path("run").display()))
     }
 
     /// Whether a supervisor holds the lock.
@@ -85,12 +88,10 @@ impl OperationFiles {
     }
 
     /// Begins the `pid` file. Returns a function that adds the agent to it.
-    pub fn write_supervisor(&self, supervisor: Process) -> impl FnOnce(Process) {
-        let write_line = |mut file: File, process: Process| {
-            file.write_all(format!("{process}\n").as_bytes()).map(|()| file)
-        };
-        let file = self.create("pid").and_then(|file| write_line(file, supervisor));
-        move |agent| drop(file.and_then(|file| write_line(file, agent)))
+    pub fn write_supervisor(&self, supervisor: Process) -> io::Result<impl FnOnce(Process) + use<>> {
+        let mut file = self.create("pid")?;
+        file.write_all(format!("{supervisor}\n").as_bytes())?;
+        Ok(move |agent: Process| drop(file.write_all(format!("{agent}\n").as_bytes())))
     }
 
     pub fn supervisor(&self) -> Option<Process> {

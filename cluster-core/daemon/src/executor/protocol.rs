@@ -11,11 +11,15 @@ use std::collections::BTreeMap;
 /// The limit for a frame in either direction.
 pub const FRAME_BYTES_MAX: usize = 64 << 20;
 
+/// A value under this key says that the node was asked to shut down, so that a restarted node process carries on with
+/// that. It does not outlive the core.
+pub const STOPPING_KEY: &str = "shell.stopping";
+
 /// A message from the node process to the executor.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "do", rename_all = "snake_case")]
 pub enum ToExecutor {
-    /// The first message of a connection.
+    /// The first message of a connection. It is sent again before an exit, to learn that all others were handled.
     Hello { pid: u32 },
     /// Starts an operation, unless the executor already has one with this id.
     Run(Box<Run>),

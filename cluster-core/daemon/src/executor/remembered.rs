@@ -46,22 +46,29 @@ impl Remembered {
         let Some(value) = value else {
             let _ = fs::remove_file(&path);
             self.values.remove(&key);
+            self.unwritten.remove(&key);
             return;
         };
         // Each operation sets several values, so the usual case makes no needless system calls.
         let created = if self.directory.is_dir() { Ok(()) } else { files::private_folder(&self.directory) };
         let written =
             created.and_then(|()| files::write_volatile(&path, (key_line + &value).as_bytes(), 0o600));
-        if let Err(error) = written {
-            log::warning(format!("cannot write {}: {error}", path.display()));
-            self.unwritten.insert(key.clone());
+        match written {
+            Ok(()) => _ = self.unwritten.remove(&key),
+            Err(error) => {
+                // Only the first failure of a series is logged, because each operation sets several values.
+                if self.unwritten.is_empty() {
+                    log::warning(format!("cannot write {}: {error}", path.display()));
+                }
+                self.unwritten.insert(key.clone());
+            }
         }
         self.values.insert(key, value);
     }
 
     /// Retries the writes that have failed.
     pub fn retry_failed_writes(&mut self) {
-        for key in std::mem::take(&mut self.unwritten) {
+        for key in self.unwritten.clone() {
             self.set(key.clone(), self.values.get(&key).cloned());
         }
     }

@@ -6,6 +6,7 @@
 use super::operation_files::{self, Description, OperationFiles};
 use super::protocol::{OperationResult, Run};
 use super::supervisor::{Job, Pool, Supervisor};
+use crate::log;
 use rhapsody_host::{ExitWatch, Process};
 use rustix::process::Signal;
 use std::os::fd::{AsFd, BorrowedFd};
@@ -49,9 +50,18 @@ impl Supervised {
     /// Starts the operation. If that is not possible, it has its result at once.
     pub fn start(directory: &Path, run: Run, pool: &mut Pool) -> Supervised {
         let Run { id, tag, label, command, start_before_mono_ms } = run;
-        let job = Job { id, command, start_before_mono_ms };
+        let job = Job { id, command, start_before_mono_ms, is_of_resource: !tag.is_empty() };
         let (description, files) = (Description { id, tag, label }, OperationFiles::new(directory, id));
-        let state = match files.create_locked(&description).and_then(|lock| pool.assign(job, lock)) {
+        let lock = files.create_locked(&description);
+        let had_files = !std::mem::replace(&mut pool.lacks_files, lock.is_err());
+        if let Err(error) = &lock
+            && had_files
+        {
+            log::warning(format!(
+                "{error:#}; operations go on, but would be repeated if the executor crashed"
+            ));
+        }
+        let state = match pool.assign(job, lock.ok()) {
             Ok(supervisor) => State::Running(supervisor),
             Err(error) => State::Finished(OperationResult::not_started(&format!("{error:#}"))),
         };
@@ -64,7 +74,7 @@ impl Supervised {
             let files = OperationFiles::new(directory, description.id);
             let state = match watch_supervisor(&files) {
                 Some(watch) => State::Adopted(watch),
-                None => State::Finished(files.result().unwrap_or_else(|| kill_lost_agent(&files))),
+                None => State::Finished(files.result().unwrap_or_else(|| kill_lost_agent(files.agent()))),
             };
             Supervised { description, kill_at: None, files, state }
         };
@@ -105,7 +115,7 @@ impl Supervised {
     /// sends SIGKILL. If the agent has not started yet, `kill_at` only schedules another look, which then sends SIGKILL
     /// at once. An agent that has already exited gets no signal.
     pub fn cancel(&mut self, grace: Duration) {
-        let Some(agent) = self.files.agent() else {
+        let Some(agent) = self.agent() else {
             // An agent that is killed just after its start needs no grace period.
             self.kill_at = self.result().is_none().then(|| Instant::now() + START_POLL);
             return;
@@ -121,6 +131,13 @@ impl Supervised {
         }
     }
 
+    fn agent(&self) -> Option<Process> {
+        self.files.agent().or_else(|| match &self.state {
+            State::Running(supervisor) => supervisor.agent_in_memory(),
+            State::Adopted(_) | State::Finished(_) => None,
+        })
+    }
+
     /// Reads the result once the operation has ended, and returns the supervisor to the pool.
     pub fn collect(&mut self, pool: &mut Pool) {
         let recorded = match &self.state {
@@ -128,7 +145,7 @@ impl Supervised {
             State::Adopted(_) => self.files.result(),
             State::Finished(_) => return,
         };
-        let finished = State::Finished(recorded.unwrap_or_else(|| kill_lost_agent(&self.files)));
+        let finished = State::Finished(recorded.unwrap_or_else(|| kill_lost_agent(self.agent())));
         if let State::Running(supervisor) = std::mem::replace(&mut self.state, finished) {
             pool.release(supervisor);
         }
@@ -156,10 +173,10 @@ fn watch_supervisor(files: &OperationFiles) -> Option<ExitWatch> {
 }
 
 /// Kills an agent that has lost its supervisor. Returns a result that marks the operation as lost.
-fn kill_lost_agent(files: &OperationFiles) -> OperationResult {
+fn kill_lost_agent(agent: Option<Process>) -> OperationResult {
     // The agent leads a process group, whose other members may outlive it. So the group is killed even if no process
     // has the agent's pid. If another process has that pid, the group is gone: a pid is not reused before that.
-    if let Some(agent) = files.agent().filter(|agent| agent.is_alive() || Process::of(agent.pid).is_none()) {
+    if let Some(agent) = agent.filter(|agent| agent.is_alive() || Process::of(agent.pid).is_none()) {
         agent.signal_group(Signal::KILL);
     }
     let reason = "its supervisor was killed, so it was killed as well";

@@ -5,6 +5,7 @@
 //! another job on its socket. It exits when the executor closes that socket or dies. A successor of the executor can
 //! therefore simply wait for its exit.
 
+use super::callers;
 use super::operation_files::OperationFiles;
 use super::protocol::OperationResult;
 use crate::{clock, sys};
@@ -18,9 +19,10 @@ use rustix::net::{
 };
 use serde::{Deserialize, Serialize};
 use std::fs::File;
-use std::io::{IoSlice, IoSliceMut, Read, Seek, Write};
+use std::io::{IoSlice, IoSliceMut, Write};
 use std::mem::MaybeUninit;
 use std::os::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd};
+use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -31,20 +33,23 @@ const IDLE_TIMEOUT: Duration = Duration::from_millis(500);
 /// A supervisor's message that it has recorded the result, and accepts another job.
 const READY: [u8; 1] = [1];
 
-/// The work for a supervisor. It comes with the locked `run` file.
+/// The work for a supervisor. It comes with the locked `run` file, if that could be written.
 #[derive(Serialize, Deserialize)]
 pub struct Job {
     pub id: u64,
     pub command: exec::Command,
     /// See [`Run`](super::protocol::Run). The supervisor checks it, because it may have stalled itself.
     pub start_before_mono_ms: Option<u64>,
+    /// It is an operation on a resource, and neither an alert nor a fencing.
+    pub is_of_resource: bool,
 }
 
 /// The executor's handle of a supervisor that it has forked.
 pub struct Supervisor {
     socket: OwnedFd,
-    /// Holds the result if the `done` file cannot be written, as on a full /run.
-    result_memfd: File,
+    /// Takes the place of the files that cannot be written, as on a full /run. It has a line with the agent's process,
+    /// and then one with the result.
+    memory: File,
 }
 
 /// The supervisors that have no job.
@@ -53,20 +58,23 @@ pub struct Pool {
     directory: PathBuf,
     /// Each with the time at which it is ended, the earliest first.
     idle: Vec<(Supervisor, Instant)>,
+    /// The last operation had no files. Only the first of a series is logged.
+    pub lacks_files: bool,
 }
 
 impl Pool {
     pub fn new(directory: &Path) -> Pool {
-        Pool { directory: directory.to_owned(), idle: Vec::new() }
+        Pool { directory: directory.to_owned(), idle: Vec::new(), lacks_files: false }
     }
 
     /// Gives the job to an idle supervisor, or else to a new one.
-    pub fn assign(&mut self, job: Job, lock: File) -> anyhow::Result<Supervisor> {
+    pub fn assign(&mut self, job: Job, lock: Option<File>) -> anyhow::Result<Supervisor> {
         let packet = serde_json::to_vec(&job)?;
         // A packet arrives whole or not at all, so the job cannot run twice after a failed send.
         if packet.len() <= JOB_BYTES_MAX
+            && let Some(lock) = &lock
             && let Some((supervisor, _)) = self.idle.pop()
-            && supervisor.send_job(&packet, &lock).is_ok()
+            && supervisor.send_job(&packet, lock).is_ok()
         {
             return Ok(supervisor);
         }
@@ -92,15 +100,16 @@ impl Pool {
 }
 
 impl Supervisor {
-    fn fork(directory: &Path, job: Job, lock: File) -> anyhow::Result<Supervisor> {
+    fn fork(directory: &Path, job: Job, lock: Option<File>) -> anyhow::Result<Supervisor> {
         let (socket, child_socket) =
             socketpair(AddressFamily::UNIX, SocketType::SEQPACKET, SocketFlags::CLOEXEC, None)?;
-        let result_memfd = File::from(memfd_create("result", MemfdFlags::CLOEXEC).context("no memory")?);
-        let inherited_fds = [lock.as_raw_fd(), child_socket.as_raw_fd(), result_memfd.as_raw_fd()];
+        let memory = File::from(memfd_create("result", MemfdFlags::CLOEXEC).context("no memory")?);
+        let inherited_fds =
+            [lock.as_ref().unwrap_or(&memory).as_raw_fd(), child_socket.as_raw_fd(), memory.as_raw_fd()];
         match sys::fork_single_threaded(inherited_fds).context("cannot fork")? {
-            sys::Forked::Parent => Ok(Supervisor { socket, result_memfd }),
+            sys::Forked::Parent => Ok(Supervisor { socket, memory }),
             sys::Forked::Child => {
-                serve(directory, (job, lock.into()), &child_socket, &result_memfd);
+                serve(directory, (job, lock.map(OwnedFd::from)), &child_socket, &memory);
                 sys::exit_now(0)
             }
         }
@@ -123,47 +132,64 @@ impl Supervisor {
         self.socket.as_fd()
     }
 
+    /// The agent that the supervisor could not name in a file.
+    pub fn agent_in_memory(&self) -> Option<Process> {
+        self.text_in_memory()?.split_once('\n')?.0.parse().ok()
+    }
+
     /// The result that the supervisor could not write to its file.
     pub fn result_in_memory(&self) -> Option<OperationResult> {
-        let (mut file, mut bytes) = (&self.result_memfd, Vec::new());
-        file.rewind().and_then(|()| file.read_to_end(&mut bytes)).ok()?;
-        serde_json::from_slice(&bytes).ok()
+        serde_json::from_str(self.text_in_memory()?.lines().next_back()?).ok()
+    }
+
+    /// The supervisor shares the offset of the descriptor, so this must not move it.
+    fn text_in_memory(&self) -> Option<String> {
+        let mut bytes = vec![0; usize::try_from(self.memory.metadata().ok()?.len()).ok()?];
+        self.memory.read_exact_at(&mut bytes, 0).ok()?;
+        String::from_utf8(bytes).ok()
     }
 }
 
-/// The body of a supervisor process. Each job comes with its lock.
-fn serve(directory: &Path, first: (Job, OwnedFd), socket: &OwnedFd, mut result_memfd: &File) {
+/// The body of a supervisor process. It exits after any job that has used `memory`, so that nothing there is taken for
+/// a later job's.
+fn serve(directory: &Path, first: (Job, Option<OwnedFd>), socket: &OwnedFd, mut memory: &File) {
     let this_process = Process::current();
     let mut buffer = vec![0; JOB_BYTES_MAX];
     let mut next = Some(first);
     while let Some((job, lock)) = next {
         let files = OperationFiles::new(directory, job.id);
-        let result = run_agent(&job, this_process, &files);
+        let write_agent = lock.as_ref().and_then(|_| files.write_supervisor(this_process).ok());
+        let has_files = write_agent.is_some();
+        if !has_files && job.is_of_resource {
+            callers::mark_this_supervisor();
+        }
+        let result = run_agent(&job, |agent| match write_agent {
+            Some(write) => write(agent),
+            None => drop(memory.write_all(format!("{agent}\n").as_bytes())),
+        });
         let Ok(json) = serde_json::to_vec(&result) else { return };
-        if files.write_result(&json).is_err() {
-            // The supervisor exits, so that this is never taken for the result of a later job.
-            let _ = result_memfd.write_all(&json);
+        if lock.is_none() || files.write_result(&json).is_err() {
+            let _ = memory.write_all(&json);
             return;
         }
         drop(lock);
         // After any other end, a child that is stuck in the kernel may be left.
-        let is_reusable = matches!(result.finished.end, exec::End::Exited(_));
+        let is_reusable = has_files && matches!(result.finished.end, exec::End::Exited(_));
         if !is_reusable || send(socket, &READY, SendFlags::NOSIGNAL).is_err() {
             return;
         }
-        next = receive_job(socket, &mut buffer);
+        next = receive_job(socket, &mut buffer).map(|(job, lock)| (job, Some(lock)));
     }
 }
 
-fn run_agent(job: &Job, supervisor: Process, files: &OperationFiles) -> OperationResult {
-    let write_agent = files.write_supervisor(supervisor);
+fn run_agent(job: &Job, announce: impl FnOnce(Process)) -> OperationResult {
     let (started_mono_ms, started_wall_ms) = (clock::mono_ms(), clock::wall_ms());
     if job.start_before_mono_ms.is_some_and(|limit| started_mono_ms > limit) {
         return OperationResult::refused("came too late: this node had stalled");
     }
     let finished = exec::run_announced(&job.command, |pid| {
         if let Some(agent) = Process::of(pid) {
-            write_agent(agent);
+            announce(agent);
         }
     });
     OperationResult { finished, started_mono_ms, started_wall_ms, lost: false, refused: false }

@@ -190,8 +190,7 @@ impl<'a> FeedLoop<'a> {
     fn report_disarmed(&self) -> io::Result<()> {
         self.context.states.write(&State::default())?;
         // The device is closed when this process ends, which must not wait for the log's disk.
-        self.context.log.warn("the watchdog is disarmed".to_owned());
-        std::thread::sleep(WRITE_GRACE);
+        self.context.log.warn_and_wait("the watchdog is disarmed".to_owned(), WRITE_GRACE);
         Ok(())
     }
 
@@ -223,11 +222,14 @@ impl<'a> FeedLoop<'a> {
             Reset::Pill(pill) => (pill, "this node is fenced"),
             Reset::Timeout => (context.policy.timeout_action, "the watchdog's timeout is over"),
         };
-        context.log.warn(format!("{reason}: {} through the kernel", action.name()));
+        let text = format!("{reason}: {} through the kernel", action.name());
         if context.policy.flushes {
-            std::thread::sleep(WRITE_GRACE);
+            context.log.warn_and_wait(text, WRITE_GRACE);
             kernel.flush();
+            // The kernel does not tell when it has finished.
             std::thread::sleep(WRITE_GRACE);
+        } else {
+            context.log.warn(text);
         }
         kernel.go_down(action, self.watchdog.device.as_ref(), context.policy.dump_timeout_s);
     }

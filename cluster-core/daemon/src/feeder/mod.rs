@@ -26,7 +26,7 @@ use rhapsody_watchdog::{Announcement, timing};
 use shared::{Grant, Record, State};
 use standby::DeviceLock;
 use std::io;
-use std::sync::mpsc::{SyncSender, sync_channel};
+use std::sync::mpsc::{Sender, SyncSender, channel, sync_channel};
 use std::time::Duration;
 
 /// A feeder that is not scheduled resets the machine, so it runs far above the thread of the links.
@@ -43,11 +43,18 @@ const TICK: Duration = Duration::from_millis(timing::TICK_MS);
 
 /// Logs from another thread, because the log's disk may hang.
 #[derive(Clone)]
-struct Log(SyncSender<String>);
+struct Log(SyncSender<(String, Option<Sender<()>>)>);
 
 impl Log {
     fn warn(&self, text: String) {
-        let _ = self.0.try_send(text);
+        let _ = self.0.try_send((text, None));
+    }
+
+    /// Logs a last line, and waits until it is written or the timeout has passed.
+    fn warn_and_wait(&self, text: String, timeout: Duration) {
+        let (barrier, written) = channel();
+        let _ = self.0.try_send((text, Some(barrier)));
+        let _ = written.recv_timeout(timeout);
     }
 }
 
@@ -111,9 +118,10 @@ impl FeederContext {
         sys::signals(&[libc::SIGTERM, libc::SIGINT, libc::SIGHUP, libc::SIGPIPE])?;
         let _ = std::fs::write("/proc/self/oom_score_adj", OOM_SCORE_ADJ);
         let (grants, states) = shared::open(paths)?;
-        let (to_log, lines) = sync_channel::<String>(LOG_LINES_MAX);
+        let (to_log, lines) = sync_channel::<(String, _)>(LOG_LINES_MAX);
         log::open(&paths.log(), "watchdog");
-        spawn("log", move || lines.into_iter().for_each(log::warning)).context("cannot start a thread")?;
+        spawn("log", move || lines.into_iter().for_each(|(text, _barrier)| log::warning(text)))
+            .context("cannot start a thread")?;
         if !raise_priority() {
             log::warning("real-time priority is refused, so heavy load can reset this machine");
         }

@@ -25,8 +25,6 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 const CONNECT_RETRY_INTERVAL: Duration = Duration::from_millis(2);
 /// The pause before another successor is started, if the last one could not be reached.
 const SUCCESSOR_RETRY_INTERVAL: Duration = Duration::from_millis(100);
-/// The time that the writing thread gets to send `Leave` before this process exits.
-const LEAVE_GRACE: Duration = Duration::from_millis(20);
 const STACK_BYTES: usize = 256 << 10;
 
 /// Sends requests to the executor. Its messages arrive as [`LoopEvent::Executor`].
@@ -45,6 +43,10 @@ pub struct ExecutorLink {
     pending: BTreeMap<u64, Run>,
     /// The values that the executor should store. They are also sent again to a successor.
     values: BTreeMap<String, String>,
+    /// The `Leave` that was sent. A successor needs it too.
+    leave: Option<ToExecutor>,
+    /// The executor's confirmation is awaited; see [`request_receipt`](Self::request_receipt).
+    wants_receipt: bool,
 }
 
 /// The content of the executor's `Hello`.
@@ -70,6 +72,8 @@ impl ExecutorLink {
             connection: 0,
             pending: BTreeMap::new(),
             values: BTreeMap::new(),
+            leave: None,
+            wants_receipt: false,
         };
         let (stream, greeting) =
             connect_within(socket, CONNECT_TIMEOUT).context("cannot reach the executor")?;
@@ -102,11 +106,21 @@ impl ExecutorLink {
         self.send(ToExecutor::Remember { key, value });
     }
 
-    /// Announces that this process will exit, and gives the writing thread time to send that.
+    pub fn remembered(&self, key: &str) -> Option<&str> {
+        self.values.get(key).map(String::as_str)
+    }
+
+    /// Announces that this process will exit, and must not be restarted.
     pub fn leave(&mut self, detach: bool) {
+        self.leave = Some(ToExecutor::Leave { detach });
         self.send(ToExecutor::Leave { detach });
-        self.writer = None;
-        thread::sleep(LEAVE_GRACE);
+    }
+
+    /// Makes the executor send [`ToNode::Hello`] once it has handled all earlier messages. Every version answers a
+    /// `Hello`, whereas an older one would close the connection at a new message.
+    pub fn request_receipt(&mut self) {
+        self.wants_receipt = true;
+        self.send(ToExecutor::Hello { pid: std::process::id() });
     }
 
     /// Collects the following messages, because an operation takes about eight, and each write wakes the executor.
@@ -191,7 +205,11 @@ impl ExecutorLink {
         for run in self.pending.values().filter(|run| !adopted_ids.contains(&run.id)) {
             messages.push(ToExecutor::Run(Box::new(run.clone())));
         }
+        messages.extend(self.leave.clone());
         self.write(messages);
+        if self.wants_receipt {
+            self.request_receipt();
+        }
         greeting.operations
     }
 }

@@ -1,6 +1,6 @@
 //! Delivers the remaining alerts at a shutdown, such as those about the stops of this node's resources.
 
-use super::{LoopEvent, Shell};
+use super::Shell;
 use crate::executor::protocol::ToNode;
 use crate::{clock, log};
 use std::time::{Duration, Instant};
@@ -19,18 +19,17 @@ impl Shell {
             if self.alerts.pending() == 0 {
                 return;
             }
-            let Some(remaining) = deadline.checked_duration_since(Instant::now()) else {
+            if Instant::now() >= deadline {
                 return log::warning(format!(
                     "{} alerts are not delivered: this node is shutting down",
                     self.alerts.pending()
                 ));
-            };
+            }
             for run in self.alerts.next(clock::mono_ms()) {
                 self.executor.run(run);
             }
             // The executor keeps other results for the next node process.
-            if let Ok(LoopEvent::Executor(ToNode::Finished { id, result })) =
-                self.inbox.recv_timeout(remaining)
+            if let Some(ToNode::Finished { id, result }) = self.next_executor_message(deadline)
                 && self.alerts.finished(id, &result.finished, clock::mono_ms())
             {
                 self.executor.acknowledge(id);

@@ -9,6 +9,7 @@ mod clients;
 mod conf_file;
 mod corosync_conf;
 mod discovery;
+mod drop_ins;
 mod events;
 mod executor_link;
 mod exit;
@@ -56,6 +57,10 @@ use workers::Workers;
 const EXIT_FAILURE: i32 = 1;
 /// The node process cannot start with this configuration; starting it again would not help.
 pub const EXIT_CANNOT_START: i32 = 78;
+/// The node has left the cluster. This tells the executor even if `Leave` has not reached it.
+pub const EXIT_LEFT: i32 = 80;
+/// The same for a node that has detached.
+pub const EXIT_DETACHED: i32 = 81;
 /// The exit code that Rust uses for a panic.
 const EXIT_PANIC: i32 = 101;
 /// The limit of queued events that are handled before the timers are checked again.
@@ -180,6 +185,7 @@ impl Shell {
         }
         if now_ms >= self.link_watch.deadline() {
             self.check_links(now_ms);
+            self.publish_units_without_drop_in();
             if let Some(code) = self.publish_notices(now_ms) {
                 return Some(code);
             }

@@ -45,6 +45,11 @@ impl Shell {
             Effect::KeepLoser(origin, document) => self.workers.keep_loser(origin, document),
             Effect::Execute(call) => {
                 self.service_events.on_operation(&call.operation);
+                if let ("stop", _) | ("monitor", 0) =
+                    (call.operation.task.as_str(), call.operation.interval_ms)
+                {
+                    self.forget_protection(&call.operation.resource);
+                }
                 let step = self.agents.execute(&call.operation, call.purpose, call.start_before_ms);
                 self.advance(step);
             }
@@ -95,6 +100,7 @@ impl Shell {
     /// Ends the watch on a resource that may keep running, and returns its unit to systemd's control.
     fn stop_managing(&mut self, resource: &ActionResource) {
         self.service_events.forget(&resource.id);
+        self.forget_protection(resource);
         if matches!(resource.class.as_str(), "systemd" | "service") {
             systemd::unit::leave_alone(&resource.agent);
         }
@@ -114,6 +120,9 @@ impl Shell {
         if !self.alerts.finished(id, &result.finished, crate::clock::mono_ms())
             && let Some(step) = self.agents.finished(id, result)
         {
+            if matches!(step, Step::Executed { .. }) {
+                self.note_protection(&result.finished.stdout);
+            }
             self.advance(step);
         }
     }

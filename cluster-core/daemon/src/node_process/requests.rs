@@ -3,6 +3,7 @@
 
 use super::clients::{ClientId, Requester};
 use super::{Shell, now};
+use crate::executor::protocol::STOPPING_KEY;
 use crate::log;
 use rhapsody_node::{Input, NodeId};
 use rhapsody_protocol::{ConfigVersion, CoreError, EventData, Member, Request, Response};
@@ -29,6 +30,8 @@ pub struct Requests {
 struct PendingRequest {
     requester: Requester,
     wants_statistics: bool,
+    /// It is the first request to shut down.
+    begins_stop: bool,
     change: Option<Change>,
 }
 
@@ -54,7 +57,7 @@ impl Requests {
 
     /// Registers a client's request, and returns its number for the driver.
     pub fn open(&mut self, requester: Requester) -> u64 {
-        self.insert(PendingRequest { requester, wants_statistics: false, change: None })
+        self.insert(PendingRequest { requester, wants_statistics: false, change: None, begins_stop: false })
     }
 
     fn insert(&mut self, request: PendingRequest) -> u64 {
@@ -141,7 +144,11 @@ impl Shell {
             }),
             _ => None,
         };
-        let id = self.requests.insert(PendingRequest { requester, wants_statistics, change });
+        let begins_stop = request == Request::Stop && !self.is_stopping();
+        if begins_stop {
+            self.set_stopping(true);
+        }
+        let id = self.requests.insert(PendingRequest { requester, wants_statistics, change, begins_stop });
         if requester.is_operation {
             self.driver.expect_from_operation(id);
         }
@@ -155,12 +162,22 @@ impl Shell {
         abandoned.into_iter().find_map(|id| self.handle(Input::Abandoned { id }))
     }
 
+    /// Whether this node process, or an earlier one of this core, was asked to shut down.
+    pub(super) fn is_stopping(&self) -> bool {
+        self.executor.remembered(STOPPING_KEY).is_some()
+    }
+
+    fn set_stopping(&mut self, is_stopping: bool) {
+        self.executor.remember(STOPPING_KEY.to_owned(), is_stopping.then(|| "true".to_owned()));
+    }
+
     /// Handles SIGTERM as a `Stop` request without a client.
     pub fn shut_down(&mut self) -> Option<i32> {
         if std::mem::replace(&mut self.requests.is_leaving, true) {
             return None;
         }
         log::info("leaving the cluster in order");
+        self.set_stopping(true);
         self.handle(Input::Request { id: SIGNAL_SHUTDOWN_NUMBER, request: Request::Stop })
     }
 
@@ -170,11 +187,15 @@ impl Shell {
             if let Response::Error(error) = response {
                 log::error(format!("cannot leave: {}", rhapsody_client::refusal(&error)));
                 self.requests.is_leaving = false;
+                self.set_stopping(false);
             }
             return;
         }
         self.conf_watch.on_response(number, &response);
         let Some(request) = self.requests.pending.remove(&number) else { return };
+        if request.begins_stop && matches!(response, Response::Error(_)) {
+            self.set_stopping(false);
+        }
         if request.wants_statistics {
             response = self.with_daemon_statistics(response);
         }

@@ -136,7 +136,9 @@ fn admit(stream: UnixStream, client: ClientId, shared: &Shared) -> anyhow::Resul
         bail!("process {pid} has {CLIENTS_OF_PROCESS_MAX} connections; it gets no more");
     }
     let (queue, outgoing) = sync_channel(OUTGOING_MAX);
-    shared.clients.insert(client, Client { queue: queue.clone(), stream: stream.try_clone()?, pid });
+    shared
+        .clients
+        .insert(client, Client { queue: queue.clone(), stream: stream.try_clone()?, pid, last_event: None });
     let connection = Connection { client, pid, queue, shared: shared.clone() };
     let started = threads::spawn("client", STACK_BYTES, move || {
         let _ = connection.serve(stream, outgoing);
@@ -223,13 +225,14 @@ impl Connection {
         if !send(Response::Done) {
             return;
         }
-        while self.shared.clients.is_connected(self.client) {
+        while self.shared.clients.note_streamed(self.client, since) {
             for event in self.shared.recent_events.after(since, EVENT_WAIT) {
                 since = event.number;
                 if !send(Response::Event((*event).clone())) {
                     return;
                 }
             }
+            self.shared.clients.note_streamed(self.client, since);
             self.shared.recent_events.wait_during_burst(since, BURST_PAUSE);
         }
     }

@@ -240,7 +240,7 @@ impl Shell {
         }
         let exit_code = self.carry_out_effects().or_else(|| self.handle_earlier_results(greeting.operations));
         self.resume_service_watches();
-        exit_code
+        exit_code.or_else(|| if self.is_stopping() { self.shut_down() } else { None })
     }
 
     /// Sets `standby` as `PCMK_node_start_state` asks, before the node joins. pcsd then stores it in the configuration,
@@ -265,8 +265,10 @@ impl Shell {
 }
 
 fn create_directories(paths: &Paths) -> anyhow::Result<()> {
-    for directory in [paths.state(), paths.log()] {
-        files::private_folder(&directory).with_context(|| format!("cannot make {}", directory.display()))?;
+    let state = paths.state();
+    files::private_folder(&state).with_context(|| format!("cannot make {}", state.display()))?;
+    if let Err(error) = files::private_folder(&paths.log()) {
+        log::warning(format!("cannot make {}: {error}", paths.log().display()));
     }
     rhapsody_host::format::mark_directories(paths);
     Ok(())

@@ -10,12 +10,14 @@
 mod changes;
 mod client;
 mod drop_in;
+mod protection;
 mod stop;
 
 use super::bus::SERVICE_INTERFACE;
 use super::state::{Outcome, State};
 use crate::agent::rc;
 use client::{POLL_MAX, Systemd};
+pub use protection::Protection;
 use rhapsody_agents_run::installed::UNIT_KINDS;
 use rhapsody_host::{Paths, files};
 use std::fs;
@@ -39,6 +41,13 @@ pub fn run(action: &str, name: &str, timeout: Duration) -> i32 {
         other => Err(Outcome { code: rc::UNIMPLEMENTED, reason: format!("a unit has no action '{other}'") }),
     };
     let Outcome { code, reason } = result.unwrap_or_else(|outcome| outcome);
+    // A failure here is none of the resource's.
+    if code == rc::OK
+        && matches!(action, "probe" | "monitor")
+        && let Ok(Some(protection)) = systemd.protect(&unit, false)
+    {
+        protection.print();
+    }
     if !reason.is_empty() {
         eprintln!("ocf-exit-reason:{reason}");
     }
@@ -91,14 +100,11 @@ impl Systemd {
         Ok(self.await_job(unit)?.to_outcome(unit))
     }
 
-    /// Monitors the unit, and makes the drop-in match. A stopped unit loses the drop-in that an interrupted stop may
-    /// have left. A running unit gets one, even if the cluster did not start it.
+    /// Monitors the unit. A stopped unit loses the drop-in that an interrupted stop may have left.
     fn probe(&mut self, unit: &str) -> Result<Outcome, Outcome> {
         let outcome = self.monitor(unit)?;
         if outcome.code == rc::NOT_RUNNING {
             self.remove_drop_in_of_stopped(unit)?;
-        } else if outcome.code == rc::OK && !drop_in::exists(unit) && drop_in::write(unit).is_ok() {
-            drop_in::reload_in_background();
         }
         Ok(outcome)
     }
@@ -113,23 +119,25 @@ impl Systemd {
 
     fn start(&mut self, unit: &str) -> Result<Outcome, Outcome> {
         let has_changed = self.has_unread_changes(unit)?;
-        drop_in::write(unit)?;
+        // The unit also starts without it. That is reported once it runs.
+        let _ = drop_in::write(unit);
         if has_changed {
             self.read_changes()?;
         }
-        let needs_reload = self.needs_daemon_reload(unit)?;
         let had_failed = fs::remove_file(end_marker(unit)).is_ok() || self.state(unit)?.active == "failed";
         // Resets systemd's start limit, because the cluster decides how often the unit may start.
         let _ = self.call_manager("ResetFailedUnit", &[unit])?;
         self.queue_job("StartUnit", unit)?;
         let mut state = self.await_job(unit)?;
-        if needs_reload {
-            drop_in::reload_in_background();
-        }
+        // This comes before the probation, during which systemd must not restart the unit.
+        let protection = self.protect(unit, true);
         if had_failed {
             state = self.await_probation(unit, state)?;
         }
         let outcome = state.to_outcome(unit);
+        if let (rc::OK, Ok(Some(protection))) = (outcome.code, protection) {
+            protection.print();
+        }
         if outcome.code != rc::NOT_RUNNING {
             return Ok(outcome);
         }

@@ -9,7 +9,7 @@ use rhapsody_host::Paths;
 use rhapsody_protocol::{Event, EventData};
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, SyncSender, sync_channel};
 use std::time::{Duration, Instant};
 
 /// The limit of events that wait for a slow disk. Further ones are missing from the file, but still reach subscribers.
@@ -20,11 +20,13 @@ const AGENTS_LOG_ROTATED_FILES: u32 = 1;
 /// The size of agents.log is checked this often.
 const ROTATION_INTERVAL: Duration = Duration::from_secs(10);
 
-pub(super) fn start(
-    paths: &Paths,
-    node_name: &str,
-    agents_log: PathBuf,
-) -> std::io::Result<SyncSender<Arc<Event>>> {
+pub(super) enum Job {
+    Write(Arc<Event>),
+    /// It is dropped once the earlier events are written. The box keeps the queue small, which is allocated whole.
+    Barrier(Box<Sender<()>>),
+}
+
+pub(super) fn start(paths: &Paths, node_name: &str, agents_log: PathBuf) -> std::io::Result<SyncSender<Job>> {
     let (queue, events) = sync_channel(WAITING_EVENTS_MAX);
     let mut worker = Worker {
         paths: paths.clone(),
@@ -47,7 +49,7 @@ struct Worker {
 }
 
 impl Worker {
-    fn run(&mut self, events: &Receiver<Arc<Event>>) {
+    fn run(&mut self, events: &Receiver<Job>) {
         let mut rotate_at = Instant::now();
         loop {
             if Instant::now() >= rotate_at {
@@ -56,7 +58,8 @@ impl Worker {
                 rotate_at = Instant::now() + ROTATION_INTERVAL;
             }
             match events.recv_timeout(rotate_at.saturating_duration_since(Instant::now())) {
-                Ok(event) => self.write(&event),
+                Ok(Job::Write(event)) => self.write(&event),
+                Ok(Job::Barrier(reached)) => drop(reached),
                 Err(RecvTimeoutError::Timeout) => {}
                 Err(RecvTimeoutError::Disconnected) => return,
             }

@@ -17,7 +17,7 @@ use rhapsody_protocol::Event;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::mpsc::{Sender, SyncSender, channel};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// The name of the scheduler's thread, by which the panic hook recognizes it.
 pub const SCHEDULER_THREAD: &str = "scheduler";
@@ -28,7 +28,7 @@ pub struct Workers {
     cib_copy: Arc<cib_copy::CibCopy>,
     persist: Sender<persist::Job>,
     scheduler: Sender<scheduler::Job>,
-    journal: SyncSender<Arc<Event>>,
+    journal: SyncSender<journal::Job>,
 }
 
 impl Workers {
@@ -105,6 +105,13 @@ impl Workers {
 
     /// Drops the event if the thread's queue is full.
     pub fn write_to_journal(&self, event: Arc<Event>) {
-        let _ = self.journal.try_send(event);
+        let _ = self.journal.try_send(journal::Job::Write(event));
+    }
+
+    /// Blocks until the queued events are written, or until the deadline.
+    pub fn await_journal(&self, deadline: Instant) {
+        let (barrier, reached) = channel();
+        let _ = self.journal.try_send(journal::Job::Barrier(Box::new(barrier)));
+        let _ = reached.recv_timeout(deadline.saturating_duration_since(Instant::now()));
     }
 }

@@ -40,8 +40,12 @@ impl Systemd {
         for name in self.property(unit, UNIT_INTERFACE, "Names")?.texts().unwrap_or_default() {
             paths.extend(OTHER_UNITS.iter().flat_map(|units| drop_ins_in(Path::new(units), &name)));
         }
-        let read_at = last_reload(&reload_marker(), |name| self.manager_time(name))?;
+        let read_at = self.reloaded_at()?;
         Ok(paths.iter().any(|path| has_changed_since(path, read_at)))
+    }
+
+    pub(super) fn reloaded_at(&mut self) -> Result<SystemTime, Outcome> {
+        last_reload(&reload_marker(), |name| self.manager_time(name))
     }
 
     /// If systemd refuses the reload, the unit is started all the same.
