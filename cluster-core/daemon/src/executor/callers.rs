@@ -13,21 +13,26 @@ const ANCESTORS_MAX: usize = 64;
 /// The process name of a supervisor whose operation has no files.
 const SUPERVISOR_NAME: &CStr = c"rhapsody-op";
 
+/// Stands for the id of such an operation. No operation has it.
+const UNKNOWN_OPERATION: u64 = 0;
+
 /// Makes the descendants of this process belong to an operation, although no file names its agent.
 pub(super) fn mark_this_supervisor() {
     let _ = rustix::thread::set_name(SUPERVISOR_NAME);
 }
 
-/// Whether the process is a resource's running agent, or descends from one. `directory` has the operations' files.
-pub fn belongs_to_operation(directory: &Path, pid: i32) -> bool {
+/// The id of the operation whose agent is this process, or its ancestor. `directory` has the operations' files.
+pub fn operation_of(directory: &Path, pid: i32) -> Option<u64> {
     // Alerts and fence agents have no tag.
     let operations = operation_files::list(directory).into_iter().filter(|run| !run.tag.is_empty());
-    let agents: Vec<Process> =
-        operations.filter_map(|run| OperationFiles::new(directory, run.id).agent()).collect();
+    let agents: Vec<(u64, Process)> = operations
+        .filter_map(|run| Some((run.id, OperationFiles::new(directory, run.id).agent()?)))
+        .collect();
     let stat = |pid: i32| Stat::from_file(format!("/proc/{pid}/stat")).ok();
-    std::iter::successors(stat(pid), |child| stat(child.ppid)).take(ANCESTORS_MAX).any(|stat| {
-        stat.comm.as_bytes() == SUPERVISOR_NAME.to_bytes()
-            || agents.contains(&Process { pid: stat.pid.unsigned_abs(), started: stat.starttime })
+    std::iter::successors(stat(pid), |child| stat(child.ppid)).take(ANCESTORS_MAX).find_map(|stat| {
+        let process = Process { pid: stat.pid.unsigned_abs(), started: stat.starttime };
+        let known = agents.iter().find(|(_, agent)| *agent == process).map(|(id, _)| *id);
+        known.or((stat.comm.as_bytes() == SUPERVISOR_NAME.to_bytes()).then_some(UNKNOWN_OPERATION))
     })
 }
 
@@ -46,7 +51,7 @@ mod tests {
             files.create_locked(&Description { id: 1, tag: tag.to_owned(), label: String::new() }).unwrap();
             files.write_supervisor(agent).unwrap()(agent);
             let pid = std::process::id().try_into().unwrap();
-            assert_eq!(belongs_to_operation(directory.path(), pid), belongs, "{tag} {agent}");
+            assert_eq!(operation_of(directory.path(), pid), belongs.then_some(1), "{tag} {agent}");
         }
     }
 }

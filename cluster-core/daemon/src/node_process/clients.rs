@@ -25,8 +25,8 @@ pub struct Requester {
     pub client: ClientId,
     /// The id that the client has given its request.
     pub id: u64,
-    /// The request is a change from a process of a running operation.
-    pub is_operation: bool,
+    /// If the request is a change from a process of a running operation: the id of that operation.
+    pub operation: Option<u64>,
 }
 
 /// A message for a client.

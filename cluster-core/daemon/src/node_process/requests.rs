@@ -149,8 +149,8 @@ impl Shell {
             self.set_stopping(true);
         }
         let id = self.requests.insert(PendingRequest { requester, wants_statistics, change, begins_stop });
-        if requester.is_operation {
-            self.driver.expect_from_operation(id);
+        if let Some(operation) = requester.operation {
+            self.driver.expect_from_operation(id, operation);
         }
         self.handle(Input::Request { id, request })
     }

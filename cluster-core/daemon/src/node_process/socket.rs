@@ -202,9 +202,9 @@ impl Connection {
     /// Returns when the loop has handled the request, which may be before its response.
     fn pass_to_loop(&self, id: u64, request: Request) -> anyhow::Result<()> {
         let (sender, released) = sync_channel(0);
-        let is_operation = matches!(request, Request::Apply { .. })
-            && callers::belongs_to_operation(&self.shared.operations, self.pid);
-        let requester = Requester { client: self.client, id, is_operation };
+        let is_change = matches!(request, Request::Apply { .. });
+        let operation = is_change.then(|| callers::operation_of(&self.shared.operations, self.pid)).flatten();
+        let requester = Requester { client: self.client, id, operation };
         let slot = RequestSlot { _sender: sender };
         self.shared.to_loop.send(LoopEvent::Request { requester, request, slot })?;
         // Nothing is ever sent: this returns when the loop drops the slot.

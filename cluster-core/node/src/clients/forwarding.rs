@@ -35,6 +35,8 @@ pub(super) struct Pending {
     records: Vec<Edit>,
     /// The records are sent in place of the request. That ends with the first view that has an older member.
     sends_records: bool,
+    /// When the records stop waiting for a fence race, in monotonic milliseconds.
+    race_wait_ends: u64,
     /// In monotonic milliseconds.
     pub deadline: u64,
     /// The DC that the request was sent to.
@@ -57,6 +59,7 @@ impl Pending {
             request,
             sends_records: !records.is_empty(),
             records,
+            race_wait_ends: 0,
             deadline,
             sent_to: None,
             sent_in: ViewId::default(),
@@ -97,7 +100,8 @@ impl Pending {
 impl Clients {
     /// Sends a request to the DC, now or when a view is installed.
     pub fn forward(&mut self, cx: &mut Context, id: u64, request: Request) {
-        let records = match self.from_operations.take(&id).map(|_| cx.records_in(&request)).transpose() {
+        let caller = self.from_operations.remove(&id);
+        let records = match caller.map(|caller| cx.records_in(&request, caller)).transpose() {
             Ok(records) => records.unwrap_or_default(),
             Err(error) => return cx.output(Output::Reply { id, response: Response::Error(error) }),
         };
@@ -112,7 +116,9 @@ impl Clients {
             Request::Apply { .. } if cx.last_view().is_some() => CHANGE_TIMEOUT_MS,
             _ => TIMEOUT_MS,
         };
-        self.pending.insert(id, Pending::new(request, records, cx.now.mono_ms + timeout_ms));
+        let pending = Pending::new(request, records, cx.now.mono_ms + timeout_ms);
+        let race_wait_ends = caller.map_or(0, |caller| cx.race_wait_ends(caller));
+        self.pending.insert(id, Pending { race_wait_ends, ..pending });
         self.send_to_dc(cx, id);
     }
 
@@ -132,7 +138,7 @@ impl Clients {
             let submission = Submission::Request { request: id, json, made: prepared };
             cx.send(view.dc, Message::Submit { view: view.id, submission });
         } else if pending.sends_records {
-            cx.emit(Effect::Records(origin, pending.records.clone()));
+            cx.emit(Effect::Records(origin, pending.records.clone(), pending.race_wait_ends));
         } else {
             cx.emit(Effect::Request(origin, request, prepared));
         }

@@ -9,6 +9,8 @@ mod queries;
 mod records;
 mod reload;
 
+pub(crate) use records::Caller;
+
 use crate::context::{ComponentContext, extends};
 use crate::fencer::Fencer;
 use crate::invariant::{Checked, ensure};
@@ -24,14 +26,14 @@ use detach::Detaching;
 use forwarding::{PENDING_MAX, Pending};
 use reload::Reload;
 use rhapsody_protocol::{FenceState, Request};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 #[derive(Default)]
 pub(crate) struct Clients {
     /// The requests that are forwarded to the DC, by id.
     pending: BTreeMap<u64, Pending>,
-    /// The ids of coming requests that are from running operations.
-    from_operations: BTreeSet<u64>,
+    /// The coming requests that are from running operations, by id.
+    from_operations: BTreeMap<u64, Caller>,
     /// The requests to reload corosync.conf, by id.
     reloads: BTreeMap<u64, Reload>,
     detaching: Option<Detaching>,
@@ -49,8 +51,8 @@ extends!(Reads, cluster: Cluster<'a>);
 pub(crate) enum Effect {
     /// A request for this node's controller, with the configuration that an earlier DC prepared for it.
     Request(Origin, Request, Option<Stamp>),
-    /// An agent's records, for this node's controller.
-    Records(Origin, Vec<Edit>),
+    /// An agent's records for this node's controller, and the time at which they stop waiting for a fence race.
+    Records(Origin, Vec<Edit>, u64),
     /// The DC was asked to let this node detach.
     DetachRequested,
     /// The next process must obey `wait_for_all`.
@@ -93,8 +95,8 @@ impl Clients {
         cx.output(Output::Exit(Exit::Left));
     }
 
-    pub fn expect_from_operation(&mut self, id: u64) {
-        self.from_operations.insert(id);
+    pub fn expect_from_operation(&mut self, id: u64, caller: Caller) {
+        self.from_operations.insert(id, caller);
     }
 
     /// Forgets a forwarded request whose client has disconnected.

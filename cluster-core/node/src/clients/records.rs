@@ -1,14 +1,35 @@
 //! Decides whether the change of a running operation consists of [records](crate::replica::records).
 
 use super::Reads;
+use crate::OperationId;
 use crate::controller::fencing_settings;
+use crate::replica::disk::STALL_MS;
 use crate::replica::records::edit::{self, Edit};
 use rhapsody_cib::{patch, unsupported};
 use rhapsody_protocol::{ConfigVersion, CoreError, Request};
 
+/// How long a record waits for a fence race if its operation is unknown. It is half of the default timeout.
+const UNKNOWN_OPERATION_WAIT_MS: u64 = 10_000;
+
+/// The operation whose agent makes a request.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Caller {
+    pub operation: OperationId,
+    /// When the agent was called, on the monotonic clock.
+    pub began_at: u64,
+}
+
 impl Reads<'_> {
+    /// When the caller's records stop waiting for a fence race: at half of the operation's timeout, so that the agent
+    /// can still act on them, and before the request itself times out.
+    pub(super) fn race_wait_ends(&self, caller: Caller) -> u64 {
+        let timeout_ms = self.local.timeout_of(caller.operation);
+        let wait_ms = timeout_ms.map_or(UNKNOWN_OPERATION_WAIT_MS, |timeout_ms| timeout_ms / 2);
+        (caller.began_at + wait_ms).min(self.now.mono_ms + STALL_MS)
+    }
+
     /// The request's records. There are none if it has to take the way of any other change.
-    pub(super) fn records_in(&self, request: &Request) -> Result<Vec<Edit>, CoreError> {
+    pub(super) fn records_in(&self, request: &Request, caller: Caller) -> Result<Vec<Edit>, CoreError> {
         let Request::Apply { patch, base, force: false, .. } = request else { return Ok(Vec::new()) };
         let (admin_epoch, epoch) = self.replica.committed().stamp.version();
         let now = ConfigVersion { admin_epoch, epoch };
@@ -35,9 +56,11 @@ impl Reads<'_> {
         if after.version().admin_epoch == admin_epoch {
             after.set_version(before.version());
         }
-        Ok(edit::between(before.clone(), after)
-            .filter(|edits| !edits.iter().any(is_rule))
-            .unwrap_or_default())
+        let edits = edit::between(before.clone(), after).filter(|edits| !edits.iter().any(is_rule));
+        let mut edits = edits.unwrap_or_default();
+        let is_from_primary = self.local.runs_on_primary(caller.operation);
+        edits.iter_mut().for_each(|edit| edit.is_from_primary = is_from_primary);
+        Ok(edits)
     }
 }
 

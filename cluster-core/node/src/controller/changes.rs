@@ -3,6 +3,7 @@
 //! To *prepare* a change is to give it a version and send it to all members, which write it to disk. From their reports,
 //! [`commit`](super::commit) decides whether it comes into force. Points in time are monotonic milliseconds.
 
+use super::fence_race::FenceRace;
 use super::{Context, Controller, Effect, Reads};
 use crate::bugs::planted;
 use crate::coverage::cover;
@@ -184,7 +185,7 @@ impl Controller {
         }
         let has_nothing_to_write = request.patch.is_empty() && !has_records && !cx.needs_empty_change();
         if has_nothing_to_write && let Some(origin) = request.origin {
-            if let Some(text) = cx.fence_race_refusal(&current.cib) {
+            if let Some(text) = self.records.fence_race.refusal(cx, &current.cib, request.force) {
                 return Err(CoreError::Refused { text });
             }
             cx.respond(origin, Response::Done);
@@ -199,7 +200,8 @@ impl Controller {
         if let Stage::Validated(cib) = stage {
             self.prepare_change(cx, &request, *cib, view.id);
         } else {
-            self.changes.stage = Stage::Validated(Box::new(cx.validated_cib(&request)?));
+            self.changes.stage =
+                Stage::Validated(Box::new(cx.validated_cib(&request, &self.records.fence_race)?));
             self.changes.queue.push_front(request);
         }
         Ok(())
@@ -279,7 +281,7 @@ impl Reads<'_> {
 
     /// The configuration that results from the request, if it is valid. A client's change is also refused if it is
     /// unsafe; the DC's own changes are not.
-    fn validated_cib(&self, request: &ChangeRequest) -> Result<Cib, CoreError> {
+    fn validated_cib(&self, request: &ChangeRequest, race: &FenceRace) -> Result<Cib, CoreError> {
         let current = self.cib();
         let is_from_client = request.origin.is_some();
         let mut cib = current.clone();
@@ -294,8 +296,8 @@ impl Reads<'_> {
         if let Some(error) = cib.errors_since(current).first() {
             return Err(CoreError::Invalid { text: error.to_string() });
         }
-        let refusal = self
-            .fence_race_refusal(&cib)
+        let refusal = race
+            .refusal(self, &cib, request.force)
             .or_else(|| self.node_removal_refusal(&cib))
             .or_else(|| unsupported::unsafe_since(&cib, current).map(|setting| setting.to_string()))
             .or_else(|| self.watchdog_refusal(&cib))

@@ -1,12 +1,55 @@
 //! Which changes a two-node cluster accepts while a fence race is undecided.
 
-use super::Reads;
+mod restrictions;
+
+use super::{Controller, Reads};
 use crate::Cib;
+use crate::coverage::cover;
 use crate::fencing::devices;
 use rhapsody_cib::Element;
 
 /// An `nvpair` whose name contains one of these can change whether or how a node is fenced.
 const FENCING_WORDS: [&str; 3] = ["stonith", "fencing", "maintenance-mode"];
+
+/// This node's part in the race since it has lost its peer.
+#[derive(Default)]
+pub(super) struct FenceRace {
+    has_failed: bool,
+}
+
+impl Controller {
+    /// Called when an attempt to fence the target has failed.
+    pub fn on_fencing_failed(&mut self, cx: &Reads, target: &str) {
+        self.records.fence_race.has_failed |=
+            cx.lost_peer().is_some_and(|peer| cx.id_of(target) == Some(peer));
+    }
+}
+
+impl FenceRace {
+    /// Whether an attempt to fence the peer has failed.
+    pub fn has_failed(&self) -> bool {
+        self.has_failed
+    }
+
+    pub fn end_if_decided(&mut self, cx: &Reads) {
+        self.has_failed &= cx.lost_peer().is_some();
+    }
+
+    /// Why a client's change to `next` must be refused. Once a fencing has failed, an administrator can `force` one that
+    /// only stops resources or leaves them alone. The alternative would be to confirm a node that nobody has checked.
+    pub fn refusal(&self, cx: &Reads, next: &Cib, force: bool) -> Option<String> {
+        let text = cx.fence_race_refusal(next)?;
+        if !cx.is_in_split() || !restrictions::only_restricts(cx.cib(), next) {
+            return Some(text);
+        }
+        cover!(RestrictionForced, self.has_failed && force);
+        let when = if self.has_failed { "" } else { " once a fencing has failed" };
+        let advice = format!(
+            "'resource disable', 'unmanage', 'ban' and 'node standby' work with --force{when}, but the change may be lost"
+        );
+        (!self.has_failed || !force).then(|| format!("{text}. {advice}"))
+    }
+}
 
 impl Reads<'_> {
     /// Why `next` must be refused because the race is still undecided. Changes to fencing are accepted, since they may

@@ -1,6 +1,7 @@
 //! Sequences [agents' records](crate::replica::records), acknowledges them, and has them stored by ordinary changes.
 
 use super::changes::{ChangeRequest, QUEUE_MAX, Stage, config_version};
+use super::fence_race::FenceRace;
 use super::{Awaiting, Context, Controller, Effect, Reads};
 use crate::coverage::cover;
 use crate::replica::entry::Origin;
@@ -22,6 +23,7 @@ pub(super) struct Records {
     storing_from: Option<Mark>,
     /// The earliest time for the next such change.
     store_at: u64,
+    pub fence_race: FenceRace,
 }
 
 struct Call {
@@ -29,6 +31,8 @@ struct Call {
     edits: Vec<Edit>,
     /// Where the records were sequenced last. An entry of an earlier view may have been lost with it.
     position: Option<Mark>,
+    /// When the call stops waiting for the fence race of a [split](crate::replica::records::split).
+    race_wait_ends: u64,
 }
 
 impl Records {
@@ -49,12 +53,18 @@ impl Records {
 }
 
 impl Controller {
-    pub fn handle_records(&mut self, cx: &mut Context, origin: Origin, edits: Vec<Edit>) {
+    pub fn handle_records(
+        &mut self,
+        cx: &mut Context,
+        origin: Origin,
+        edits: Vec<Edit>,
+        race_wait_ends: u64,
+    ) {
         if self.records.calls.len() >= QUEUE_MAX {
             let text = "too many changes are waiting; try again".to_owned();
             return cx.respond(origin, Response::Error(CoreError::NotReady { text }));
         }
-        self.records.calls.push(Call { origin, edits, position: None });
+        self.records.calls.push(Call { origin, edits, position: None, race_wait_ends });
     }
 
     /// Called when an entry with records has been applied.
@@ -68,11 +78,14 @@ impl Controller {
     }
 
     pub(super) fn tick_records(&mut self, cx: &mut Context) {
+        self.records.fence_race.end_if_decided(cx);
         if !cx.log.is_applied() {
             return;
         }
         self.store_records(cx);
-        if self.records.has_calls() && cx.now.mono_ms >= cx.fence_race_until() && cx.view_uses_current_conf()
+        if self.records.has_calls()
+            && (cx.is_in_split() || cx.now.mono_ms >= cx.fence_race_until())
+            && cx.view_uses_current_conf()
         {
             for call in std::mem::take(&mut self.records.calls) {
                 match self.advance_call(cx, &call) {
@@ -85,8 +98,12 @@ impl Controller {
 
     /// Sequences the call's records, or returns its response if that is due.
     fn advance_call(&self, cx: &mut Context, call: &Call) -> Option<Response> {
-        let committed = cx.replica.committed();
+        let (committed, is_in_split) = (cx.replica.committed(), cx.is_in_split());
         if let Some(position @ (_, number)) = call.position.filter(|(view, _)| cx.view_id() == Some(*view)) {
+            if is_in_split && cx.replica.has_all_records_on_disk() {
+                cover!(SplitRecordStored);
+                return Some(Response::Done);
+            }
             if position <= committed.lineage.horizon() {
                 return Some(Response::Applied { version: config_version(&committed.stamp) });
             }
@@ -101,7 +118,10 @@ impl Controller {
         } else if cx.view()?.version < RECORDS_VERSION {
             // The tool makes the change again, and it then takes the ordinary way.
             CoreError::Stale { now: config_version(&committed.stamp) }
-        } else if let Some(refusal) = cx.decision_refusal() {
+        } else if is_in_split && self.awaits_race(cx, call) {
+            cover!(RecordAwaitsRace);
+            return None;
+        } else if let Some(refusal) = cx.decision_refusal().filter(|_| !is_in_split) {
             if call.position.is_some() { CoreError::Uncertain { text } } else { refusal }
         } else {
             cx.emit(Effect::SequenceConfirmed(
@@ -111,6 +131,13 @@ impl Controller {
             return None;
         };
         Some(Response::Error(error))
+    }
+
+    /// Whether the call still waits for the fence race. On its record, a database may acknowledge writes alone, which
+    /// are lost if the peer wins.
+    fn awaits_race(&self, cx: &Reads, call: &Call) -> bool {
+        let has_race = cx.fence_race_until() > 0;
+        has_race && !self.records.fence_race.has_failed() && cx.now.mono_ms < call.race_wait_ends
     }
 
     /// Queues an empty change, which like any other includes the records.
@@ -141,6 +168,8 @@ impl Controller {
 
     pub(super) fn records_deadline(&self, cx: &Reads) -> Option<u64> {
         let race_until = if self.records.has_calls() { cx.fence_race_until() } else { 0 };
-        [race_until, self.records.store_at].into_iter().filter(|at| *at > cx.now.mono_ms).min()
+        let waits = self.records.calls.iter().map(|call| call.race_wait_ends);
+        let waits = waits.filter(|_| cx.is_in_split());
+        [race_until, self.records.store_at].into_iter().chain(waits).filter(|at| *at > cx.now.mono_ms).min()
     }
 }

@@ -94,6 +94,11 @@ impl Agents {
         self.running.keys().copied().collect()
     }
 
+    /// When the node ordered a running operation, on the monotonic clock.
+    pub fn ordered_ms(&self, operation: OperationId) -> Option<u64> {
+        self.running.get(&operation).map(|running| running.purpose.ordered_mono_ms)
+    }
+
     pub fn deadline(&self) -> Option<u64> {
         self.running.values().filter_map(|running| running.retry.as_ref()?.due_ms).min()
     }

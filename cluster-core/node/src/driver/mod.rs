@@ -141,9 +141,11 @@ impl Driver {
 
     /// Announces that the [`Request::Apply`] with this id will come from a process of a running operation. If it only
     /// sets attributes and the disks are slow, its response is [`Response::Done`]: it is in force, but not stored.
+    /// The timeout of `operation`, if that is running, bounds the wait for a fence race.
     #[doc(hidden)]
-    pub fn expect_from_operation(&mut self, id: u64) {
-        self.node.expect_from_operation(id);
+    pub fn expect_from_operation(&mut self, id: u64, operation: crate::OperationId) {
+        let began_at = self.agents.ordered_ms(operation).unwrap_or(self.now.mono_ms);
+        self.node.expect_from_operation(id, crate::clients::Caller { operation, began_at });
     }
 
     /// Begins a round: the inputs that are waiting already. Their messages and acknowledgements share datagrams. The

@@ -21,7 +21,8 @@ use std::fmt;
 use tree::Tree;
 
 /// The protocol versions that this build supports: at least its own and the one before. Version 2 added the quorum
-/// device, version 3 the power check, version 4 the agents' records, and version 5 the wait after a pause.
+/// device, version 3 the power check, version 4 the agents' records, and version 5 the wait after a pause and the
+/// records of a split.
 pub const SPEAKS: Versions = Versions(1, 5);
 
 /// The protocol before versions were negotiated. It is recognised, but not supported.

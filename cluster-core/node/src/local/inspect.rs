@@ -2,9 +2,11 @@
 
 use super::queue::monitored_device;
 use super::{LocalOperations, Mode, Reads};
+use crate::OperationId;
 use crate::invariant::{Checked, ensure};
+use crate::ocf::{OcfCode, Task};
 use crate::replica::shared::Shared;
-use crate::replica::status::{History, NodeState};
+use crate::replica::status::{History, NodeState, OpRecord};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// The state that a node maintains for one resource. A crash of the node process must not change it (invariant S8 in
@@ -57,6 +59,26 @@ impl LocalOperations {
     /// The number of operations that were not executed.
     pub fn refused(&self) -> u64 {
         self.refused
+    }
+
+    /// The timeout of a running operation.
+    pub fn timeout_of(&self, operation: OperationId) -> Option<u64> {
+        self.running.get(&operation).map(|job| job.intent.timeout_ms)
+    }
+
+    /// Whether the resource of a running operation is promoted here, or is being promoted.
+    pub fn runs_on_primary(&self, operation: OperationId) -> bool {
+        let is_promoted = |op: &OpRecord| {
+            matches!((&op.task, op.rc), (Task::Promote, OcfCode::Success | OcfCode::Pending))
+                || matches!(op.rc, OcfCode::Promoted | OcfCode::DegradedPromoted)
+        };
+        let history =
+            self.running.get(&operation).and_then(|job| self.state.resources.get(&job.intent.resource.id));
+        // A pending probe has the last certain result in `previous`.
+        let last = history.and_then(|history| history.last_op());
+        last.is_some_and(|op| {
+            is_promoted(op) || (op.task == Task::Monitor && op.previous.as_deref().is_some_and(is_promoted))
+        })
     }
 
     /// The number of recurring monitors that are using a fence device.

@@ -53,8 +53,8 @@ pub(super) fn agree(
         lineage.set_origin((config.id, config.incarnation));
     }
     Ok(Agreement {
+        records: records::merge::tables(view, rule, &winner.held, flushes),
         winner,
-        records: records::merge::tables(rule, flushes),
         memory,
         doubtful,
         verdict,

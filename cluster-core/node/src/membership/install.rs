@@ -89,7 +89,7 @@ impl Membership {
             cannot_persist: members_with(flushes, |flush| flush.cannot_persist),
             witness,
         };
-        records.enter(&view, &mut winner.held);
+        records.enter(&view, &mut winner.held, cx.two_node_peer().is_some());
         status.tickets.records = records;
         let awaits_disks = cx.new_view_awaits_disks(&view, flushes);
         let install = Install {

@@ -33,6 +33,15 @@ impl Cluster<'_> {
         (is_lost && may_act_alone() && self.options().fencing_enabled()).then_some(peer)
     }
 
+    /// Whether this node goes on without a peer that it has seen, and that is lost and not fenced. Its agents' records
+    /// then follow the rules of a [split](crate::replica::records::split). False if that peer is of an older version.
+    pub fn is_in_split(&self) -> bool {
+        self.replica.supports_split_records()
+            && self.lost_peer().is_some_and(|peer| self.quorum_memory().met.contains(&peer))
+            && self.last_view().is_some_and(|view| !view.quorum.waiting)
+            && !self.witness_decides()
+    }
+
     /// Whether an absent peer may be running, because it has not shut down, detached or been fenced.
     fn is_expected_up(&self, peer: NodeId) -> bool {
         match self.state_of(peer) {

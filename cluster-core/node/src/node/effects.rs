@@ -111,6 +111,9 @@ impl Node {
             }
             Effect::SubmitForTransition(entry) => self.submit(entry),
             Effect::Finished { target, action, ok } => {
+                if !ok && action.is_off_or_reboot() {
+                    self.controller(|c, cx| c.on_fencing_failed(cx, &target));
+                }
                 self.controller(|c, cx| c.on_fencing_finished(cx, &target, action, ok))
             }
             Effect::AbortTransition(reason) => self.controller(|c, cx| c.abort_transition(cx, &reason)),
@@ -171,7 +174,9 @@ impl Node {
             Effect::Request(origin, request, prepared) => {
                 self.controller(|c, cx| c.handle_request(cx, origin, request, prepared))
             }
-            Effect::Records(origin, edits) => self.controller(|c, cx| c.handle_records(cx, origin, edits)),
+            Effect::Records(origin, edits, race_wait_ends) => {
+                self.controller(|c, cx| c.handle_records(cx, origin, edits, race_wait_ends))
+            }
             Effect::DetachRequested => {
                 self.tick_fencer();
                 self.tick_controller();

@@ -149,8 +149,8 @@ impl Node {
         self.fencer.set_unresolved_peers(peers);
     }
 
-    pub(crate) fn expect_from_operation(&mut self, id: u64) {
-        self.clients.expect_from_operation(id);
+    pub(crate) fn expect_from_operation(&mut self, id: u64, caller: crate::clients::Caller) {
+        self.clients.expect_from_operation(id, caller);
     }
 
     fn route_input(&mut self, input: Input) {
@@ -313,7 +313,7 @@ impl Node {
                 if let Ok(parsed) = Request::from_json(&json) {
                     self.controller(|c, cx| c.handle_request(cx, origin, parsed, prepared));
                 } else if let Some(edits) = records::from_json(&json) {
-                    self.controller(|c, cx| c.handle_records(cx, origin, edits));
+                    self.controller(|c, cx| c.handle_records(cx, origin, edits, 0));
                 } else {
                     self.counters.unreadable += 1;
                 }

@@ -26,7 +26,8 @@ impl Node {
             let dc_without_quorum = installed.members.get(&dc).copied().filter(|_| !installed.quorum.quorate);
             self.counters.entries += 1;
             if let Some(edits) = records::of_entry(&entry) {
-                self.replica(|r, cx| r.on_records(cx, (view, number), edits));
+                let is_alone = self.cluster().is_in_split();
+                self.replica(|r, cx| r.on_records(cx, (view, number), edits, is_alone));
                 self.controller(Controller::on_records);
                 continue;
             }
@@ -60,6 +61,9 @@ impl Node {
         let (installed, early) = self.membership(|m, cx| m.enter_view(cx, &install));
         self.counters.views_installed += 1;
         self.replica(|r, cx| r.adopt_status(cx, install.status, install.updates));
+        if self.cluster().is_in_split() {
+            self.replica(Replica::store_records_alone);
+        }
         self.env.learn_names_from_cib(&self.replica.committed().cib, self.replica.status());
         self.membership(|m, cx| m.announce_view(cx, installed.previous.as_ref(), &install.doubtful));
         self.on_view(install.view.id, &installed, early);

@@ -121,6 +121,7 @@ impl Replica {
             self.spent.defer(before, &self.status);
             let name = cx.name(node);
             cx.event(format!("{name} is fenced"), EventData::Fenced { node: name });
+            self.record_peer_fenced(cx, node, position);
             // A fabric-fenced node keeps running, and may outlast every process that knows of its fencing.
             let devices = Replicated { env: cx.env, replica: self }.own_devices();
             if devices.iter().any(|device| device.unfences) {

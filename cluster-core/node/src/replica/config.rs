@@ -150,14 +150,16 @@ impl Configuration {
 
     /// The form in which the configuration is written to disk.
     pub fn document(&self, persistent: &PersistentState) -> crate::Document {
-        let meta =
-            Meta { stamp: self.stamp.clone(), lineage: self.lineage.clone(), persistent: persistent.clone() };
         crate::Document {
             xml: self.cib.to_xml(),
-            meta: kept::write(&meta),
+            meta: kept::write(&self.meta(persistent)),
             admin_epoch: self.stamp.admin_epoch,
             epoch: self.stamp.epoch,
         }
+    }
+
+    pub(super) fn meta(&self, persistent: &PersistentState) -> Meta {
+        Meta { stamp: self.stamp.clone(), lineage: self.lineage.clone(), persistent: persistent.clone() }
     }
 
     /// Parses a document from disk. A file without metadata, made manually or by another tool, is accepted as it is.

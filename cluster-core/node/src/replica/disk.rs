@@ -1,6 +1,7 @@
 //! Persists the configuration, and detects a slow or failing disk.
 
 use super::config::{Configuration, PersistentState, Stamp};
+use super::records::{self, on_disk::StoredRecords};
 use super::{Context, Effect, Reads, Replica};
 use crate::coverage::cover;
 use crate::invariant::{Checked, ensure};
@@ -28,6 +29,8 @@ pub(crate) struct Disk {
     pub(super) persisted: PersistentState,
     /// The persistent state as it should be on disk.
     pub(super) persistent: PersistentState,
+    /// The agents' records that are on disk beside the configuration.
+    pub(super) records: StoredRecords,
     /// The latest write, until its result arrives.
     writing: Option<Writing>,
     /// The sequence number of the latest [`Output::Persist`].
@@ -42,6 +45,7 @@ struct Writing {
     seq: u64,
     stamp: Stamp,
     persistent: PersistentState,
+    records: StoredRecords,
     /// When the first of the unfinished writes began, on the monotonic clock.
     began_at: u64,
 }
@@ -86,6 +90,10 @@ impl Replica {
                 disk.persistent =
                     PersistentState { lost: start.lost || persistent.lost, ..persistent.clone() };
                 disk.persisted = persistent;
+                disk.records = StoredRecords::read(document).unwrap_or_else(|| {
+                    cx.event("the agents' records on the disk are unreadable", records::event_data());
+                    StoredRecords::default()
+                });
                 self.committed = configuration;
                 promised
             }
@@ -104,14 +112,19 @@ impl Replica {
         let stamp = self.newest().stamp.clone();
         self.prune_rollbacks(cx, &stamp);
         self.disk.reserve_views(cx.promised);
-        if self.disk.needs_write(&stamp) {
+        if self.disk.needs_write(&stamp, &self.records_to_store()) {
             self.write_newest(cx);
         }
     }
 
+    fn records_to_store(&self) -> StoredRecords {
+        StoredRecords::new(self.record_table(), self.newest())
+    }
+
     fn write_newest(&mut self, cx: &mut Context) {
-        let document = self.newest().document(&self.disk.persistent);
-        let seq = self.disk.begin_write(self.newest().stamp.clone(), cx.now.mono_ms);
+        let records = self.records_to_store();
+        let document = records.document(self.newest(), &self.disk.persistent);
+        let seq = self.disk.begin_write(self.newest().stamp.clone(), records, cx.now.mono_ms);
         cx.output(Output::Persist { seq, document });
     }
 
@@ -125,7 +138,7 @@ impl Replica {
         match result {
             Ok(()) => {
                 disk.stored = Some(writing.stamp.clone());
-                disk.persisted = writing.persistent;
+                (disk.persisted, disk.records) = (writing.persistent, writing.records);
                 if was_failing {
                     cx.event("the disk takes changes again", EventData::Disk { ok });
                     cx.emit(Effect::DiskHealthChanged);
@@ -139,6 +152,7 @@ impl Replica {
                 }
             }
         }
+        self.update_records_wait(cx);
         cx.emit(Effect::Stored { stamp: writing.stamp, ok });
         true
     }
@@ -261,22 +275,30 @@ impl Disk {
         }
     }
 
-    /// Whether this configuration, with the current persistent state, is neither on disk nor being written.
-    fn needs_write(&self, stamp: &Stamp) -> bool {
-        let is_stored =
-            self.stored.as_ref() == Some(stamp) && !self.persistent.needs_write_over(&self.persisted);
+    /// Whether this configuration, with the current persistent state and these records, is neither on disk nor being written.
+    fn needs_write(&self, stamp: &Stamp, records: &StoredRecords) -> bool {
+        let is_stored = self.stored.as_ref() == Some(stamp)
+            && !self.persistent.needs_write_over(&self.persisted)
+            && !records.needs_write_over(&self.records);
         let is_being_written = self.writing.as_ref().is_some_and(|writing| {
-            writing.stamp == *stamp && !self.persistent.needs_write_over(&writing.persistent)
+            writing.stamp == *stamp
+                && !self.persistent.needs_write_over(&writing.persistent)
+                && !records.needs_write_over(&writing.records)
         });
         !is_stored && !is_being_written
     }
 
     /// Records a write, which replaces any unfinished one. Returns its sequence number.
-    fn begin_write(&mut self, stamp: Stamp, now: u64) -> u64 {
+    fn begin_write(&mut self, stamp: Stamp, records: StoredRecords, now: u64) -> u64 {
         self.last_seq += 1;
         let began_at = self.writing.as_ref().map_or(now, |writing| writing.began_at);
-        self.writing =
-            Some(Writing { seq: self.last_seq, stamp, persistent: self.persistent.clone(), began_at });
+        self.writing = Some(Writing {
+            seq: self.last_seq,
+            stamp,
+            persistent: self.persistent.clone(),
+            records,
+            began_at,
+        });
         self.retry_at = None;
         self.last_seq
     }

@@ -8,6 +8,7 @@
 //! called the *leader*, and finally any copy that contains all of the leader's changes and more.
 
 use super::config::{Configuration, Stamp};
+use super::records::split::Reunion;
 use super::status::Status;
 use crate::NodeId;
 use crate::bugs::planted;
@@ -32,10 +33,10 @@ pub struct Winner {
 pub enum Rule {
     /// The latest quorate view. Each shares a member with the one before, so it has every acknowledged change.
     LatestQuorum,
-    /// For two nodes that may each be quorate alone: the one that was active until now, then the higher version reached
-    /// with quorum.
+    /// For two nodes that may each be quorate alone: the one that was active until now, then the one that was not
+    /// fenced, then the higher version reached with quorum.
     LastActive,
-    /// For two nodes that ignore quorum: the one that was active until now.
+    /// For two nodes that ignore quorum: the one that was active until now, then the one that was not fenced.
     LastActiveWithoutQuorum,
 }
 
@@ -47,7 +48,7 @@ pub fn winner(rule: Rule, flushes: &BTreeMap<NodeId, FlushState>) -> Option<Node
     // changes.
     let descendants =
         flushes.iter().filter(|(_, flush)| extends(flush, leader) && !is_withdrawn(flush, flushes));
-    Some(best_of_history(rule, descendants).map_or(*leader_id, |(descendant, _)| *descendant))
+    Some(best_of_history(rule, flushes, descendants).map_or(*leader_id, |(descendant, _)| *descendant))
 }
 
 /// Whether the member's configuration contains all of `base`, and more.
@@ -74,7 +75,7 @@ fn highest_ranked(rule: Rule, flushes: &BTreeMap<NodeId, FlushState>) -> Option<
         let copies = candidates().map(|(_, flush)| flush);
         leader = copies.max_by_key(|flush| HistoryRank::new(rule, flush, flushes))?;
     }
-    best_of_history(rule, candidates().filter(|(_, flush)| has_same_history(flush, leader)))
+    best_of_history(rule, flushes, candidates().filter(|(_, flush)| has_same_history(flush, leader)))
 }
 
 /// Ranks copies of different histories. The fields are compared in this order, and the greater wins.
@@ -107,6 +108,8 @@ impl HistoryRank {
 #[derive(Default, PartialEq, Eq, PartialOrd, Ord)]
 struct CopyRank {
     was_active: bool,
+    /// The peer has not fenced the member. Changes that were forced before a fencing must not outrank those after it.
+    was_spared: bool,
     quorate_view: ViewId,
     /// The version that the copy had in `quorate_view`. Its current version is not used, because a merge without
     /// quorum may have raised that.
@@ -114,22 +117,27 @@ struct CopyRank {
 }
 
 impl CopyRank {
-    fn new(rule: Rule, flush: &FlushState) -> CopyRank {
+    fn new(rule: Rule, flush: &FlushState, was_spared: bool) -> CopyRank {
         let (was_active, quorate_view) = (flush.was_active, flush.persistent.since);
         let quorate_version = flush.lineage.version_in(quorate_view);
         match rule {
             Rule::LatestQuorum => CopyRank { quorate_view, quorate_version, ..CopyRank::default() },
-            Rule::LastActive => CopyRank { was_active, quorate_version, ..CopyRank::default() },
-            Rule::LastActiveWithoutQuorum => CopyRank { was_active, ..CopyRank::default() },
+            Rule::LastActive => CopyRank { was_active, was_spared, quorate_version, ..CopyRank::default() },
+            Rule::LastActiveWithoutQuorum => CopyRank { was_active, was_spared, ..CopyRank::default() },
         }
     }
 }
 
 /// The best copy among members of one history: by the rule, then by [`Stamp::rank`], and then the lowest node id.
-fn best_of_history<'a>(rule: Rule, members: impl Iterator<Item = Member<'a>>) -> Option<Member<'a>> {
+fn best_of_history<'a>(
+    rule: Rule,
+    flushes: &BTreeMap<NodeId, FlushState>,
+    members: impl Iterator<Item = Member<'a>>,
+) -> Option<Member<'a>> {
+    let fenced = Reunion::of(flushes).and_then(|reunion| reunion.fenced_node());
     members.max_by(|(one_id, one), (other_id, other)| {
-        CopyRank::new(rule, one)
-            .cmp(&CopyRank::new(rule, other))
+        CopyRank::new(rule, one, fenced != Some(**one_id))
+            .cmp(&CopyRank::new(rule, other, fenced != Some(**other_id)))
             .then_with(|| one.stamp.rank(&other.stamp))
             .then_with(|| other_id.cmp(one_id))
     })

@@ -23,6 +23,7 @@ impl Checks {
     /// change that is on no other disk. The loss of such a change is a known limit (docs/reference/hazards.md), so this
     /// stops requiring it to survive, and allows its version to be used again.
     pub fn before_damage(world: &mut World, m: usize) {
+        world.checks.split_records.forget_disk(m);
         if !world.plan.has_lms_witness() {
             return;
         }

@@ -86,6 +86,7 @@ impl Checks {
     /// Records that the machine has lost power.
     pub fn powered_off(&mut self, m: usize) {
         self.falsely_fenced.remove(&m);
+        self.split_records.forget_memory(m);
         let machine = &mut self.machines[m];
         machine.has_seen_all = false;
         machine.needs_new_view = false;
@@ -96,6 +97,7 @@ impl Checks {
 
     /// Records that the node has left the cluster cleanly.
     pub fn left(&mut self, m: usize) {
+        self.split_records.forget_memory(m);
         let machine = &mut self.machines[m];
         machine.has_seen_all = false;
         machine.view = ViewId::default();

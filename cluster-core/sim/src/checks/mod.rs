@@ -11,6 +11,7 @@ mod quorum;
 pub(crate) mod records;
 mod retries;
 mod settled;
+mod split_records;
 mod timeouts;
 mod views;
 
@@ -70,6 +71,7 @@ pub struct Checks {
     /// Versions that may be reused, and so may have a second digest.
     reusable_versions: BTreeSet<Version>,
     pub(crate) records: records::Records,
+    split_records: split_records::SplitRecords,
 
     // Views and quorum.
     /// The last view that had all nodes, or a node that had seen all, with its members. It is kept because that node
@@ -156,6 +158,7 @@ impl Checks {
             digests: BTreeMap::new(),
             reusable_versions: BTreeSet::new(),
             records: Default::default(),
+            split_records: split_records::SplitRecords::default(),
             seen_all_in: None,
             split_since: None,
             view_before: 0,

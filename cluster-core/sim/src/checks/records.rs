@@ -45,7 +45,7 @@ impl Records {
     }
 }
 
-fn is_in_force(world: &World, m: usize, marker: &str) -> bool {
+pub(super) fn is_in_force(world: &World, m: usize, marker: &str) -> bool {
     world.machines[m].node().is_some_and(|node| has_marker(&node.configuration().to_xml(), marker))
 }
 
@@ -84,6 +84,9 @@ impl Checks {
                 );
             }
         }
+        if Self::acknowledges_split_record(world, m, &marker) {
+            return;
+        }
         // The cluster has gone on without the record, and the holders have not noticed that yet.
         if world.checks.records.open.get(&marker) == Some(&Some(since)) {
             return;
@@ -98,6 +101,7 @@ impl Checks {
         let checks = &mut world.checks;
         checks.acknowledged.retain(|acknowledged| acknowledged != marker);
         checks.records.held.remove(marker);
+        checks.split_records.forget(marker);
         checks.records.deleted.push((marker.to_owned(), deletion));
     }
 

@@ -22,6 +22,7 @@ impl Checks {
             }
             record_whether_all_were_seen(world, m, &view);
             Self::view_keeps_records(world, m, &view);
+            Self::view_merges_split(world, m, &view);
         }
         if world.checks.wait_for_all && is_quorate && !world.checks.machines[m].has_seen_all {
             let text = format!("wait_for_all: n{} is quorate and has not seen all nodes in this boot", m + 1);

@@ -11,6 +11,7 @@ mod clocks;
 mod configuration;
 mod copies;
 mod devices;
+mod failed_fencing;
 pub mod leaving;
 pub mod links;
 pub(crate) mod maintenance;
@@ -37,6 +38,8 @@ mod votes;
 pub mod watchdogs;
 mod witness;
 
+#[doc(hidden)]
+pub use failed_fencing::ban_from_nowhere;
 pub use operators::set as attribute;
 
 use crate::plan::Plan;
@@ -101,6 +104,7 @@ const ALL: &[(&str, Topic)] = &[
     ("lagging status", power_checks::LAGGING),
     ("names", names::TOPIC),
     ("records", records::TOPIC),
+    ("failed fencing", failed_fencing::TOPIC),
 ];
 
 /// Applies the first `topics` topics to a plan.

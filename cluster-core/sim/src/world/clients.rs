@@ -69,11 +69,39 @@ impl World {
     /// An agent on node `m` records a marker property. Returns its name, or `None` if no change was sent.
     #[doc(hidden)]
     pub fn record(&mut self, m: usize) -> Option<String> {
-        let process =
-            self.machines[m].process.as_mut().filter(|process| !process.node().awaits_first_quorum())?;
-        process.driver.expect_from_operation(self.next_request);
-        self.checks.records.expect(self.next_marker());
-        self.change(m, |_| {})
+        self.record_with(m, None, |_| {})
+    }
+
+    /// Like [`record`](Self::record), with further values. The agent is that of the operation which runs on `resource`.
+    #[doc(hidden)]
+    pub fn record_with(
+        &mut self,
+        m: usize,
+        resource: Option<&str>,
+        edit: impl Fn(&mut Cib),
+    ) -> Option<String> {
+        let machine = &mut self.machines[m];
+        let mut running = machine.running.values().map(|running| &running.operation);
+        let operation = running.find(|operation| Some(operation.resource.id.as_str()) == resource);
+        let process = machine.process.as_mut().filter(|process| !process.node().awaits_first_quorum())?;
+        process
+            .driver
+            .expect_from_operation(self.next_request, operation.map_or(0, |operation| operation.id));
+        let marker = self.next_marker();
+        Checks::expect_split_record(self, m, &marker);
+        self.checks.records.expect(marker);
+        self.change(m, edit)
+    }
+
+    /// An administrator forces a change on node `m`. It may be lost, so it has no marker.
+    #[doc(hidden)]
+    pub fn force_change(&mut self, m: usize, edit: impl Fn(&mut Cib)) {
+        let Some(node) = self.machines[m].node().filter(|node| node.is_quorate()) else { return };
+        let mut edited = node.configuration().clone();
+        edit(&mut edited);
+        if let Some(Request::Apply { patch, base, user, groups, .. }) = apply_request(node, &edited) {
+            self.request(m, Request::Apply { patch, base, force: true, user, groups });
+        }
     }
 
     fn next_marker(&self) -> String {

@@ -65,6 +65,7 @@ impl World {
             Effect::Event(event) | Effect::Warning(event) => {
                 self.log_line(m, || format!("{}: {}", event.code, event.text));
                 Checks::fenced_only_once(self, m, &event);
+                Checks::note_fenced_peer(self, m, &event);
                 Checks::unresolved_peer_is_spared(self, m, &event);
             }
             Effect::Leave => self.leave(m),

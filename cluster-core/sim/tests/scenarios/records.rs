@@ -1,5 +1,7 @@
 //! Agents' records on disks that stall or are full (S15).
 
+mod split;
+
 use super::*;
 use rhapsody_node::format::Versions;
 

@@ -38,6 +38,9 @@ struct Pair {
 pub(crate) struct Edit {
     pub key: Key,
     pair: Option<Pair>,
+    /// The agent's node had its resource promoted.
+    #[serde(default, skip_serializing_if = "crate::format::is_default")]
+    pub is_from_primary: bool,
 }
 
 /// The value is left out, because it may be secret.
@@ -49,6 +52,15 @@ impl fmt::Display for Edit {
 }
 
 impl Edit {
+    fn new(key: Key, pair: Option<Pair>) -> Edit {
+        Edit { key, pair, is_from_primary: false }
+    }
+
+    /// The value that is set; `None` for a deletion.
+    pub fn value(&self) -> Option<&str> {
+        self.pair.as_ref().map(|pair| pair.value.as_str())
+    }
+
     /// Does nothing if the node or resource is gone.
     pub fn apply(&self, cib: &mut Cib) {
         let Some(owner) = self.key.find_owner(cib) else { return };
@@ -68,13 +80,33 @@ impl Edit {
 
     /// Whether the configuration has the edit's result.
     pub fn is_in(&self, cib: &Cib) -> bool {
-        let set = self.key.find_owner(cib).and_then(|owner| self.key.find_set(cib, owner));
-        let value = set.and_then(|set| nvpair::get(cib, set, &self.key.name));
-        value == self.pair.as_ref().map(|pair| pair.value.as_str())
+        self.key.find_pair(cib).and_then(|pair| cib.attr(pair, "value")) == self.value()
+    }
+
+    /// The edit that restores the value which `cib` has.
+    pub fn undo_in(&self, cib: &Cib) -> Edit {
+        let pair = |element| {
+            let [id, value] = ["id", "value"].map(|name| cib.attr(element, name).map(str::to_owned));
+            Some(Pair { id: id?, value: value? })
+        };
+        Edit::new(self.key.clone(), self.key.find_pair(cib).and_then(pair))
     }
 }
 
 impl Key {
+    /// Whether this is a meta attribute of a resource.
+    pub fn is_meta_attribute(&self) -> bool {
+        self.set_element == "meta_attributes"
+    }
+
+    pub fn is_node_attribute(&self) -> bool {
+        self.owner.element == "node" && self.set_element == "instance_attributes"
+    }
+
+    fn find_pair(&self, cib: &Cib) -> Option<Element> {
+        nvpair::find(cib, self.find_set(cib, self.find_owner(cib)?)?, &self.name)
+    }
+
     fn find_owner(&self, cib: &Cib) -> Option<Element> {
         let is_owner =
             |e: &Element| cib.name(*e) == self.owner.element && name_of(cib, *e) == self.owner.name;
@@ -119,10 +151,10 @@ pub(crate) fn between(mut before: Cib, mut after: Cib) -> Option<Vec<Edit>> {
         match old_values.remove(&key) {
             Some(old) if old == pair => {}
             Some(old) if old.id != pair.id => return None,
-            _ => edits.push(Edit { key, pair: Some(pair) }),
+            _ => edits.push(Edit::new(key, Some(pair))),
         }
     }
-    edits.extend(old_values.into_keys().map(|key| Edit { key, pair: None }));
+    edits.extend(old_values.into_keys().map(|key| Edit::new(key, None)));
     (!edits.is_empty()).then_some(edits)
 }
 

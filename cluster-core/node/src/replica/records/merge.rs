@@ -3,6 +3,7 @@
 //! A record is dropped if the cluster has gone on without it. Agents have then acted on the older value, and one that
 //! writes that value again changes nothing, so the configuration would not show the conflict.
 
+use super::split::Reunion;
 use super::{RECORDS_VERSION, Table};
 use crate::NodeId;
 use crate::bugs::planted;
@@ -43,10 +44,20 @@ fn is_left_behind(flush: &FlushState, other: &FlushState) -> bool {
     is_behind_durable_view || is_behind_restart
 }
 
-/// The records of the members that come from the latest quorate view, or were active if views are not ordered.
-pub(crate) fn tables(rule: Rule, flushes: &BTreeMap<NodeId, FlushState>) -> Table {
+/// The records of the members that come from the latest quorate view, or were active if views are not ordered. Those
+/// of a [split](super::split) follow its rules. `configuration` is that of the new `view`.
+pub(crate) fn tables(
+    view: ViewId,
+    rule: Rule,
+    configuration: &Configuration,
+    flushes: &BTreeMap<NodeId, FlushState>,
+) -> Table {
     let mut merged = Table::default();
-    let Some(winner) = merge::winner(rule, flushes).and_then(|id| flushes.get(&id)) else { return merged };
+    let Some((&winner_id, winner)) = merge::winner(rule, flushes).and_then(|id| flushes.get_key_value(&id))
+    else {
+        return merged;
+    };
+    let reunion = Reunion::of(flushes);
     let related = || flushes.values().filter(|flush| merge::has_same_history(flush, winner));
     let rank = |flush: &FlushState| match rule {
         Rule::LatestQuorum => (!related().any(|other| is_left_behind(flush, other)), quorate_view(flush)),
@@ -62,12 +73,20 @@ pub(crate) fn tables(rule: Rule, flushes: &BTreeMap<NodeId, FlushState>) -> Tabl
     };
     let is_current = |flush: &&FlushState| rank(flush) == best && !has_lost_split(flush);
     for flush in related().filter(|flush| is_current(flush) || planted!(RevivesRecords)) {
-        for mut record in flush.others.tickets.records.records.iter().cloned() {
+        let Table { records, split, .. } = &flush.others.tickets.records;
+        for mut record in
+            records.iter().filter(|record| reunion.is_none() || !split.contains(record)).cloned()
+        {
             if planted!(RevivesRecords) {
                 record.made_at = (winner.last_view, u64::MAX);
             }
             merged.insert(record);
         }
+    }
+    if let Some(reunion) = reunion {
+        reunion.merge_into(&mut merged, view, winner_id, configuration);
+    } else if flushes.len() == 1 {
+        merged.split.clone_from(&winner.others.tickets.records.split);
     }
     if planted!(DropsRecordsInMerge) {
         merged.records.clear();
@@ -86,7 +105,8 @@ pub(crate) fn tables(rule: Rule, flushes: &BTreeMap<NodeId, FlushState>) -> Tabl
 impl Table {
     /// Gives the table to a new view. If that has an older member, which would not see the records, they become part
     /// of its `configuration`.
-    pub(crate) fn enter(&mut self, view: &View, configuration: &mut Configuration) {
+    pub(crate) fn enter(&mut self, view: &View, configuration: &mut Configuration, is_two_node: bool) {
+        self.split.enter(view, is_two_node);
         if !view.quorum.quorate {
             return;
         }

@@ -6,6 +6,8 @@
 
 pub(crate) mod edit;
 pub(crate) mod merge;
+pub(super) mod on_disk;
+pub(crate) mod split;
 
 use super::config::Configuration;
 use super::entry::Entry;
@@ -19,6 +21,7 @@ use crate::{Cib, Incarnation, NodeId, Start, kept};
 use edit::Edit;
 use rhapsody_protocol::EventData;
 use serde::{Deserialize, Serialize};
+use split::Split;
 use std::collections::BTreeMap;
 
 /// The first protocol version with records.
@@ -49,6 +52,8 @@ pub(crate) struct Table {
     quorate_members: BTreeMap<NodeId, Incarnation>,
     /// The configuration's `since`, which a failing disk does not keep for the next process.
     since: ViewId,
+    #[serde(skip_serializing_if = "crate::format::is_default")]
+    split: Split,
 }
 
 impl Table {
@@ -84,7 +89,7 @@ pub(super) struct Records {
     table: Table,
     /// The configuration in force, if records make it differ from the committed one.
     overlaid: Option<Cib>,
-    /// When this node got the oldest record that is not committed, on the monotonic clock.
+    /// When this node got the oldest record that is neither committed nor on its own disk, on the monotonic clock.
     waiting_since: Option<u64>,
     /// The same, for the records that the staged change lacks too.
     unprepared_since: Option<u64>,
@@ -133,6 +138,18 @@ impl Replica {
         self.records.overlaid.is_some()
     }
 
+    /// Whether each record is committed, or is on this node's disk beside the configuration.
+    pub fn has_all_records_on_disk(&self) -> bool {
+        let horizon = self.committed.lineage.horizon();
+        let mut records = self.records.table.records.iter();
+        records.all(|record| record.made_at <= horizon || self.disk.records.contains(record))
+    }
+
+    /// Whether the peer of a two-node cluster would merge the records of a [split].
+    pub fn supports_split_records(&self) -> bool {
+        self.records.table.split.is_supported()
+    }
+
     /// Whether a record has waited for longer than sound disks take.
     pub fn has_overdue_records(&self) -> bool {
         self.records.is_overdue
@@ -144,14 +161,11 @@ impl Replica {
     }
 
     fn records_not_on_disk(&self) -> impl Iterator<Item = &Edit> {
-        let is_on_disk =
-            |made_at| made_at <= self.committed.lineage.horizon() && self.is_stored(&self.committed.stamp);
-        self.records
-            .table
-            .records
-            .iter()
-            .filter(move |record| !is_on_disk(record.made_at))
-            .map(|record| &record.edit)
+        let is_on_disk = |record: &Record| {
+            (record.made_at <= self.committed.lineage.horizon() && self.is_stored(&self.committed.stamp))
+                || self.disk.records.contains(record)
+        };
+        self.records.table.records.iter().filter(move |record| !is_on_disk(record)).map(|record| &record.edit)
     }
 
     /// The lines for the log of a node that shuts down.
@@ -165,19 +179,48 @@ impl Replica {
         &self.records.table
     }
 
-    /// Applies the entry of an agent's records.
-    pub fn on_records(&mut self, cx: &mut Context, made_at: Mark, edits: Vec<Edit>) {
+    /// Applies the entry of an agent's records. `is_alone` is true in a [split].
+    pub fn on_records(&mut self, cx: &mut Context, made_at: Mark, edits: Vec<Edit>, is_alone: bool) {
         self.updates += 1;
         self.formerly_unmanaged = Unmanaged::of(self.cib(), cx.wall_s());
         for edit in edits {
             if self.records.is_overdue {
                 log_unstored(cx, &edit);
             }
-            self.records.table.insert(Record { edit, made_at });
+            let Records { table, overlaid, .. } = &mut self.records;
+            let record = Record { edit, made_at };
+            table.split.on_record(&record, overlaid.as_ref().unwrap_or(&self.committed.cib), is_alone);
+            table.insert(record);
         }
         self.records.unprepared_since.get_or_insert(cx.now.mono_ms);
         self.lay_records_over(cx);
         self.save_records(cx);
+        if self.records.table.split.stores_records {
+            self.persist_newest(cx);
+        }
+    }
+
+    /// Called when a [split] begins. No change will store the records that are left from before it.
+    pub fn store_records_alone(&mut self, cx: &mut Context) {
+        if self.has_unstored_records() {
+            self.records.table.split.stores_records = true;
+            self.save_records(cx);
+            self.persist_newest(cx);
+        }
+    }
+
+    /// Stores that the peer of a two-node cluster was fenced, so that its records lose also after a reboot of both.
+    pub(super) fn record_peer_fenced(&mut self, cx: &mut Context, node: NodeId, position: Mark) {
+        if cx.two_node_peer() == Some(node) && !self.has_peer(cx) && self.supports_split_records() {
+            self.records.table.split.on_peer_fenced(position);
+            self.save_records(cx);
+            self.persist_newest(cx);
+        }
+    }
+
+    /// Whether the peer of a two-node cluster is a member.
+    fn has_peer(&self, cx: &Context) -> bool {
+        cx.two_node_peer().and_then(|peer| self.status.nodes.get(&peer)).is_some_and(|state| state.member)
     }
 
     /// Marks the staged change as including all records so far. `requested_at` is its position, if it is a client's.
@@ -197,15 +240,29 @@ impl Replica {
         for edit in self.unstored_records().filter(|edit| !edit.is_in(self.cib())) {
             cx.event(format!("the agent's record {edit} was deleted with its owner"), event_data());
         }
+        let (before, has_peer) = (self.records.table.split.clone(), self.has_peer(cx));
+        self.records.table.split.on_commit(&self.committed, has_peer);
+        self.records.table.split.stores_records &= self.has_unstored_records();
+        if self.records.table.split != before {
+            self.save_records(cx);
+            self.persist_newest(cx);
+        }
         self.prune_records(cx);
     }
 
     /// Takes over the table of a new view. `held` are the records that were in force here.
     pub(super) fn adopt_records(&mut self, cx: &mut Context, table: Table, held: &[Edit]) {
-        self.records.table = table;
+        let split = std::mem::replace(&mut self.records.table, table).split;
         self.lay_records_over(cx);
         self.save_records(cx);
-        for edit in held.iter().filter(|edit| !edit.is_in(self.cib())) {
+        for edit in split.edits().filter(|edit| !edit.is_in(self.cib())) {
+            let text = format!(
+                "the agent's record {edit} was made while the nodes were split, and lost against the other node's state"
+            );
+            cx.event(text, event_data());
+        }
+        let is_from_split = |edit: &Edit| split.edits().any(|write| write == edit);
+        for edit in held.iter().filter(|edit| !edit.is_in(self.cib()) && !is_from_split(edit)) {
             cover!(RecordLostMerge);
             let text =
                 format!("the agent's record {edit} was not stored, and lost against the other nodes' state");
@@ -224,31 +281,35 @@ impl Replica {
     }
 
     pub(super) fn restore_records(&mut self, cx: &mut Context, start: &Start) {
+        self.records.table = self.disk.records.to_table();
         if let Some(bytes) = start.remembered.get(TABLE_KEY).filter(|_| !planted!(ForgetsRecordsInCrash)) {
             cover!(RecordsRestored);
             self.records.is_saved = true;
             self.records.table = kept::read(bytes).unwrap_or_else(|| {
                 cx.event("the agents' records of the last process are unreadable", event_data());
-                Table::default()
+                self.disk.records.to_table()
             });
-            self.lay_records_over(cx);
         }
+        self.lay_records_over(cx);
     }
 
     fn save_records(&mut self, cx: &mut Context) {
         let Records { table, is_saved, .. } = &mut self.records;
-        let has_records = !table.records.is_empty();
+        let has_content = !table.records.is_empty() || table.split != Split::default();
         table.since = table.since.max(self.disk.persistent.since);
-        if std::mem::replace(is_saved, has_records) || has_records {
-            cx.remember(TABLE_KEY, has_records.then(|| kept::write(table)));
+        if std::mem::replace(is_saved, has_content) || has_content {
+            cx.remember(TABLE_KEY, has_content.then(|| kept::write(table)));
         }
     }
 
     fn lay_records_over(&mut self, cx: &Context) {
-        let records = &mut self.records;
-        records.overlaid = records.table.laid_over(&self.committed);
-        records.waiting_since =
-            records.overlaid.as_ref().map(|_| records.waiting_since.unwrap_or(cx.now.mono_ms));
+        self.records.overlaid = self.records.table.laid_over(&self.committed);
+        self.update_records_wait(cx);
+    }
+
+    pub(super) fn update_records_wait(&mut self, cx: &Context) {
+        let since = self.records.waiting_since.unwrap_or(cx.now.mono_ms);
+        self.records.waiting_since = (!self.has_all_records_on_disk()).then_some(since);
     }
 
     pub(super) fn tick_records(&mut self, cx: &mut Context) {
