@@ -9,6 +9,7 @@ use crate::options::Options;
 use crate::output::reports;
 use crate::target::{Response, Target};
 use crate::target_live::LiveTarget;
+use rhapsody_api::messages;
 use rhapsody_api::report::Level;
 use rhapsody_ops::Call;
 use rhapsody_ops::work::ForceFlags;
@@ -133,6 +134,24 @@ impl Context {
     ) -> Result<Response, Failure> {
         let wait = if self.target()?.is_file() { Wait::No } else { self.wait()? };
         self.send(call.name, with_wait(call.params(request), wait))
+    }
+
+    /// Like [`Context::change`], for an operation that `--force` allows beside a node that is not fenced. The override is
+    /// sent only after a refusal, because an older pcsd rejects it.
+    pub(crate) fn restrict<R: Serialize>(&mut self, call: Call<R, ()>, request: &R) -> Result<(), Failure> {
+        let has_error = |response: &Response, code: &str| {
+            response.reports.iter().any(|report| report.is_error() && report.message.code == code)
+        };
+        let mut response = self.change_raw(call, request)?;
+        if self.options.force() && has_error(&response, &messages::cluster_request_failed("").code) {
+            let mut params = with_wait(call.params(request), self.wait()?);
+            params["may_be_lost"] = true.into();
+            let forced = self.send(call.name, params)?;
+            if !has_error(&forced, &messages::command_invalid_payload("").code) {
+                response = forced;
+            }
+        }
+        self.decode_response(call, response)
     }
 
     /// Runs one operation and leaves the reports to the caller.

@@ -33,6 +33,8 @@ pub struct State {
     /// This many changes are refused as stale, as if another change had come first.
     pub stale: usize,
     pub no_quorum: bool,
+    /// Only forced changes are accepted, as beside a node whose fencing has failed.
+    pub has_unfenced_peer: bool,
     pub busy: bool,
     /// A fencing is answered only once this is false.
     pub holds_fencings: bool,
@@ -63,6 +65,7 @@ impl FakeCore {
             event: 1,
             stale: 0,
             no_quorum: false,
+            has_unfenced_peer: false,
             busy: false,
             holds_fencings: false,
             dies: false,
@@ -219,6 +222,9 @@ fn apply(state: &mut State, patch: &str, base: ConfigVersion, force: bool) -> Re
     }
     if base != now {
         return Response::Error(CoreError::Stale { now });
+    }
+    if state.has_unfenced_peer && !force {
+        return Response::Error(CoreError::Refused { text: "n2 is lost and not fenced".into() });
     }
     if state.no_quorum && !force {
         return Response::Error(CoreError::NoQuorum);

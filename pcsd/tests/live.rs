@@ -20,6 +20,24 @@ fn with_stickiness(cib: &str) -> String {
 }
 
 #[tokio::test]
+async fn a_change_that_may_be_lost_is_forced_beside_an_unfenced_node_but_not_without_quorum() {
+    let (pcsd, core, token) = with_core().await;
+    let standby = |may_be_lost: bool| {
+        let params = json!({"standby": true, "node_names": ["n1"], "may_be_lost": may_be_lost});
+        pcsd.run_command(&token, "node.standby_unstandby_list", params)
+    };
+    core.state.lock().unwrap().no_quorum = true;
+    assert_eq!(codes(&standby(true).await), ["NO_QUORUM"]);
+    core.state.lock().unwrap().no_quorum = false;
+    core.state.lock().unwrap().has_unfenced_peer = true;
+    assert_eq!(codes(&standby(false).await), ["CLUSTER_REQUEST_FAILED"]);
+    assert!(!core.cib().contains("standby"));
+    let answer = standby(true).await;
+    assert!(codes(&answer).contains(&"CHANGED_BESIDE_UNFENCED_NODE"), "{answer}");
+    assert!(core.cib().contains("standby"));
+}
+
+#[tokio::test]
 async fn the_cib_is_read_and_pushed() {
     let (pcsd, core, token) = with_core().await;
     let cib = pcsd.run_command(&token, "rhapsody.cluster.cib", json!({})).await;

@@ -21,11 +21,19 @@ pub struct Attempt {
     pub may_retry: bool,
     /// `--force`, which also applies the change without quorum.
     pub force: bool,
+    /// The change may be made beside a peer that is not fenced, if the core allows that. `force` implies it.
+    pub may_be_lost: bool,
+}
+
+impl Attempt {
+    pub fn unforced(may_retry: bool) -> Attempt {
+        Attempt { may_retry, force: false, may_be_lost: false }
+    }
 }
 
 /// The attempts at a change that is not forced. The last one may not be retried, so it either succeeds or fails.
 pub fn attempts() -> [Attempt; ATTEMPTS_MAX] {
-    std::array::from_fn(|index| Attempt { may_retry: index + 1 < ATTEMPTS_MAX, force: false })
+    std::array::from_fn(|index| Attempt::unforced(index + 1 < ATTEMPTS_MAX))
 }
 
 /// Runs the guards that need the running cluster and that `--force` overrides, for a change that a user asks for. Those
@@ -68,7 +76,7 @@ pub async fn apply_unguarded(ctx: &Ctx, old: &Cib, new: Cib, attempt: Attempt) -
     let change = new_change(ctx, old, new);
     let is_empty = change.patch.is_empty();
     let summary = rhapsody_cib::patch::summarize(&change.patch);
-    let response = submit(ctx, old, change, attempt.force).await;
+    let response = submit(ctx, old, change, attempt).await;
 
     // After a conflict, keep the daemon's retry lock in the context for the next attempt. Any other result releases it.
     let mut retry_lock = ctx.retry_lock.lock().await;
@@ -106,8 +114,14 @@ fn new_change(ctx: &Ctx, old: &Cib, new: Cib) -> Change {
 }
 
 /// Sends the change to the engine, and warns if it is applied without quorum. With `force`, the change is still tried
-/// normally first, and is forced only if the engine refuses it for lack of quorum.
-async fn submit(ctx: &Ctx, old: &Cib, change: Change, force: bool) -> Result<ConfigVersion, EngineError> {
+/// normally first, and is forced only if the engine refuses it for lack of quorum, or beside a node that is not fenced.
+async fn submit(
+    ctx: &Ctx,
+    old: &Cib,
+    change: Change,
+    attempt: Attempt,
+) -> Result<ConfigVersion, EngineError> {
+    let Attempt { force, may_be_lost, .. } = attempt;
     let is_empty = change.patch.is_empty();
     let mut response = ctx.app.engine().apply(change.clone()).await;
     // The first node of a new cluster may change the configuration without quorum, but it refuses a change that
@@ -122,6 +136,13 @@ async fn submit(ctx: &Ctx, old: &Cib, change: Change, force: bool) -> Result<Con
         response = ctx.app.engine().apply(Change { force: true, ..change }).await;
         if response.is_ok() && !is_empty {
             ctx.warning(messages::changed_without_quorum());
+        }
+    } else if (force || may_be_lost) && matches!(response, Err(EngineError::Core(CoreError::Refused { .. })))
+    {
+        // The core decides what can be forced. It repeats any other refusal.
+        response = ctx.app.engine().apply(Change { force: true, ..change }).await;
+        if response.is_ok() && !is_empty {
+            ctx.warning(messages::changed_beside_unfenced_node());
         }
     }
     response

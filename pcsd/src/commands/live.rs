@@ -25,6 +25,8 @@ pub struct Request {
     pub dry_run: bool,
     /// Whether new health checks are tried. crm and the tools ask for that in a dry run, and make the change themselves.
     tries_checks: bool,
+    /// See [`Attempt::may_be_lost`]. The released requests of some operations have no field for `--force`.
+    may_be_lost: bool,
     wait: Wait,
 }
 
@@ -37,7 +39,14 @@ impl Request {
             .ok_or_else(|| ctx.stop(messages::command_invalid_payload_wait()))?;
         let dry_run = take_param("dry_run") == Value::Bool(true);
         let tries_checks = take_param("try_checks") == Value::Bool(true) || !dry_run;
-        Ok(Request { step: Step { command: name.to_owned(), params }, dry_run, tries_checks, wait })
+        let may_be_lost = take_param("may_be_lost") == Value::Bool(true);
+        Ok(Request {
+            step: Step { command: name.to_owned(), params },
+            dry_run,
+            tries_checks,
+            may_be_lost,
+            wait,
+        })
     }
 
     pub async fn run(&self, ctx: &Ctx) -> Done<Value> {
@@ -94,7 +103,7 @@ impl Request {
             check_change(ctx, old, &new).await?;
             return Ok(true);
         }
-        commit::apply(ctx, old, new, Attempt { force, ..attempt }).await
+        commit::apply(ctx, old, new, Attempt { force, may_be_lost: self.may_be_lost, ..attempt }).await
     }
 }
 

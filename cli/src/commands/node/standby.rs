@@ -50,7 +50,7 @@ fn set_in_cib(context: &mut Context, words: &[String], mode: Mode, enabled: bool
     if context.options.has("--all") {
         return match mode {
             Mode::Standby => {
-                context.change(table::NODE_STANDBY_UNSTANDBY_ALL, &StandbyAll { standby: enabled })
+                context.restrict(table::NODE_STANDBY_UNSTANDBY_ALL, &StandbyAll { standby: enabled })
             }
             Mode::Maintenance => context
                 .change(table::NODE_MAINTENANCE_UNMAINTENANCE_ALL, &MaintenanceAll { maintenance: enabled }),
@@ -63,7 +63,7 @@ fn set_in_cib(context: &mut Context, words: &[String], mode: Mode, enabled: bool
     match mode {
         Mode::Standby => {
             let request = StandbyList { standby: enabled, node_names };
-            context.change(table::NODE_STANDBY_UNSTANDBY_LIST, &request)
+            context.restrict(table::NODE_STANDBY_UNSTANDBY_LIST, &request)
         }
         Mode::Maintenance => {
             let request = MaintenanceList { maintenance: enabled, node_names };

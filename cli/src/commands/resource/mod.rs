@@ -33,6 +33,7 @@ use rhapsody_ops::table;
 /// The options of the commands that show defaults.
 const DEFAULTS_CONFIG_OPTIONS: &[&str] = &["-f", "--all", "--full", "--no-expire-check", "--output-format"];
 /// The options of the commands that add or remove the location constraint of a move or ban.
+const BAN_OPTIONS: &[&str] = &["-f", "--dry-run", "--expired", "--force", "--master", "--promoted", "--wait"];
 const CONSTRAINT_OPTIONS: &[&str] = &["-f", "--dry-run", "--expired", "--master", "--promoted", "--wait"];
 
 pub const NOUN: Noun = Noun {
@@ -116,7 +117,7 @@ pub const NOUN: Noun = Noun {
         Verb {
             words: "unmanage",
             acts: Acts::Cluster,
-            options: &["-f", "--dry-run", "--monitor"],
+            options: &["-f", "--dry-run", "--force", "--monitor"],
             run: switch::unmanage,
         },
         Verb {
@@ -270,7 +271,7 @@ pub const NOUN: Noun = Noun {
             options: &["-f", "--disabled", "--dry-run", "--force", "--wait"],
             run: bundle::reset,
         },
-        Verb { words: "ban", acts: Acts::Cluster, options: CONSTRAINT_OPTIONS, run: moving::ban },
+        Verb { words: "ban", acts: Acts::Cluster, options: BAN_OPTIONS, run: moving::ban },
         Verb {
             words: "move-with-constraint",
             acts: Acts::Cluster,

@@ -40,7 +40,7 @@ pub fn move_with_constraint(context: &mut Context, words: &[String]) -> Done {
 pub fn ban(context: &mut Context, words: &[String]) -> Done {
     let request = constraint_request(context, words, "ban")?;
     wait::check_option(context)?;
-    context.change(table::RESOURCE_BAN, &request)
+    context.restrict(table::RESOURCE_BAN, &request)
 }
 
 pub fn clear(context: &mut Context, words: &[String]) -> Done {

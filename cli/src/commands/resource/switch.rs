@@ -66,7 +66,7 @@ fn change_managed(context: &mut Context, ids: &[String], operation: Call<ManageR
     refuse_fence_devices(context, ids, None)?;
     let request =
         ManageRequest { resource_or_tag_ids: ids.to_vec(), with_monitor: context.options.has("--monitor") };
-    context.change(operation, &request)
+    context.restrict(operation, &request)
 }
 
 fn require_ids(ids: &[String], verb: &str) -> Done {

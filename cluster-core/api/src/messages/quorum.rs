@@ -56,6 +56,13 @@ pub fn changed_without_quorum() -> Message {
     Message::new(code::CHANGED_WITHOUT_QUORUM, text)
 }
 
+#[doc(hidden)]
+pub fn changed_beside_unfenced_node() -> Message {
+    let text = "the other node is lost and not fenced: the change was made here only. It may be lost if that \
+                node is still running and changes the configuration too; check it when both nodes are back";
+    Message::new(code::CHANGED_BESIDE_UNFENCED_NODE, text)
+}
+
 /// A change was accepted by a cluster that has not had quorum yet.
 pub fn changed_before_quorum() -> Message {
     let text = "the cluster has no quorum yet, so the change is only on the disk of each node that is \

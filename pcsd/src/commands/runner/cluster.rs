@@ -61,7 +61,7 @@ impl Cluster for Ctx {
     }
 
     fn apply<'a>(&'a self, old: &'a Cib, new: Cib, may_retry: bool) -> Pending<'a, Done<bool>> {
-        Box::pin(apply(self, old, new, Attempt { may_retry, force: false }))
+        Box::pin(apply(self, old, new, Attempt::unforced(may_retry)))
     }
 
     fn stop_retrying(&self) -> Pending<'_, ()> {

@@ -83,7 +83,7 @@ impl Site for Command<'_> {
     }
 
     async fn apply(&self, old: &Cib, new: Cib, may_retry: bool) -> Done<bool> {
-        commit::apply(self.0, old, new, commit::Attempt { may_retry, force: false }).await
+        commit::apply(self.0, old, new, commit::Attempt::unforced(may_retry)).await
     }
 
     fn nodes(&self) -> Vec<String> {
