@@ -75,7 +75,7 @@ mod tests {
         };
         let (node, meta) = (set("instance_attributes", node), set("meta_attributes", meta));
         let xml = format!(
-            "<cib><configuration><crm_config/><nodes><node id='1' uname='n1'>{node}</node></nodes><resources>\
+            "<cib admin_epoch='0' epoch='1' num_updates='0'><configuration><crm_config/><nodes><node id='1' uname='n1'>{node}</node></nodes><resources>\
              <primitive id='r'>{meta}<operations><op id='m' name='monitor' {monitor}/></operations></primitive>\
              </resources><constraints>{constraints}</constraints></configuration></cib>"
         );
