@@ -1,6 +1,7 @@
 //! The differences between the engines. Commands and the engine switch use this table to refuse unsupported features.
 
 use crate::{EngineError, EngineKind, Result};
+use rhapsody_cib::needs_pacemaker::Need;
 
 /// A feature that not every engine supports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -22,15 +23,25 @@ pub enum Feature {
 }
 
 impl Feature {
+    /// The feature that serves a resource's need.
+    pub(crate) fn of(need: Need) -> Feature {
+        match need {
+            Need::RemoteNodes => Feature::RemoteNodes,
+            Need::Bundles => Feature::Bundles,
+            Need::Dlm => Feature::CorosyncApi,
+            Need::LegacyAgents => Feature::LegacyAgents,
+        }
+    }
+
     /// The name of the feature in messages.
     pub fn description(self) -> &'static str {
         match self {
             Feature::QuorumDevice => "quorum devices",
             Feature::WatchdogFencing => "watchdog fencing (sbd)",
-            Feature::RemoteNodes => "remote and guest nodes",
-            Feature::Bundles => "bundles with a primitive",
-            Feature::CorosyncApi => "DLM and cluster file systems",
-            Feature::LegacyAgents => "nagios and upstart resources",
+            Feature::RemoteNodes => Need::RemoteNodes.description(),
+            Feature::Bundles => Need::Bundles.description(),
+            Feature::CorosyncApi => Need::Dlm.description(),
+            Feature::LegacyAgents => Need::LegacyAgents.description(),
             Feature::NodeDiscovery => "clusters without a nodelist",
         }
     }

@@ -2,7 +2,7 @@
 
 use super::carry_over::is_carried_over;
 use crate::{Capabilities, Feature, resources};
-use rhapsody_cib::{Cib, Element, boolean, nvpair, sbd, unsupported};
+use rhapsody_cib::{Cib, Element, boolean, needs_pacemaker, nvpair, sbd, unsupported};
 use rhapsody_conf::{Conf, Settings, defaults};
 use rhapsody_status::Status;
 use std::collections::BTreeSet;
@@ -34,13 +34,9 @@ pub fn check(target: &Capabilities, cib: &Cib, conf: &Conf) -> Findings {
 
 /// The resources that an engine cannot run. Each is given as `resource 'ID'`, with the feature that it needs.
 pub fn unsupported_resources(engine: &Capabilities, cib: &Cib) -> Vec<(String, Feature)> {
-    resources::elements(cib)
-        .filter(|element| matches!(cib.name(*element), "primitive" | "bundle"))
-        .filter_map(|resource| {
-            let feature = required_feature(cib, resource).filter(|feature| !engine.has(*feature))?;
-            Some((resource_label(cib, resource), feature))
-        })
-        .collect()
+    let needs = needs_pacemaker::all(cib).into_iter().map(|it| (it.id, Feature::of(it.need)));
+    let lacking = needs.filter(|(_, feature)| !engine.has(*feature));
+    lacking.map(|(id, feature)| (format!("resource '{id}'"), feature)).collect()
 }
 
 impl Findings {
@@ -55,10 +51,8 @@ impl Findings {
     }
 
     fn check_features(&mut self, target: &Capabilities, cib: &Cib, conf: &Conf, settings: &Settings) {
-        for element in resources::elements(cib) {
-            if let Some(feature) = required_feature(cib, element) {
-                self.require(target, feature, &resource_label(cib, element));
-            }
+        for (resource, feature) in unsupported_resources(target, cib) {
+            self.require(target, feature, &resource);
         }
         if settings.quorum.device.is_some() {
             self.require(target, Feature::QuorumDevice, "corosync.conf");
@@ -140,31 +134,6 @@ impl Findings {
             ));
         }
     }
-}
-
-/// The optional feature that an element of the `resources` section needs, if any.
-fn required_feature(cib: &Cib, element: Element) -> Option<Feature> {
-    if cib.name(element) == "bundle" && cib.child(element, "primitive").is_some() {
-        return Some(Feature::Bundles);
-    }
-    let is_guest_node = nvpair::value(cib, element, "meta_attributes", "remote-node").is_some();
-    if is_guest_node {
-        return Some(Feature::RemoteNodes);
-    }
-    let attribute = |name| cib.attr(element, name).unwrap_or_default();
-    match (attribute("class"), attribute("provider"), attribute("type")) {
-        ("ocf", "pacemaker", "remote") => Some(Feature::RemoteNodes),
-        // The daemons behind these agents link Corosync's libraries.
-        ("ocf", "pacemaker", "controld")
-        | ("ocf", _, "o2cb" | "clvm")
-        | ("systemd" | "service", _, "dlm" | "dlm.service") => Some(Feature::CorosyncApi),
-        ("nagios" | "upstart", ..) => Some(Feature::LegacyAgents),
-        _ => None,
-    }
-}
-
-fn resource_label(cib: &Cib, resource: Element) -> String {
-    format!("resource '{}'", cib.attr(resource, "id").unwrap_or_default())
 }
 
 /// Whether a clone has `clone-node-max` above 1 and no `globally-unique`. Pacemaker 2 runs one instance of such a
