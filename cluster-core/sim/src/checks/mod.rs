@@ -11,7 +11,7 @@ mod quorum;
 pub(crate) mod records;
 mod retries;
 mod settled;
-mod split_records;
+pub(crate) mod split_records;
 mod timeouts;
 mod views;
 
@@ -71,7 +71,7 @@ pub struct Checks {
     /// Versions that may be reused, and so may have a second digest.
     reusable_versions: BTreeSet<Version>,
     pub(crate) records: records::Records,
-    split_records: split_records::SplitRecords,
+    pub(crate) split_records: split_records::SplitRecords,
 
     // Views and quorum.
     /// The last view that had all nodes, or a node that had seen all, with its members. It is kept because that node

@@ -112,6 +112,7 @@ fn others_have_all_changes(world: &World, m: usize) -> bool {
 }
 
 fn erase(world: &mut World, m: usize) {
+    world.checks.split_records.forget_disk(m);
     let machine = &mut world.machines[m];
     machine.disk = Disk::default();
     machine.incarnation = 0;
