@@ -23,6 +23,7 @@ const SUITES: &[&str] = &[
     "engines",
     "exhaustive",
     "fuzz",
+    "hosts",
     "links",
     "machines",
     "options",

@@ -233,6 +233,8 @@ fn a_second_core_is_refused_and_sigterm_is_forwarded() {
         text.starts_with("Error: ") && text.contains("already running") && text.contains(&pid.to_string()),
         "{text}"
     );
+    let target_state = fixture.root.path().join("run/rhapsody/core.wanted");
+    fs::write(&target_state, "running").unwrap();
     send(Signal::TERM, pid);
     assert_eq!(node.receive(), json!({"is": "terminate"}));
     for key in ["k", "kept/k"] {
@@ -247,6 +249,7 @@ fn a_second_core_is_refused_and_sigterm_is_forwarded() {
     // Only the values about resources that may still be running are kept.
     let left = std::fs::read_dir(fixture.operation_file("remember")).unwrap();
     assert_eq!(left.count(), 1);
+    assert_eq!(fs::read_to_string(target_state).unwrap(), "stopped", "pcsd would start it again");
 }
 
 /// A service manager restarts a killed executor with `--follow`. Stopping that process stops the core.

@@ -27,6 +27,7 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::process::{Signal, WaitStatus};
 use std::collections::{BTreeMap, HashMap};
 use std::fs;
+use std::io::Write;
 use std::os::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd, RawFd};
 use std::os::unix::net::{UnixListener, UnixStream};
 use std::path::{Path, PathBuf};
@@ -341,7 +342,7 @@ impl Executor {
         let operations = self.operations.values().map(to_known_operation).collect();
         let remembered = self.remembered.values.clone();
         self.send(&ToNode::Hello { remembered, operations });
-        if self.terminate {
+        if self.terminate && self.leaving.is_none() {
             self.send(&ToNode::Terminate);
         }
     }
@@ -393,6 +394,10 @@ impl Executor {
             operation.remove_files();
         }
         self.remembered.retain_files(rhapsody_node::KEPT);
+        // Without systemd, pcsd would take a stop that it has not ordered for a crash. The file has one of two words of
+        // the same length, so this also works on a full /run.
+        let target_state = fs::OpenOptions::new().write(true).open(self.options.paths.core_target_state());
+        let _ = target_state.and_then(|mut file| file.write_all(b"stopped"));
     }
 
     /// Sleeps until there is a signal, a connection, a message, an exit or a deadline to handle. Returns the

@@ -13,6 +13,7 @@ use std::collections::BTreeMap;
 const PENDING_MAX: usize = 512;
 /// A node refuses to detach with less free space in /run.
 const DETACH_ROOM_BYTES: u64 = 1 << 20;
+const DETACH_INODES: u64 = 256;
 /// The request number of a shutdown that a signal has caused. No client's request has this number.
 const SIGNAL_SHUTDOWN_NUMBER: u64 = 0;
 /// Request numbers begin at the incarnation, shifted by this many bits. So they are above those of earlier
@@ -122,7 +123,8 @@ impl Shell {
         }
         let run_directory = self.paths.run();
         let space = rustix::fs::statvfs(&run_directory).ok()?;
-        (space.f_bavail.saturating_mul(space.f_frsize) < DETACH_ROOM_BYTES).then(|| {
+        let lacks_inodes = space.f_files > 0 && space.f_favail < DETACH_INODES;
+        (lacks_inodes || space.f_bavail.saturating_mul(space.f_frsize) < DETACH_ROOM_BYTES).then(|| {
             format!(
                 "{} is full, and the parameters of the running resources would be lost; make room first",
                 run_directory.display()
