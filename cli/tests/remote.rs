@@ -178,3 +178,102 @@ fn a_stored_choice_comes_last_and_never_applies_on_a_node() {
     expect("rhapsody status", &[], None);
     expect("rhapsody context use web", &[], Some("corosync.conf"));
 }
+
+/// Logins and a choice as 0.7.0 has stored them. Each host has the given name in the cluster `name`.
+fn store_choice(machine: &Machine, name: &str, hosts: &[(&str, &str)]) {
+    use serde_json::{Map, json};
+    let cluster = json!({"name": name, "nodes": ["db1", "db2"], "addresses": [], "conf_version": 1});
+    let logins: Map<_, _> = hosts.iter().map(|(host, _)| (host.to_string(), json!({}))).collect();
+    let records: Map<_, _> = hosts
+        .iter()
+        .map(|(host, node)| (host.to_string(), json!({"cluster": cluster, "node": node})))
+        .collect();
+    machine.write(
+        "root/.rhapsody/known-hosts",
+        &json!({"format_version": 1, "known_hosts": logins}).to_string(),
+    );
+    machine.write("root/.rhapsody/contexts", &json!({"chosen": cluster, "hosts": records}).to_string());
+}
+
+impl Machine {
+    /// Runs a line that must fail with `expected` and leave this machine alone. Returns the lines that it advises.
+    fn refuses(&self, line: &str, expected: &str) -> Vec<String> {
+        let (succeeded, is_local, error) = self.run(line, &[]);
+        assert!(!succeeded && !is_local && error.contains(expected), "{line}\n{error}");
+        error.lines().filter_map(|line| line.strip_prefix("  ")).map(str::to_owned).collect()
+    }
+}
+
+/// The command has got as far as the hosts.
+const IS_SENT: &str = "not authenticated to host 'a.invalid'";
+
+#[test]
+fn beside_the_daemon_only_a_choice_that_was_made_here_allows_changes() {
+    let machine = Machine { hosts: None, ..Machine::new() };
+    let change = "rhapsody node attribute db1 password=s3cret";
+    for name in ["web", "-a b"] {
+        store_choice(&machine, name, &[("a.invalid", "db1")]);
+        machine.refuses("rhapsody status", IS_SENT);
+        let advice = machine.refuses(change, "does not say where it was made");
+        assert!(!advice[0].contains("s3cret"), "{advice:?}");
+        machine.refuses(&advice[0], IS_SENT);
+        assert!(machine.run(&advice[1], &[]).0, "{advice:?}");
+        machine.refuses(change, IS_SENT);
+    }
+    for file in ["etc/hostname", "etc/machine-id"] {
+        machine.write(file, "other");
+        machine.refuses("rhapsody cluster destroy --all --force", "was made on another machine");
+        let advice = machine.refuses(change, "was made on another machine");
+        assert!(machine.run(&advice[1], &[]).0, "{advice:?}");
+    }
+}
+
+#[test]
+fn without_a_terminal_the_stored_choice_destroys_nothing() {
+    let machine = Machine { hosts: None, ..Machine::new() };
+    store_choice(&machine, "web", &[("a.invalid", "db1")]);
+    assert!(machine.run("rhapsody context use web", &[]).0);
+    for options in ["--all", "--all --force", "--all --yes"] {
+        let advice = machine.refuses(&format!("rhapsody cluster destroy {options}"), "'web' (a.invalid)");
+        assert_eq!(advice, [format!("rhapsody --context web cluster destroy {options}")]);
+        machine.refuses(&advice[0], IS_SENT);
+    }
+    machine.refuses("rhapsody cluster destroy --force", "give one --host");
+    machine.write("root/.rhapsody/known-hosts", r#"{"format_version": 1}"#);
+    machine.refuses("rhapsody cluster destroy --all --force", "context unset");
+}
+
+#[test]
+fn a_choice_with_two_hosts_for_one_node_is_refused_with_the_lines_to_type() {
+    let machine = Machine { hosts: None, ..Machine::new() };
+    let twins = [("a.invalid", "db1"), ("b.invalid", "db1")];
+    store_choice(&machine, "web", &twins);
+    // The first command finds that out, and the second reads it.
+    machine.refuses("rhapsody cluster stop --all", "not certain which hosts");
+    let advice = machine.refuses("rhapsody status", "not certain which hosts");
+    assert!(advice.len() == 2 && machine.run(&advice[0], &[]).0, "{advice:?}");
+    machine.refuses("rhapsody cluster stop --all", IS_SENT);
+
+    store_choice(&machine, "web", &twins);
+    machine.refuses("rhapsody --context web@a.invalid cluster stop --all", IS_SENT);
+}
+
+#[test]
+fn a_home_directory_that_fails_is_not_one_without_a_choice() {
+    let machine = Machine { hosts: None, ..Machine::new() };
+    std::os::unix::fs::symlink("root", machine.root.path().join("root")).unwrap();
+    machine.refuses("rhapsody cluster destroy --all --force", ".rhapsody");
+}
+
+#[test]
+fn a_context_does_not_take_the_nodes_token_for_another_host_of_that_name() {
+    let machine = Machine { hosts: None, ..Machine::new() };
+    store_choice(&machine, "web", &[("a.invalid", "db1")]);
+    // The port is closed, because the listener is dropped at once.
+    let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+    let peer = serde_json::json!({"dest_list": [{"addr": "127.0.0.1", "port": port}], "cert_sha256": "00"});
+    let tokens = serde_json::json!({"format_version": 1, "known_hosts": {"a.invalid": peer}});
+    machine.write("var/lib/rhapsody/pcsd/known-hosts", &tokens.to_string());
+    machine.refuses("rhapsody --host a.invalid status", "127.0.0.1");
+    machine.refuses("rhapsody --context web status", IS_SENT);
+}

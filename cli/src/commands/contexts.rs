@@ -29,6 +29,14 @@ fn list(context: &mut Context, words: &[String]) -> Done {
     if memory.chosen.is_some() {
         warn_if_ignored();
     }
+    if selection::why_no_stored_choice().is_none()
+        && let Some(reason) = selection::why_no_changes(&memory)
+    {
+        eprintln!("Warning: {reason}, so it allows no changes here");
+    }
+    if let Some(hint) = contexts::hint_of_parts(&memory) {
+        eprintln!("{hint}");
+    }
     let all = memory.contexts();
     if format == "json" {
         let entry = |it: &ClusterContext| {
@@ -59,7 +67,7 @@ fn choose(_: &mut Context, words: &[String]) -> Done {
         )));
     }
     let found = contexts::find(&contexts::refresh()?.0, name)?;
-    Memory::update(|memory| memory.chosen = Some(found.cluster))?.1?;
+    Memory::update(|memory| memory.choose(Some(found.clone())))?.1?;
     eprintln!("Using the cluster {} ({})", found.name, found.hosts.join(","));
     warn_if_ignored();
     Ok(())
@@ -67,7 +75,7 @@ fn choose(_: &mut Context, words: &[String]) -> Done {
 
 fn unset(_: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
-    Ok(Memory::update(|memory| memory.chosen = None)?.1?)
+    Ok(Memory::update(|memory| memory.choose(None))?.1?)
 }
 
 fn warn_if_ignored() {

@@ -1,41 +1,77 @@
 //! Finds the user's contexts, and asks the hosts where the [`Memory`] of them is not enough.
 
+use super::identity::Identity;
 use super::memory::{ClusterContext, Memory};
-use super::survey::Survey;
+use super::survey::{Survey, pairs};
 use super::{Live, LiveError, known_hosts};
+use rhapsody_cib::secrets::HIDDEN;
+use rhapsody_ops::cib_diff::masked;
 
 /// The names of the contexts. No host is asked.
 pub fn names() -> Vec<String> {
     Memory::load().unwrap_or_default().contexts().into_iter().map(|context| context.name).collect()
 }
 
+fn connect(memory: &Memory, name: &str) -> Result<Live, LiveError> {
+    let login =
+        memory.logins.find(name).ok_or_else(|| LiveError::NotAuthenticated { host: name.to_owned() })?;
+    Live::with_login(name, login)
+}
+
 /// Asks those hosts with a login that `is_wanted` selects.
-fn ask(is_wanted: impl Fn(&str) -> bool) -> Result<Survey, LiveError> {
-    let logins = known_hosts::load()?.known_hosts.into_iter().filter(|(name, _)| is_wanted(name));
-    Ok(Survey::of(
-        logins.map(|(name, login)| (name.clone(), Live::with_login(&name, &login))).collect(),
-        false,
-    ))
+fn ask(memory: &Memory, is_wanted: impl Fn(&str) -> bool) -> Survey {
+    let names = memory.logins.known_hosts.keys().filter(|name| is_wanted(name));
+    Survey::of(names.map(|name| (name.clone(), connect(memory, name))).collect(), false)
 }
 
 /// Asks all hosts with a login. Also returns those that cannot be used.
 pub fn refresh() -> Result<(Memory, Vec<(String, LiveError)>), LiveError> {
-    let mut survey = ask(|_| true)?;
+    let known = Memory::load()?;
+    let mut survey = ask(&known, |_| true);
+    if known.has_doubts(&survey) || survey.twins().is_some() {
+        survey.ask_for_peers(|name| connect(&known, name));
+    }
     let (memory, stored) = Memory::update(|memory| memory.learn(&mut survey))?;
     stored.unwrap_or_else(|error| eprintln!("Warning: {error}"));
     Ok((memory, survey.missing))
 }
 
-/// Accepts the clusters in which these hosts are now. Returns the context of the first.
-pub fn accept(hosts: &[&str]) -> Option<ClusterContext> {
+/// Accepts the clusters in which these hosts are now. Returns the context of the first. The logins in `replaced` may
+/// lead to other machines than before, so they keep neither their context nor a choice.
+pub fn accept(hosts: &[&str], replaced: &[&str]) -> Option<ClusterContext> {
     // A command that needs the logins has reported an unreadable file already.
-    let mut survey = ask(|name| hosts.contains(&name)).ok()?;
-    let updated = Memory::update(|memory| memory.learn_anew(&mut survey));
-    let memory = updated
-        .and_then(|(memory, stored)| stored.map(|()| memory))
-        .inspect_err(|error| eprintln!("Warning: {error}"))
-        .ok()?;
-    memory.context_of(memory.cluster_of(hosts.first()?)?)
+    known_hosts::load().ok()?;
+    let warn = |error: &LiveError| eprintln!("Warning: {error}");
+    let known = Memory::load().inspect_err(warn).ok()?;
+    let mut survey = ask(&known, |name| hosts.contains(&name));
+    let clusters: Vec<Identity> = survey.answers.iter().filter_map(|it| Identity::of(&it.summary)).collect();
+    let may_confirm = |name: &str| {
+        !hosts.contains(&name)
+            && known.cluster_of(name).is_some_and(|its| clusters.iter().any(|it| it.is_same(its)))
+    };
+    if known.logins.known_hosts.keys().any(|name| may_confirm(name)) {
+        // The answers of the named hosts end the wait for those that are down.
+        survey = ask(&known, |name| hosts.contains(&name) || may_confirm(name));
+    }
+    survey.ask_for_peers(|name| connect(&known, name));
+    let updated = Memory::update(|memory| {
+        memory.hosts.retain(|name, _| !replaced.contains(&name.as_str()));
+        memory.learn_anew(&mut survey, hosts);
+    });
+    let memory = updated.and_then(|(memory, stored)| stored.map(|()| memory)).inspect_err(warn).ok()?;
+    memory.context_of(hosts.first()?)
+}
+
+/// Says why a context cannot be used any more. `subject` names it.
+pub fn ended(memory: &Memory, subject: &str, cluster: &Identity) -> String {
+    let name = cluster.name.escape_debug();
+    if memory.contexts().iter().any(|it| it.cluster.is_same(cluster)) {
+        format!(
+            "it is not certain which hosts {subject} '{name}' has, because clusters can have the same names"
+        )
+    } else {
+        format!("none of your logins is in {subject} '{name}' any more")
+    }
 }
 
 pub fn find(memory: &Memory, name: &str) -> Result<ClusterContext, LiveError> {
@@ -48,11 +84,49 @@ pub fn find(memory: &Memory, name: &str) -> Result<ClusterContext, LiveError> {
 
 /// The line that makes a context the one to work on.
 pub fn line_to_type(context: &ClusterContext) -> String {
-    let name = shlex::try_quote(&context.name).unwrap_or_default();
     match super::selection::why_no_stored_choice() {
-        None => format!("rhapsody context use {name}"),
-        Some(_) => format!("rhapsody --context {name} status"),
+        None => {
+            let end_of_options = if context.name.starts_with('-') { "-- " } else { "" };
+            format!("rhapsody context use {end_of_options}{}", quote(&context.name))
+        }
+        Some(_) => format!("rhapsody --context {} status", quote(&context.name)),
     }
+}
+
+/// The user's command line with `--context`, and without its passwords.
+pub fn typed_line_with(context: &ClusterContext) -> String {
+    let mut line = format!("rhapsody --context {}", quote(&context.name));
+    for word in std::env::args_os().skip(1) {
+        let word = word.to_string_lossy();
+        let masked = word.split_once('=').map(|(name, value)| format!("{name}={}", masked(name, value)));
+        line += &format!(" {}", quote(masked.as_deref().unwrap_or(&word)));
+    }
+    // A change that gets the placeholder keeps the former password.
+    if line.contains(HIDDEN) {
+        line += &format!("    # with your value in place of {HIDDEN}");
+    }
+    line
+}
+
+fn quote(word: &str) -> String {
+    let is_plain =
+        !word.is_empty() && word.chars().all(|c| c.is_ascii_alphanumeric() || "@=,:./_-".contains(c));
+    if is_plain { word.to_owned() } else { shlex::try_quote(word).unwrap_or_default().into_owned() }
+}
+
+/// Names the contexts that may be parts of one cluster, and how to join them.
+pub fn hint_of_parts(memory: &Memory) -> Option<String> {
+    let contexts = memory.contexts();
+    let may_be_one = |one: &ClusterContext, other: &ClusterContext| {
+        one.cluster.is_same(&other.cluster) && other.hosts.iter().all(|host| one.candidates.contains(host))
+    };
+    let (one, other) = pairs(&contexts).find(|(one, other)| may_be_one(one, other))?;
+    Some(format!(
+        "No host has confirmed that {} and {} are one cluster. If they are, log in to all its nodes with one \
+         'rhapsody host auth'.",
+        one.name.escape_debug(),
+        other.name.escape_debug()
+    ))
 }
 
 /// Lists the contexts, each with the line to type.
@@ -61,7 +135,8 @@ pub fn advice(memory: &Memory) -> String {
     let lines: String = memory.contexts().iter().map(line).collect();
     let logins: Vec<&str> = memory.logins.known_hosts.keys().map(String::as_str).collect();
     if !lines.is_empty() {
-        format!("Your logins have these contexts; type the line of one:{lines}")
+        let hint = hint_of_parts(memory).map(|hint| format!("\n{hint}")).unwrap_or_default();
+        format!("Your logins have these contexts; type the line of one:{lines}{hint}")
     } else if logins.is_empty() {
         // Without a host, root's `host auth` on a node stores the machine's tokens, which give no context.
         let host = if super::is_root() && super::is_node() { "--host NODE " } else { "" };

@@ -81,12 +81,17 @@ impl Peer {
     }
 
     /// `name` may have a port. A login is not needed, but gives the address and the pin if there is one.
-    pub fn with_api_token(name: &str, token: String, mut accepted: Accepted) -> Result<Peer, LiveError> {
+    pub fn with_api_token(
+        name: &str,
+        token: String,
+        mut accepted: Accepted,
+        find: known_hosts::Find,
+    ) -> Result<Peer, LiveError> {
         if accepted.authority.is_none() && Paths::from_env().site_authorities().exists() {
             let site = Authority::load(&Paths::from_env().site_authorities());
             accepted.authority = site.map_err(LiveError::Unusable)?.map(Arc::new);
         }
-        let known = match known_hosts::find(name) {
+        let known = match find(name) {
             // A pipeline's HOME is often that of another user.
             Err(_) if accepted.is_given() => None,
             known => known?,

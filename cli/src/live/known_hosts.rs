@@ -63,6 +63,17 @@ pub fn find(name: &str) -> Result<Option<Host>, LiveError> {
     Ok(load()?.find(name).cloned().or(of_machine))
 }
 
+/// Like [`find`], but the machine's token replaces a login only if it leads to the same place. The node's own cluster
+/// may have a node of that name too.
+pub fn find_for_context(name: &str) -> Result<Option<Host>, LiveError> {
+    let Some(login) = load()?.find(name).cloned() else { return Ok(None) };
+    let is_same_place =
+        |it: &Host| it.cert_sha256 == login.cert_sha256 && it.destinations(name) == login.destinations(name);
+    Ok(find(name)?.filter(is_same_place).or(Some(login)))
+}
+
+pub type Find = fn(&str) -> Result<Option<Host>, LiveError>;
+
 /// Writes the user's own logins with the next `data_version`. A missing directory is created for the owner only.
 pub fn save(mut file: HostsFile) -> Result<(), LiveError> {
     let path = own_path().ok_or_else(|| {

@@ -9,6 +9,7 @@ mod choice;
 pub mod contexts;
 pub mod environment;
 mod error;
+mod here;
 mod http;
 mod https;
 mod identity;
@@ -113,11 +114,24 @@ impl Live {
 
     /// Like [`Live::host`], but with the token and the certificates of the environment, if it has any.
     fn remote(name: &str) -> Result<Live, LiveError> {
+        Live::found_by(name, known_hosts::find)
+    }
+
+    /// Like [`Live::remote`], for a host of a context.
+    fn of_context(name: &str) -> Result<Live, LiveError> {
+        Live::found_by(name, known_hosts::find_for_context)
+    }
+
+    fn found_by(name: &str, find: known_hosts::Find) -> Result<Live, LiveError> {
         let accepted = Accepted::read()?;
-        match environment::token()? {
-            Some(token) => Ok(Live::Https(https::Peer::with_api_token(name, token, accepted)?)),
-            None => Live::logged_in(name, accepted),
-        }
+        Ok(Live::Https(match environment::token()? {
+            Some(token) => https::Peer::with_api_token(name, token, accepted, find)?,
+            None => {
+                let entry =
+                    find(name)?.ok_or_else(|| LiveError::NotAuthenticated { host: name.to_owned() })?;
+                https::Peer::new(name, &entry, accepted)?
+            }
+        }))
     }
 
     /// Runs one command with a timeout, and returns its reports and result.
@@ -168,7 +182,16 @@ impl Live {
 
 /// Returns the name under which this user has logged in to this machine: its host name or `localhost`.
 fn authenticated_local_name() -> Result<Option<String>, LiveError> {
-    let host_name = rustix::system::uname().nodename().to_string_lossy().into_owned();
     let hosts = known_hosts::load()?.known_hosts;
-    Ok([host_name, "localhost".to_owned()].into_iter().find(|name| hosts.contains_key(name)))
+    let mut refusal = None;
+    for name in [Paths::from_env().host_name(), "localhost".to_owned()] {
+        let Some(login) = hosts.get(&name) else { continue };
+        // In a shared home directory, the login may be that on a node of another cluster with the same name.
+        let Some(address) = here::foreign_address(&login.destinations(&name)) else { return Ok(Some(name)) };
+        refusal = Some(LiveError::Unusable(format!(
+            "your login '{name}' leads to {address}, which is not an address of this machine; give '--host {name}' \
+             to use it, or log in here with 'rhapsody client local-auth'"
+        )));
+    }
+    refusal.map_or(Ok(None), Err)
 }

@@ -7,7 +7,7 @@ mod tests;
 
 use super::identity::Identity;
 use super::memory::ClusterContext;
-use super::{Live, LiveError, Need, choice, environment, survey};
+use super::{Live, LiveError, Need, choice, contexts, environment, survey};
 use rhapsody_api::task::{CommandOptions, TaskResult};
 use rhapsody_host::default_host::VARIABLE;
 use rhapsody_ops::Claim;
@@ -40,6 +40,8 @@ pub struct Remote {
     source: Source,
     /// Why the source gives no hosts.
     unusable: Option<String>,
+    /// Why changes are refused.
+    only_reads: Option<String>,
     need: Need,
     connect: fn(&str) -> Result<Live, LiveError>,
     /// Hosts that are chosen only if no other is as good.
@@ -56,6 +58,8 @@ struct State {
     chosen: Option<Chosen>,
     /// The clusters of the hosts that have answered so far. A later choice must be of the same one.
     seen: BTreeMap<String, Identity>,
+    /// The hosts have been asked for their peers. That can take seconds, so a doubt that remains does not repeat it.
+    has_asked_for_peers: bool,
     /// The notes of the last choice.
     notes: Vec<String>,
     /// See [`Remote::say_once`].
@@ -85,6 +89,7 @@ impl Remote {
             list: list.to_owned(),
             source,
             unusable: None,
+            only_reads: None,
             need: Need::Cluster,
             connect: Live::remote,
             avoided: Vec::new(),
@@ -94,9 +99,40 @@ impl Remote {
     }
 
     pub(super) fn of_context(source: Source, context: ClusterContext) -> Remote {
-        let remote = Remote::of(source, &context.hosts.join(","));
+        let remote = Remote { connect: Live::of_context, ..Remote::of(source, &context.hosts.join(",")) };
         remote.state().context = Some(context);
         remote
+    }
+
+    /// Refuses changes if there is a `reason`.
+    pub(super) fn only_reading(self, reason: Option<String>) -> Remote {
+        Remote { only_reads: reason, ..self }
+    }
+
+    /// The context of the stored choice as its hosts show it now, or `None` if the hosts have another source.
+    pub fn stored_choice(&self) -> Result<Option<ClusterContext>, LiveError> {
+        if self.source != Source::StoredChoice {
+            return Ok(None);
+        }
+        self.names()?;
+        // The context may turn out to be two, which `check` reports. Hosts that are down do not matter here.
+        let _ = self.survey(Need::Nothing);
+        self.check()?;
+        Ok(self.state().context.clone())
+    }
+
+    /// Fails if the hosts are only for reads.
+    pub fn allow_change(&self) -> Result<(), LiveError> {
+        let Some(reason) = &self.only_reads else { return Ok(()) };
+        let Some(context) = self.stored_choice()? else { return Ok(()) };
+        Err(LiveError::Unusable(format!(
+            "{reason}, so nothing was changed. If you mean the cluster '{}' ({}), type:\n  {}\n\
+             To choose it on this machine, type:\n  {}",
+            context.name.escape_debug(),
+            context.hosts.join(","),
+            contexts::typed_line_with(&context),
+            contexts::line_to_type(&context),
+        )))
     }
 
     /// Fails each request, so that none goes to this machine instead.
@@ -163,6 +199,7 @@ impl Remote {
 
     /// The line that names the cluster, for a caller that prints it.
     pub(super) fn heading(&self) -> Result<Option<String>, LiveError> {
+        self.allow_change()?;
         if self.names_one_node() {
             let summary = self.host(&self.names()?.concat()).and_then(|host| survey::ask(&host, true));
             return Ok(Some(heading_of_host(&self.list, summary.map(|summary| summary.cluster_name))));
@@ -238,6 +275,9 @@ impl Remote {
         self.check()?;
         let declaration = rest::declaration(command);
         let is_read = declaration.is_some_and(|command| command.effect == Effect::Read);
+        if !is_read {
+            self.allow_change()?;
+        }
         let need = match self.need {
             _ if is_read && declaration.is_some_and(|command| command.runs_agents) => Need::Nothing,
             Need::View | Need::NamedView | Need::Nothing if !is_read => Need::Cluster,
@@ -255,7 +295,7 @@ impl Remote {
             waits && (matches!(it.effect, Effect::Read | Effect::Cib) || it.operates.is_some())
         });
         let send = |chosen: Chosen| {
-            if !is_read
+            if (!is_read || self.only_reads.is_some())
                 && self.source == Source::StoredChoice
                 && let Some(line) = self.cluster_line()
             {

@@ -1,5 +1,6 @@
 //! Decides where a command goes: by an option, by `RHAPSODY_HOST`, by the stored choice, or else to this machine.
 
+use super::here::{self, Machine};
 use super::memory::Memory;
 use super::remote::Source;
 use super::{LiveError, Remote, contexts, environment};
@@ -27,30 +28,25 @@ impl Selection<'_> {
     /// commands which repair it still work.
     pub fn remote(self) -> Option<Remote> {
         let unusable = |source, reason: &str| Some(Remote::unusable(source, reason.to_owned()));
-        let (source, context) = match (self.host, self.context) {
-            (Some(_), Some(_)) => {
-                return unusable(Source::ContextOption, "give only one of --host and --context");
-            }
-            (Some(_), None) => return Remote::new(self.host, None),
-            (None, Some(name)) => {
-                (Source::ContextOption, Memory::load().and_then(|memory| contexts::find(&memory, name)))
-            }
-            _ if !self.has_defaults || !environment::applies() => return None,
+        match (self.host, self.context) {
+            (Some(_), Some(_)) => unusable(Source::ContextOption, "give only one of --host and --context"),
+            (Some(_), None) => Remote::new(self.host, None),
+            (None, Some(name)) => match Memory::load().and_then(|memory| contexts::find(&memory, name)) {
+                Ok(context) => Some(Remote::of_context(Source::ContextOption, context)),
+                Err(error) => unusable(Source::ContextOption, &error.to_string()),
+            },
+            _ if !self.has_defaults || !environment::applies() => None,
             _ if var_os(VARIABLE).is_some_and(|value| value.is_empty()) && environment::has_token() => {
                 let reason =
                     "RHAPSODY_HOST is empty, but a token is set; name the hosts there, or give --host";
-                return unusable(Source::Variable, reason);
+                unusable(Source::Variable, reason)
             }
             // In this order a node does not touch the home directory, which may hang.
             _ if why_no_stored_choice().is_some() || !Memory::exists() => {
-                return Remote::new(None, environment::default_hosts().as_deref());
+                Remote::new(None, environment::default_hosts().as_deref())
             }
-            _ => (Source::StoredChoice, stored_choice().transpose()?),
-        };
-        Some(context.map_or_else(
-            |error| Remote::unusable(source, error.to_string()),
-            |it| Remote::of_context(source, it),
-        ))
+            _ => stored_choice().unwrap_or_else(|error| unusable(Source::StoredChoice, &error.to_string())),
+        }
     }
 
     /// Like [`Selection::remote`], for a command that is about to run. An unknown context is sought among the hosts.
@@ -70,16 +66,29 @@ impl Selection<'_> {
     }
 }
 
-fn stored_choice() -> Result<Option<super::memory::ClusterContext>, LiveError> {
+fn stored_choice() -> Result<Option<Remote>, LiveError> {
     let memory = Memory::load()?;
     let Some(chosen) = &memory.chosen else { return Ok(None) };
-    memory.context_of(chosen).map(Some).ok_or_else(|| {
-        LiveError::Unusable(format!(
-            "none of your logins is in the chosen cluster '{}' any more; 'rhapsody context unset' ends that choice\n{}",
-            chosen.name.escape_debug(),
-            contexts::advice(&memory)
-        ))
-    })
+    let context =
+        memory.choice.as_ref().and_then(|choice| memory.context(choice.context)).ok_or_else(|| {
+            LiveError::Unusable(format!(
+                "{}; 'rhapsody context unset' ends that choice\n{}",
+                contexts::ended(&memory, "the chosen cluster", chosen),
+                contexts::advice(&memory)
+            ))
+        })?;
+    Ok(Some(Remote::of_context(Source::StoredChoice, context).only_reading(why_no_changes(&memory))))
+}
+
+/// Why the stored choice is only for reads here. A node loses its corosync.conf with its cluster, and the next command
+/// must not reach the cluster that was chosen on a workstation with the same home directory.
+pub fn why_no_changes(memory: &Memory) -> Option<String> {
+    let origin = match &memory.choice.as_ref()?.machine {
+        Some(machine) if *machine == Machine::this() => return None,
+        Some(machine) => format!("was made on another machine ({})", machine.name.escape_debug()),
+        None => "does not say where it was made".to_owned(),
+    };
+    here::has_daemon().then(|| format!("this machine has rhapsody-pcsd, and the stored choice {origin}"))
 }
 
 /// Why no stored choice ever applies on this machine.

@@ -1,8 +1,13 @@
 //! Asks several hosts at once about their cluster and its quorum, so that one of them can be chosen.
 
+mod peers;
+
+pub use peers::pairs;
+
 use super::{Live, LiveError, error_of, older};
-use rhapsody_rest::workstation::HostSummary;
+use rhapsody_rest::workstation::{HostSummary, PeerInstances};
 use rhapsody_rest::{self as rest, Nothing};
+use std::collections::BTreeMap;
 use std::sync::mpsc::channel;
 use std::time::{Duration, Instant};
 
@@ -27,6 +32,8 @@ pub struct Survey {
     pub answers: Vec<Answer>,
     /// The other hosts, each with the reason why it cannot be used.
     pub missing: Vec<(String, LiveError)>,
+    /// What each host has said about its peers. See [`Survey::ask_for_peers`].
+    pub peers: BTreeMap<String, PeerInstances>,
 }
 
 impl Survey {

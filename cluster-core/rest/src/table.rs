@@ -41,6 +41,8 @@ commands! {
     HOST_SUMMARY "rhapsody.host.summary" Read:
         Nothing => workstation::HostSummary { effect: Read, internal, nested, for_any_token };
     #[doc(hidden)]
+    HOST_PEERS "rhapsody.host.peers" Read: Nothing => workstation::PeerInstances { effect: Read, internal };
+    #[doc(hidden)]
     HOST_EXCHANGE_LOGINS "rhapsody.host.exchange_logins" Full:
         workstation::Logins => () { effect: Action, alone, internal, secret: &["token"], words: "host auth" };
     #[doc(hidden)]

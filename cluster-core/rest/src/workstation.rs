@@ -49,7 +49,14 @@ pub struct HostSummary {
     /// When the caller's login ends, in seconds since 1970. 0 means never.
     #[doc(hidden)]
     pub login_expires: Option<u64>,
+    /// The random id of the pcsd process, which no copy of the machine's disk has. `None` up to 0.7.0.
+    #[doc(hidden)]
+    pub instance: Option<String>,
 }
+
+/// For each node of corosync.conf, the [`HostSummary::instance`] that a host finds there, if any.
+#[doc(hidden)]
+pub type PeerInstances = BTreeMap<String, Option<String>>;
 
 impl HostSummary {
     #[doc(hidden)]

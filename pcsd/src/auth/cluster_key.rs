@@ -20,6 +20,7 @@ use rhapsody_rest::tokens::TokenRecord;
 use ring::hmac;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use std::sync::LazyLock;
 use std::time::Duration;
 
 /// The most revocations in one request, which must fit the limit for bodies from clients without a token.
@@ -42,6 +43,14 @@ pub struct Response {
     /// The fingerprint of the certificate that the node serves.
     pub certificate: String,
     pub revoked: Vec<TokenRecord>,
+    /// See [`instance`].
+    pub instance: Option<String>,
+}
+
+/// Tells this pcsd from any other. It is never stored, because a cloned machine has all files of its original.
+pub fn instance() -> Option<String> {
+    static ID: LazyLock<Option<String>> = LazyLock::new(|| super::tokens::random_hex().ok());
+    ID.clone()
 }
 
 struct Key(hmac::Key);
@@ -127,7 +136,7 @@ fn signed_response(app: &App, body: &[u8]) -> Option<String> {
     let records = merged.and_then(|()| app.api_tokens.records());
     let records = records.inspect_err(|error| tracing::error!("cannot store revocations: {error:#}")).ok()?;
     let revoked = records.into_iter().filter(is_revoked).collect();
-    key.sign(&request.nonce, &Response { certificate: app.tls.fingerprint(), revoked })
+    key.sign(&request.nonce, &Response { certificate: app.tls.fingerprint(), revoked, instance: instance() })
 }
 
 #[cfg(test)]

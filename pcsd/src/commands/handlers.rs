@@ -126,6 +126,7 @@ handlers! {
     PCSD_STATUS => hosts::pcsd_status;
 
     HOST_SUMMARY => workstation::summary;
+    HOST_PEERS => workstation::peer_instances;
     HOST_EXCHANGE_LOGINS => workstation::exchange_logins;
     AGENT_VALIDATE => workstation::validate;
 

@@ -1,7 +1,9 @@
 //! The commands that serve a command line on another machine.
 
+mod instances;
 mod summary;
 
+pub use instances::peer_instances;
 pub use summary::summary;
 
 use super::hosts::{self, unreachable_report};

@@ -4,6 +4,7 @@ use crate::Done;
 use crate::commands::{confirm, usage};
 use crate::context::Context;
 use crate::failure::Failure;
+use crate::live::contexts;
 use rhapsody_rest as rest;
 use rhapsody_rest::cluster::Where;
 use std::io::IsTerminal;
@@ -13,15 +14,35 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         return Err(usage());
     }
     let all = context.options.has("--all");
-    let scope = match (&context.remote, all) {
-        (Some(remote), true) => format!("all nodes of the cluster of {}", remote.list()),
-        (Some(remote), false) => remote.list().to_owned(),
-        (None, true) => "all nodes".to_owned(),
-        (None, false) => "the local node".to_owned(),
+    let chosen = match &context.remote {
+        Some(remote) => remote.allow_change().and_then(|()| remote.stored_choice())?,
+        None => None,
     };
-    let is_confirmed = context.options.force() || context.options.has("--yes");
-    // Like pcs, ask only on a terminal, so that scripts need no `--yes`.
-    if !is_confirmed && std::io::stdin().is_terminal() {
+    let scope = match (&chosen, &context.remote, all) {
+        (Some(chosen), ..) => format!(
+            "all nodes ({}) of the cluster of {}",
+            Vec::from_iter(chosen.cluster.nodes.iter().map(|node| node.escape_debug().to_string()))
+                .join(", "),
+            chosen.hosts.join(",")
+        ),
+        (None, Some(remote), true) => format!("all nodes of the cluster of {}", remote.list()),
+        (None, Some(remote), false) => remote.list().to_owned(),
+        (None, None, true) => "all nodes".to_owned(),
+        (None, None, false) => "the local node".to_owned(),
+    };
+    let has_terminal = std::io::stdin().is_terminal();
+    if let Some(chosen) = chosen.as_ref().filter(|_| !has_terminal) {
+        return Err(Failure::Message(format!(
+            "the stored choice destroys no cluster without a question, and there is no terminal, so nothing was \
+             changed. To destroy the cluster '{}' ({}), type:\n  {}",
+            chosen.name.escape_debug(),
+            chosen.hosts.join(","),
+            contexts::typed_line_with(chosen),
+        )));
+    }
+    // Like pcs, ask only on a terminal, so that scripts need no `--yes`. An option cannot confirm the stored choice,
+    // because the line does not say which cluster that is.
+    if has_terminal && (chosen.is_some() || !confirm::is_forced(context)) {
         let warning = format!(
             "WARNING: the cluster will be stopped on {scope} \
              and its configuration removed permanently."

@@ -50,7 +50,7 @@ fn store_token(context: &mut Context, hosts: &Hosts, token: &str) -> Done {
 /// present another certificate than the pinned one.
 pub fn log_in_as_user(hosts: &Hosts, login: &Login, force: bool) -> Done {
     let mut file = known_hosts::load()?;
-    let mut authorized = Vec::new();
+    let (mut authorized, mut replaced) = (Vec::new(), Vec::new());
     for (name, destinations) in hosts {
         let of_machine = known_hosts::of_machine(name)?;
         if of_machine.is_some() && live::is_node() {
@@ -67,6 +67,14 @@ pub fn log_in_as_user(hosts: &Hosts, login: &Login, force: bool) -> Done {
             .filter(|_| !force);
         match live::login(name, destinations, pin.as_deref(), &login.username, &login.password) {
             Ok(host) => {
+                // Without `force`, the pin or the site's CA has vouched for the certificate.
+                let is_renewal = file.known_hosts.get(name).is_some_and(|former| {
+                    former.destinations(name) == host.destinations(name)
+                        && (!force || former.cert_sha256 == host.cert_sha256)
+                });
+                if !is_renewal {
+                    replaced.push(name.as_str());
+                }
                 file.known_hosts.insert(name.clone(), host);
                 authorized.push(name.as_str());
                 eprintln!("{name}: Authorized");
@@ -77,7 +85,7 @@ pub fn log_in_as_user(hosts: &Hosts, login: &Login, force: bool) -> Done {
         }
     }
     known_hosts::save(file)?;
-    live::contexts::accept(&authorized);
+    live::contexts::accept(&authorized, &replaced);
     if authorized.len() < hosts.len() { Err(Failure::Reported) } else { Ok(()) }
 }
 

@@ -7,6 +7,7 @@ use rhapsody_host::{files, home};
 use rustix::fs::{FlockOperation, flock};
 use serde_json::{Value, json};
 use std::fs::File;
+use std::io::ErrorKind::{NotADirectory, NotFound, PermissionDenied};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -19,10 +20,13 @@ fn path() -> Option<PathBuf> {
 }
 
 impl Memory {
-    /// False also if the home directory is that of another user, whose choice does not count. True if it hangs,
-    /// because a choice may be stored there.
+    /// False also if the home directory is that of another user, whose choice does not count. True if it hangs
+    /// or fails, because a choice may be stored there.
     pub fn exists() -> bool {
-        known_hosts::check_home().is_err() || path().is_some_and(|path| path.symlink_metadata().is_ok())
+        let is_absent =
+            |error: std::io::Error| matches!(error.kind(), NotFound | NotADirectory | PermissionDenied);
+        known_hosts::check_home().is_err()
+            || path().is_some_and(|path| !path.symlink_metadata().is_err_and(is_absent))
     }
 
     pub fn load() -> Result<Memory, LiveError> {
@@ -34,7 +38,9 @@ impl Memory {
                 "{damage}; move it away and run 'rhapsody context list', or give one --host"
             ))
         })?;
-        Ok(Memory { logins, ..stored.unwrap_or_default() })
+        let mut memory = Memory { logins, ..stored.unwrap_or_default() };
+        memory.adopt_older_file();
+        Ok(memory)
     }
 
     /// Returns the changed memory, and whether it could be stored. An unchanged one is not written.
@@ -82,9 +88,16 @@ mod tests {
     #[test]
     fn the_contexts_of_a_release_are_read_whole() {
         let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/fixtures/0.7.0/contexts");
-        let memory: Memory = StateFile::read_json(&path, FORMAT_VERSION).into_result().unwrap().unwrap();
+        let mut memory: Memory = StateFile::read_json(&path, FORMAT_VERSION).into_result().unwrap().unwrap();
         assert_eq!((memory.chosen.as_ref().map(|it| &*it.name), memory.hosts.len()), (Some("kept"), 3));
         let stored: Value = serde_json::from_slice(&std::fs::read(path).unwrap()).unwrap();
         assert_eq!(memory.document(), stored);
+
+        let logins = r#"{"format_version": 1, "known_hosts": {"n1": {}, "n2": {}, "n3": {}}}"#;
+        memory.logins = known_hosts::HostsFile::parse(logins).unwrap();
+        memory.adopt_older_file();
+        memory.learn(&mut Default::default());
+        let context = memory.context_named("kept").unwrap();
+        assert!(memory.is_chosen(&context) && context.hosts == ["n1", "n2", "n3"]);
     }
 }

@@ -3,8 +3,8 @@
 use super::{Remote, Source};
 use crate::live::identity::Identity;
 use crate::live::memory::Memory;
-use crate::live::survey::{Answer, Survey};
-use crate::live::{Live, LiveError, Need, older};
+use crate::live::survey::{Answer, Survey, pairs};
+use crate::live::{Live, LiveError, Need, contexts, older};
 use std::time::Duration;
 
 /// Each host of a list gets a thread.
@@ -19,7 +19,7 @@ impl Remote {
             return Err(LiveError::Unusable(reason.clone()));
         }
         if let Some(context) = &self.state().context {
-            return Ok(context.hosts.clone());
+            return Ok([&context.hosts[..], &context.candidates].concat());
         }
         let names: Vec<String> = self.list.split(',').map(|name| name.trim().to_owned()).collect();
         let is_invalid =
@@ -54,6 +54,9 @@ impl Remote {
             );
             self.compare_with_memory(&mut survey)?;
             survey.answers.iter().try_for_each(|answer| self.require_one_cluster(answer))?;
+            if let Some((one, other)) = survey.twins() {
+                return Err(self.names_twins(&one.host, &other.host));
+            }
             if need == Need::Cluster && survey.is_split() && round < SURVEYS_MAX {
                 std::thread::sleep(SURVEY_PAUSE);
             } else if self.names()?.iter().all(|name| names.contains(name)) {
@@ -93,22 +96,46 @@ impl Remote {
         // An API token or a machine's token is no login, and its user may have no home directory.
         let uses_login =
             survey.answers.iter().any(|it| self.host(&it.host).is_ok_and(|host| host.uses_own_login()));
-        if !is_context && !uses_login {
+        let has_memory = is_context || uses_login;
+        let has_doubts =
+            has_memory && !self.state().has_asked_for_peers && Memory::load()?.has_doubts(survey);
+        // A node that has never run takes its host name for its name, so even two claims to one node need a check.
+        if survey.twins().is_some() || (has_doubts && self.deadline.is_none()) {
+            survey.ask_for_peers(|name| self.host(name));
+            self.state().has_asked_for_peers = true;
+        }
+        if !has_memory {
             return Ok(());
         }
+        let former = self.state().context.clone();
         let (memory, stored) = Memory::update(|memory| {
-            memory.in_use = self.state().context.as_ref().map(|context| context.cluster.clone());
+            memory.in_use = former.as_ref().map(|context| context.number);
             memory.learn(survey);
         })?;
         stored.unwrap_or_else(|error| self.say_once(format!("Warning: {error}")));
-        if let Some(cluster) = &memory.in_use {
-            let context = memory.context_of(cluster).ok_or_else(|| {
-                let (list, name) = (&self.list, cluster.name.escape_debug());
-                LiveError::Unusable(format!("none of {list} is in the cluster '{name}' any more; see 'rhapsody context list', or give one --host"))
-            })?;
+        if let Some(former) = former {
+            let by_anchor = || {
+                memory.context_of(former.anchor.as_ref()?).filter(|it| it.cluster.is_same(&former.cluster))
+            };
+            let Some(context) = memory.in_use.and_then(|number| memory.context(number)).or_else(by_anchor)
+            else {
+                let reason = contexts::ended(&memory, "the cluster", &former.cluster);
+                self.abandon(format!("{reason}; nothing more was sent\n{}", contexts::advice(&memory)));
+                return self.check();
+            };
             survey.answers.retain(|it| context.hosts.contains(&it.host));
-            survey.missing.retain(|(host, _)| context.hosts.contains(host));
+            // A silent candidate may be a node that runs, so the cluster does not count as stopped.
+            survey
+                .missing
+                .retain(|(host, _)| context.hosts.contains(host) || context.candidates.contains(host));
             self.state().context = Some(context);
+        } else if let Some((one, other)) = pairs(&survey.answers).find(|(one, other)| {
+            let is_older = one.summary.instance.is_none() || other.summary.instance.is_none();
+            is_older
+                && one.summary.cluster_name == other.summary.cluster_name
+                && memory.are_rivals(&one.host, &other.host)
+        }) {
+            return Err(self.names_twins(&one.host, &other.host));
         } else if let Some((first, cluster)) =
             survey.answers.iter().find_map(|it| Some((&it.host, Identity::of(&it.summary)?)))
         {
@@ -120,6 +147,13 @@ impl Remote {
             }
         }
         Ok(())
+    }
+
+    fn names_twins(&self, one: &str, other: &str) -> LiveError {
+        LiveError::Unusable(format!(
+            "{one} and {other} are of different clusters with the same names; {} must name only one, or give one --host",
+            self.source()
+        ))
     }
 
     /// Remembers a host's cluster for this command, and fails if another host has shown a different one.

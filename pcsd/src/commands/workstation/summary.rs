@@ -24,6 +24,7 @@ pub async fn summary(ctx: &Ctx, _: Nothing) -> Done<HostSummary> {
     if let Ok(Some(conf)) = corosync_conf::in_force(&ctx.app.paths) {
         summary.cluster_name = Some(conf.get("totem", "cluster_name").unwrap_or_default().to_owned());
         if !summary.is_limited {
+            summary.instance = crate::auth::cluster_key::instance();
             summary.cluster_uuid = conf.get("totem", "cluster_uuid").map(str::to_owned);
             summary.conf_version = corosync::version(&ctx.app.paths, &conf);
             summary.conf_digest = rhapsody_tls::fingerprint(conf.unversioned().as_bytes());
