@@ -69,6 +69,7 @@ Usage: rhapsody-pcsd            serve in the foreground until SIGTERM
        rhapsody-pcsd passwd USER          set USER's password, read from stdin
        rhapsody-pcsd passwd --lock USER   refuse USER from now on
        rhapsody-pcsd site-settings        list the site's settings for the originals, and their effect
+       rhapsody-pcsd site-settings keep   copy the site's limits on pcsd, so that they outlive a purge
        rhapsody-pcsd --stdio              serve one rhapsody command that has started it
        rhapsody-pcsd --version [--full] | --help
 
@@ -105,6 +106,7 @@ fn main() -> ExitCode {
             print!("{}", site::text(&Paths::from_env()));
             Ok(())
         }
+        ["site-settings", "keep"] => site::kept::renew_all(&Paths::from_env()),
         ["passwd", "--lock", user] => passwd::lock(user),
         ["passwd", user] if !user.starts_with('-') => passwd::set(user),
         other => {
@@ -151,6 +153,8 @@ async fn serve_until_signal(paths: Paths, settings: Settings) -> anyhow::Result<
     let mut interrupt = signal(SignalKind::interrupt())?;
     let pcs_files = mirror::PcsFiles::load(&paths, settings.port);
     let app = App::new(paths, settings)?;
+    // The duty `check-files` repeats this, and reports an error.
+    let _ = site::kept::renew_all(&app.paths);
     let listeners = serve::Listeners::bind(&app)?;
     mirror::start(&app, pcs_files);
     peers::look_up_known_hosts(&app);

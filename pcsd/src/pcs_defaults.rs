@@ -97,11 +97,25 @@ impl PcsDefaults {
         self.get("PCSD_PORT").map(parse).transpose()
     }
 
+    fn address_names(&self) -> impl Iterator<Item = &str> {
+        let names = self.get("PCSD_BIND_ADDR").unwrap_or_default().split(',').map(str::trim);
+        names.filter(|name| !name.is_empty())
+    }
+
+    /// Whether each one is an address, or could be the name of a host. Nothing is looked up.
+    pub fn has_well_formed_addresses(&self) -> bool {
+        self.address_names().all(|name| {
+            let is_name = name.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c))
+                && name.contains(|c: char| c.is_ascii_alphabetic());
+            let without_zone = name.split_once('%').map_or(name, |(address, _)| address);
+            is_name || without_zone.parse::<IpAddr>().is_ok()
+        })
+    }
+
     /// Returns the addresses to listen on. An empty list means all.
     pub fn addresses(&self) -> anyhow::Result<Vec<IpAddr>> {
         let mut addresses = Vec::new();
-        let names = self.get("PCSD_BIND_ADDR").unwrap_or_default().split(',').map(str::trim);
-        for name in names.filter(|name| !name.is_empty()) {
+        for name in self.address_names() {
             let resolved = (name, 0).to_socket_addrs();
             let resolved = resolved.with_context(|| format!("PCSD_BIND_ADDR '{name}' is not an address"))?;
             addresses.extend(resolved.map(|address| address.ip()));

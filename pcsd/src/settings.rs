@@ -3,6 +3,7 @@
 
 use crate::pcs_defaults::PcsDefaults;
 use crate::site::clients::Clients;
+use crate::site::kept;
 use anyhow::{Context, bail};
 use rhapsody_host::Paths;
 use rhapsody_host::known_hosts::DEFAULT_PORT;
@@ -28,6 +29,8 @@ pub struct Settings {
 pub struct SiteLimits {
     pub clients: Clients,
     pub disables_console: bool,
+    /// Why pcsd serves only its local socket.
+    pub local_only: Option<String>,
 }
 
 /// The lifetimes of tokens.
@@ -113,17 +116,29 @@ impl Settings {
             .unwrap_or_default();
         let mut settings =
             Self::parse(&text).with_context(|| format!("bad settings in {}", path.display()))?;
-        let (given, defaults) = (toml::from_str::<toml::Table>(&text)?, PcsDefaults::load(paths)?);
+        match settings.add_pcs_defaults(paths, &toml::from_str(&text)?) {
+            // Deleting a bad file must give root its commands back, and must not open the port to all.
+            Err(error) if kept::has_variables_in_use(paths) => {
+                settings.site.local_only = Some(format!("{error:#}"))
+            }
+            result => result?,
+        }
+        Ok(settings)
+    }
+
+    /// `given` has the settings of pcsd.toml, which take precedence.
+    fn add_pcs_defaults(&mut self, paths: &Paths, given: &toml::Table) -> anyhow::Result<()> {
+        let defaults = PcsDefaults::load(paths)?;
         let context = "bad settings in /etc/default/pcsd, /etc/sysconfig/pcsd or a drop-in for pcsd.service";
         if !given.contains_key("port") {
-            settings.port = defaults.port().context(context)?.unwrap_or(settings.port);
+            self.port = defaults.port().context(context)?.unwrap_or(self.port);
         }
         if !given.contains_key("addresses") {
-            settings.addresses = defaults.addresses().context(context)?;
+            self.addresses = defaults.addresses().context(context)?;
         }
-        settings.site =
-            SiteLimits { disables_console: defaults.disables_console(), clients: defaults.clients };
-        Ok(settings)
+        self.site.disables_console = defaults.disables_console();
+        self.site.clients = defaults.clients;
+        Ok(())
     }
 
     fn parse(text: &str) -> anyhow::Result<Settings> {

@@ -281,7 +281,7 @@ fn is_acceptable(credential: &str) -> bool {
 
 /// Checks a password with PAM, or against the local accounts. Blocks.
 fn check_password(paths: &Paths, user: &str, password: &str) -> bool {
-    if uses_pam(paths) { pam::check(user, password) } else { local::check(paths, user, password) }
+    if uses_pam(paths) { pam::check(paths, user, password) } else { local::check(paths, user, password) }
 }
 
 #[cfg(test)]

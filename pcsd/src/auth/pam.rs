@@ -1,13 +1,17 @@
 //! Password checks by PAM. libpam is loaded at run time, so it is optional for both building and running.
 //!
-//! This is the only caller of libpam. It is unsafe because it uses five C functions and one callback.
+//! This is the only caller of libpam. It is unsafe because it uses six C functions and one callback.
 #![allow(unsafe_code)]
 
+use crate::site::kept;
 use libloading::Library;
+use rhapsody_host::Paths;
 use rhapsody_tls::hex;
 use sha2::{Digest, Sha256};
 use std::ffi::{CStr, CString, c_char, c_int, c_void};
 use std::io;
+use std::os::unix::ffi::OsStrExt;
+use std::path::Path;
 use std::sync::LazyLock;
 
 const OUR_FILE: &str = include_str!("../../../packaging/node/pam.d/rhapsody");
@@ -48,9 +52,19 @@ struct Conversation {
     data: *mut c_void,
 }
 
+type StartInDirectory = unsafe extern "C" fn(
+    *const c_char,
+    *const c_char,
+    *const Conversation,
+    *const c_char,
+    *mut *mut c_void,
+) -> c_int;
+
 /// The functions of libpam.
 struct Pam {
     start: unsafe extern "C" fn(*const c_char, *const c_char, *const Conversation, *mut *mut c_void) -> c_int,
+    /// Linux-PAM has it from 1.4 on.
+    start_confdir: Option<StartInDirectory>,
     authenticate: unsafe extern "C" fn(*mut c_void, c_int) -> c_int,
     acct_mgmt: unsafe extern "C" fn(*mut c_void, c_int) -> c_int,
     set_item: unsafe extern "C" fn(*mut c_void, c_int, *const c_void) -> c_int,
@@ -64,6 +78,7 @@ static PAM: LazyLock<Option<Pam>> = LazyLock::new(|| {
         let library = Box::leak(Box::new(Library::new("libpam.so.0").ok()?));
         Some(Pam {
             start: *library.get(b"pam_start\0").ok()?,
+            start_confdir: library.get(b"pam_start_confdir\0").ok().map(|function| *function),
             authenticate: *library.get(b"pam_authenticate\0").ok()?,
             acct_mgmt: *library.get(b"pam_acct_mgmt\0").ok()?,
             set_item: *library.get(b"pam_set_item\0").ok()?,
@@ -77,11 +92,26 @@ pub fn available() -> bool {
     PAM.is_some()
 }
 
+/// Whether libpam can read rules from another directory than its own.
+pub fn reads_copies() -> bool {
+    PAM.as_ref().is_some_and(|pam| pam.start_confdir.is_some())
+}
+
 /// Checks the password and account of `user`. Blocks.
-pub fn check(user: &str, password: &str) -> bool {
-    let rules = |service: &str| std::fs::read(format!("/etc/pam.d/{service}"));
-    let services = services(rules("rhapsody"), rules("pcsd"));
-    services.iter().all(|service| check_with_service(service, user, password))
+pub fn check(paths: &Paths, user: &str, password: &str) -> bool {
+    // Rules that have judged a login outlive their file. The duty `check-files` reports an error.
+    let _ = kept::renew(paths, kept::PAM_FILE);
+    // The file is read first, so that a purge in between finds the copy.
+    let (of_pcs, copy) = (std::fs::read(paths.at(kept::PAM_FILE)), kept::in_use(paths, kept::PAM_FILE));
+    let of_pcs = copy.as_ref().map_or(of_pcs, std::fs::read);
+    services(std::fs::read(paths.pam_service()), of_pcs).iter().all(|service| {
+        if copy.is_none() || *service != c"pcsd" {
+            return check_with_service(service, None, user, password);
+        }
+        kept::pam_directory(paths)
+            .inspect_err(|error| tracing::error!("cannot use the copy of {}: {error}", kept::PAM_FILE))
+            .is_ok_and(|directory| check_with_service(service, Some(&directory), user, password))
+    })
 }
 
 /// Chooses the PAM services that must accept a login, by their files. An unchanged one gives way to the other, because a
@@ -110,16 +140,27 @@ fn installed_files() -> impl Iterator<Item = String> {
     })
 }
 
-fn check_with_service(service: &CStr, user: &str, password: &str) -> bool {
+/// `directory` takes the place of `/etc/pam.d`.
+fn check_with_service(service: &CStr, directory: Option<&Path>, user: &str, password: &str) -> bool {
     let Some(pam) = &*PAM else { return false };
     let (Ok(user), Ok(password)) = (CString::new(user), CString::new(password)) else {
+        return false;
+    };
+    let Ok(directory) = directory.map(|it| CString::new(it.as_os_str().as_bytes())).transpose() else {
         return false;
     };
     let conversation = Conversation { converse, data: password.as_ptr().cast_mut().cast::<c_void>() };
     let mut handle = std::ptr::null_mut();
     // SAFETY: all pointers outlive the handle, which ends below; each handle is used by one thread.
     unsafe {
-        let mut status = (pam.start)(service.as_ptr(), user.as_ptr(), &conversation, &mut handle);
+        let (service, user) = (service.as_ptr(), user.as_ptr());
+        let mut status = match (&directory, pam.start_confdir) {
+            (None, _) => (pam.start)(service, user, &conversation, &mut handle),
+            (Some(directory), Some(start)) => {
+                start(service, user, &conversation, directory.as_ptr(), &mut handle)
+            }
+            (Some(_), None) => return false,
+        };
         if status != PAM_SUCCESS {
             return false;
         }
@@ -172,6 +213,29 @@ extern "C" fn converse(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_copy_of_a_missing_file_judges_logins_under_its_name() {
+        if !reads_copies() {
+            return rhapsody_needs::missing("needs Linux-PAM 1.4");
+        }
+        let root = tempfile::tempdir().unwrap();
+        let paths = Paths::below(root.path());
+        let write = |file: &str, text: &str| {
+            rhapsody_host::files::write_volatile(&paths.at(file), text.as_bytes(), 0o644).unwrap();
+        };
+        write("/etc/pam.d/rhapsody", OUR_FILE);
+        let rule = "auth required pam_succeed_if.so quiet user != nobody service = pcsd";
+        write(kept::PAM_FILE, &format!("{rule}\naccount required pam_permit.so\n"));
+        kept::renew_all(&paths).unwrap();
+        std::fs::remove_file(paths.at(kept::PAM_FILE)).unwrap();
+        assert_eq!(["root", "nobody"].map(|user| check(&paths, user, "")), [true, false]);
+        for included in ["/usr/lib/pam.d/site", "/etc/pam.d/site"] {
+            write(included, included);
+            let link = kept::pam_directory(&paths).unwrap().join("site");
+            assert_eq!(std::fs::read_to_string(link).unwrap(), included);
+        }
+    }
 
     #[test]
     fn only_a_file_that_is_unchanged_to_the_byte_is_left_out() {

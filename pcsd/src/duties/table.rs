@@ -155,6 +155,7 @@ duties! {
     CheckFiles "check-files": state_files::CheckFiles, wakes [Digests], limit QUICK, may WriteOwnFiles {
         does: "It looks for damaged files, and reports them to the other nodes. It keeps the last intact \
             corosync.conf and settings of sbd, and restores a damaged `tokens.json`. \
+            It also keeps a copy of [the site's limits on pcsd](../packages.md#a-purge-of-pcs). \
             Damaged secrets, API tokens, permissions and known hosts are fetched from another node. The \
             damaged file is kept with `.replaced-` in its name. If a node cannot store a change of these, the \
             status names it until it has caught up.",

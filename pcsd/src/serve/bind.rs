@@ -16,6 +16,10 @@ const BACKLOG: i32 = 256;
 
 /// Listens on the configured addresses, or on all if there are none.
 pub fn tcp(settings: &Settings) -> anyhow::Result<Vec<TcpListener>> {
+    if let Some(reason) = &settings.site.local_only {
+        tracing::error!("only the local socket is served; see 'rhapsody-pcsd site-settings': {reason}");
+        return Ok(Vec::new());
+    }
     let port = settings.port;
     if !settings.addresses.is_empty() {
         return settings.addresses.iter().map(|address| listen((*address, port).into())).collect();

@@ -34,6 +34,19 @@ impl Clients {
         let is_in = |list: &[Network]| list.iter().any(|network| network.contains(client.to_canonical()));
         is_in(&self.allowed) || !is_in(&self.denied)
     }
+
+    /// Whether all networks of a line are still in its list, which a later line may have reset.
+    pub fn has(&self, key: &str, value: &str) -> bool {
+        let list = if key == ALLOW { &self.allowed } else { &self.denied };
+        networks(value).flatten().all(|network| list.contains(&network))
+    }
+
+    /// Whether each denied network lies within an allowed one.
+    pub fn admit_all(&self) -> bool {
+        self.denied.iter().all(|denied| {
+            self.allowed.iter().any(|it| it.prefix <= denied.prefix && it.contains(denied.address))
+        })
+    }
 }
 
 pub fn is_valid(value: &str) -> bool {

@@ -3,12 +3,15 @@
 
 pub mod clients;
 mod drop_ins;
+pub mod kept;
 pub mod notices;
 #[cfg(test)]
 mod tests;
 mod units;
 mod variables;
 
+use crate::auth::{self, pam};
+use kept::PAM_FILE;
 use rhapsody_engine::EngineKind;
 use rhapsody_host::Paths;
 use rhapsody_text::input::{self, Kind};
@@ -21,9 +24,8 @@ use std::path::PathBuf;
 pub const LIMITS_APPLY: &str = "/etc/rhapsody/apply-pcsd-limits";
 const LIMITS_FIX: &str = "check that it admits all nodes and administrators, and run \
                           'touch /etc/rhapsody/apply-pcsd-limits && systemctl restart rhapsody-pcsd'";
-const PAM_FILE: &str = "/etc/pam.d/pcsd";
 
-/// Settings that have no effect.
+/// Settings that have no effect, or a file that is missing.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Ignored {
     /// The file or unit, and the settings. So an acknowledgement does not cover one that is added later.
@@ -31,12 +33,17 @@ pub struct Ignored {
     text: String,
     fix: String,
     is_drop_in: bool,
+    /// A [kept] copy takes the file's place.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_missing: bool,
 }
 
 #[derive(Default)]
 struct List {
     applied: Vec<String>,
     ignored: Vec<Ignored>,
+    /// Whether names are looked up. The status must not wait for that.
+    resolves_names: bool,
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -47,18 +54,16 @@ enum Effect {
 }
 
 impl List {
-    fn read(paths: &Paths, engine: EngineKind) -> List {
-        let mut list = List::default();
+    fn read(paths: &Paths, engine: EngineKind, resolves_names: bool) -> List {
+        let mut list = List { resolves_names, ..List::default() };
         if !is_beside_original_pcsd(paths) {
             units::add_pcsd(&mut list, paths);
             drop_ins::add(&mut list, paths, "pcsd");
             drop_ins::add(&mut list, paths, "pcsd-ruby");
             variables::add_pcsd(&mut list, paths);
             list.add_saved_by_rpm(paths, PAM_FILE);
-            if std::fs::read(paths.at(PAM_FILE)).is_ok_and(|rules| !crate::auth::pam::is_file_of_pcs(&rules))
-            {
-                list.applied.push(format!("The rules in {PAM_FILE} apply to logins"));
-            }
+            list.add_pam_rules(paths);
+            kept::FILES.iter().for_each(|file| list.add_missing(paths, file));
         }
         if engine == EngineKind::Embedded {
             units::add_core(&mut list, paths);
@@ -75,7 +80,38 @@ impl List {
         let subject = subject.replace(|c: char| !c.is_ascii_alphanumeric() && !"/.:-".contains(c), "_");
         let is_drop_in = subject.contains(".service.d/");
         let text = printable::line(text).into_owned();
-        self.ignored.push(Ignored { subject, text, fix: fix.to_owned(), is_drop_in });
+        self.ignored.push(Ignored { subject, text, fix: fix.to_owned(), is_drop_in, is_missing: false });
+    }
+
+    fn add_pam_rules(&mut self, paths: &Paths) {
+        if !std::fs::read(paths.at(PAM_FILE)).is_ok_and(|rules| !pam::is_file_of_pcs(&rules)) {
+            return;
+        }
+        if paths.is_system() && !auth::uses_pam(paths) {
+            let fix = "pcsd uses PAM only if libpam is installed and /etc/pam.d/rhapsody exists";
+            self.ignore(PAM_FILE, &format!("The rules in {PAM_FILE} have no effect"), fix);
+        } else {
+            self.applied.push(format!("The rules in {PAM_FILE} apply to logins"));
+        }
+    }
+
+    fn add_missing(&mut self, paths: &Paths, file: &str) {
+        let Some(copy) = kept::in_use(paths, file) else { return };
+        let copy = copy.to_string_lossy();
+        let result = if file == PAM_FILE && auth::uses_pam(paths) && !pam::reads_copies() {
+            "refuses all logins, because this PAM cannot read its last copy"
+        } else {
+            "goes on with its last copy"
+        };
+        let restart = if file == PAM_FILE { "" } else { " && systemctl restart rhapsody-pcsd" };
+        let word = shlex::try_quote(&copy).unwrap_or_default();
+        self.ignored.push(Ignored {
+            subject: file.to_owned(),
+            text: format!("{file} is missing, so pcsd {result}"),
+            fix: format!("copy {copy} back, or drop its limits on that node with 'rm {word}{restart}'"),
+            is_drop_in: false,
+            is_missing: true,
+        });
     }
 
     /// Adds one item for a file's settings of each effect. Values are left out, because they may hold passwords.
@@ -125,11 +161,11 @@ impl List {
     }
 }
 
-/// A file that is missing, or masked by a link to /dev/null, counts as empty.
+/// A file that is masked by a link to /dev/null counts as empty. So does a missing one, unless it has a [kept] copy.
 pub fn read(paths: &Paths, file: &str) -> anyhow::Result<String> {
     use anyhow::Context;
     use std::os::unix::fs::FileTypeExt;
-    let path = paths.at(file);
+    let path = kept::in_use(paths, file).unwrap_or_else(|| paths.at(file));
     if path.metadata().is_ok_and(|found| found.file_type().is_char_device()) {
         return Ok(String::new());
     }
@@ -149,25 +185,26 @@ fn is_beside_original_pcsd(paths: &Paths) -> bool {
 }
 
 pub fn ignored(paths: &Paths, engine: EngineKind) -> Vec<Ignored> {
-    List::read(paths, engine).ignored
+    List::read(paths, engine, false).ignored
 }
 
 /// The files and directories whose change usually changes the list.
 pub fn inputs(paths: &Paths) -> Vec<PathBuf> {
     let admin = rhapsody_host::system::ADMIN_UNITS;
-    let mut files = [LIMITS_APPLY, units::RECORDS, admin].map(str::to_owned).to_vec();
+    let mut files = [LIMITS_APPLY, PAM_FILE, units::RECORDS, admin].map(str::to_owned).to_vec();
     files.push(format!("{admin}/multi-user.target.wants"));
     for daemon in ["pcsd", "corosync", "pacemaker"] {
         files.push(format!("{admin}/{daemon}.service.d"));
         files.extend(variable_files(daemon));
         files.extend(rhapsody_engine::unit_files::drop_ins(paths, daemon));
     }
-    files.iter().map(|file| paths.at(file)).collect()
+    let copies = kept::FILES.map(|file| kept::copy_of(paths, file));
+    files.iter().map(|file| paths.at(file)).chain(copies).collect()
 }
 
 /// The output of `rhapsody-pcsd site-settings`.
 pub fn text(paths: &Paths) -> String {
-    let list = List::read(paths, rhapsody_engine::detect(paths));
+    let list = List::read(paths, rhapsody_engine::detect(paths), true);
     let applied = list.applied.iter().map(|text| format!("{}.\n", printable::line(text)));
     applied.chain(list.ignored.iter().map(|it| format!("Warning: {}; {}\n", it.text, it.fix))).collect()
 }

@@ -10,7 +10,11 @@ use std::collections::BTreeMap;
 pub type OfNodes = BTreeMap<Ignored, Vec<String>>;
 
 pub fn condition((item, nodes): (&Ignored, &Vec<String>)) -> Condition {
-    let kind = if item.is_drop_in { Kind::DropInIgnored } else { Kind::SiteSettingIgnored };
+    let kind = match item {
+        Ignored { is_missing: true, .. } => Kind::SiteFileMissing,
+        Ignored { is_drop_in: true, .. } => Kind::DropInIgnored,
+        _ => Kind::SiteSettingIgnored,
+    };
     let found = kind.says(format!("{} on {}", item.text, nodes.join(", "))).item(&item.subject).on_all(nodes);
     let accept = format!("rhapsody cluster check acknowledge {} REASON", found.id());
     found.fix(&item.fix).sequel(Advice::after(format!("; {}. To accept it, run", item.fix), accept))

@@ -100,3 +100,89 @@ fn an_acknowledgement_does_not_cover_a_later_setting() {
         assert_eq!(notices::warnings(&items.collect(), &cib).len(), count);
     }
 }
+
+#[test]
+fn a_setting_that_systemd_would_skip_does_not_apply() {
+    let host = Host::new();
+    host.write(LIMITS_APPLY, "");
+    host.write("/usr/lib/rhapsody/start-pcsd", "");
+    for heading in ["", "[Unit]\n", "[Install]\n", "[service]\n", "[Servce]\n"] {
+        let text = format!("{heading}IPAddressDeny=any\nExecStartPre=/bin/true\nEnvironment=PCSD_PORT=1");
+        let named = host.write(PCSD_DROP_IN, &text);
+        assert_eq!(named, ["a.conf:IPAddressDeny:ExecStartPre:Environment"], "{heading}");
+    }
+    let text = "[Unit]\nAfter=a\nAftr=a\nConditionHost=a\n[Install]\nWantedBy=a\nWants=a";
+    assert_eq!(host.write(PCSD_DROP_IN, text), ["a.conf:Aftr:Wants"]);
+}
+
+#[test]
+fn a_list_of_clients_applies_only_if_it_keeps_somebody_out() {
+    let host = Host::new();
+    host.write(LIMITS_APPLY, "");
+    for (lines, expected) in [
+        ("Allow=192.0.2.0/24 Deny=any", ""),
+        ("Deny=any Deny= Deny=::/0", "a.conf:IPAddressDeny"),
+        ("Allow=192.0.2.0/24", "a.conf:IPAddressAllow"),
+        ("Allow=any Deny=192.0.2.7", "a.conf:IPAddressAllow:IPAddressDeny"),
+        ("Deny=", ""),
+    ] {
+        let lines: String = lines.split(' ').map(|line| format!("IPAddress{line}\n")).collect();
+        assert_eq!(host.write(PCSD_DROP_IN, &format!("[Service]\n{lines}")).concat(), expected, "{lines}");
+    }
+}
+
+#[test]
+fn an_invalid_value_does_not_apply() {
+    for (daemon, name, valid, invalid) in [
+        ("pcsd", "PCSD_PORT", "65535", "99999"),
+        ("pcsd", "PCSD_BIND_ADDR", "'n1, ::1'", "192.0.2.256"),
+        ("pcsd", "PCSD_BIND_ADDR", "fe80::1%eth0", "'192.0.2.1 192.0.2.2'"),
+        ("pacemaker", "PCMK_node_start_state", "Standby", "stand-by"),
+    ] {
+        let (host, file) = (Host::new(), format!("/etc/default/{daemon}"));
+        assert!(host.write(&file, &format!("{name}={valid}")).is_empty(), "{valid}");
+        assert_eq!(host.write(&file, &format!("{name}={invalid}")), [format!("{daemon}:{name}")]);
+    }
+}
+
+impl Host {
+    /// Writes a file, lets pcsd see it, and deletes it. Returns the list.
+    fn purge(&self, file: &str, content: &str) -> String {
+        self.write(file, content);
+        kept::renew_all(&self.paths).unwrap();
+        std::fs::remove_file(self.paths.at(file)).unwrap();
+        kept::renew_all(&self.paths).unwrap();
+        text(&self.paths)
+    }
+}
+
+#[test]
+fn limits_outlive_their_file_until_the_copy_is_dropped() {
+    for file in variable_files("pcsd") {
+        let host = Host::new();
+        let port = || Settings::load(&host.paths).unwrap().port;
+        let list = host.purge(&file, "PCSD_PORT=3000\nPCSD_OTHER=1");
+        assert!(
+            list.starts_with(&format!("Warning: {file} is missing")) && list.lines().count() == 1,
+            "{list}"
+        );
+        assert_eq!(port(), 3000);
+        std::fs::remove_file(list.split_once("'rm ").unwrap().1.split(' ').next().unwrap()).unwrap();
+        assert_eq!((port(), text(&host.paths).as_str()), (2224, ""));
+
+        // A file that has lost its limits leaves no copy.
+        host.purge(&file, "PCSD_PORT=3000");
+        assert_eq!(host.purge(&file, "#PCSD_PORT=3000\nPCSD_DISABLE_GUI=false"), "");
+        assert_eq!(port(), 2224);
+    }
+}
+
+#[test]
+fn an_unusable_copy_leaves_only_the_local_socket() {
+    let (host, file) = (Host::new(), "/etc/default/pcsd");
+    let reason = || Settings::load(&host.paths).unwrap().site.local_only.unwrap();
+    host.purge(file, "PCSD_PORT=99999");
+    assert!(reason().contains("99999"));
+    std::fs::write(kept::copy_of(&host.paths, file), b"PCSD_PORT=\xff\0\xfe").unwrap();
+    assert!(reason().contains("cannot read"));
+}

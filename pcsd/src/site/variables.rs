@@ -1,6 +1,6 @@
 //! The effect of the variables that a site gives to the originals' daemons.
 
-use super::{Effect, LIMITS_FIX, List, variable_files};
+use super::{Effect, LIMITS_FIX, List, kept, variable_files};
 use crate::pcs_defaults::PcsDefaults;
 use indexmap::{IndexMap, IndexSet};
 use rhapsody_agents_run::environment_file;
@@ -17,9 +17,10 @@ const DEFAULTS: &[(&str, Option<&str>)] = &[
     ("COROSYNC_INIT_TIMEOUT", Some("60")),
     ("VALGRIND_OPTS", None),
 ];
+const OVERRIDDEN: Effect = Effect::Ignored("/etc/rhapsody/pcsd.toml takes precedence");
 const UNSUPPORTED: Effect = Effect::Ignored("Rhapsody has no such setting");
 
-fn is_changed(name: &str, value: &str) -> bool {
+pub(super) fn is_changed(name: &str, value: &str) -> bool {
     !value.is_empty() && !DEFAULTS.contains(&(name, Some(value))) && !DEFAULTS.contains(&(name, None))
 }
 
@@ -31,13 +32,19 @@ pub(super) fn add_pcsd(list: &mut List, paths: &Paths) {
     };
     let overridden = rhapsody_host::text_file::read_settings(paths.pcsd_toml()).unwrap_or_default();
     let overridden: toml::Table = toml::from_str(&overridden).unwrap_or_default();
-    let unless_overridden = |key: &str| match overridden.contains_key(key) {
-        true => Effect::Ignored("/etc/rhapsody/pcsd.toml takes precedence"),
-        false => Effect::Applies,
-    };
+    let resolves_names = list.resolves_names;
+    let are_addresses_valid =
+        || defaults.has_well_formed_addresses() && (!resolves_names || defaults.addresses().is_ok());
     let effect = |name: &str| match name {
-        "PCSD_PORT" => unless_overridden("port"),
-        "PCSD_BIND_ADDR" => unless_overridden("addresses"),
+        "PCSD_PORT" if overridden.contains_key("port") => OVERRIDDEN,
+        "PCSD_PORT" if defaults.port().is_err() => {
+            Effect::Ignored("pcsd cannot listen with it, so give a port from 1 to 65535")
+        }
+        "PCSD_BIND_ADDR" if overridden.contains_key("addresses") => OVERRIDDEN,
+        "PCSD_BIND_ADDR" if !are_addresses_valid() => Effect::Ignored(
+            "pcsd cannot listen with it, so give addresses or names that resolve, with commas between them",
+        ),
+        "PCSD_PORT" | "PCSD_BIND_ADDR" => Effect::Applies,
         "PCSD_DISABLE_GUI" if defaults.disables_console() => Effect::Applies,
         "PCSD_DISABLE_GUI" => Effect::Ignored("set it to true or false"),
         "PCSD_SSL_CIPHERS" | "PCSD_SSL_OPTIONS" => {
@@ -52,7 +59,9 @@ pub(super) fn add_pcsd(list: &mut List, paths: &Paths) {
     let held_back = defaults.held_back.iter().map(|(name, it)| (name, it, Effect::Ignored(LIMITS_FIX)));
     let changed =
         Vec::from_iter(in_force.chain(held_back).filter(|(name, it, _)| is_changed(name, &it.value)));
-    for file in changed.iter().map(|(_, it, _)| &it.file).collect::<IndexSet<_>>() {
+    let files: IndexSet<_> = changed.iter().map(|(_, it, _)| &it.file).collect();
+    // A missing file has one item for all of its variables.
+    for file in files.into_iter().filter(|file| kept::in_use(paths, file).is_none()) {
         let of_file = changed.iter().filter(|(_, it, _)| it.file == *file);
         list.add_settings(file, of_file.map(|(name, _, effect)| (name.as_str(), *effect)));
     }
@@ -60,16 +69,20 @@ pub(super) fn add_pcsd(list: &mut List, paths: &Paths) {
 
 pub(super) fn add_core(list: &mut List, paths: &Paths, daemon: &str) {
     // All of Pacemaker's variables reach the agents, but those with its prefix are meant for its daemons.
-    let effect = |name: &str| {
-        let applies =
-            daemon == "pacemaker" && (name == "PCMK_node_start_state" || !name.starts_with("PCMK_"));
-        if applies { Effect::Applies } else { UNSUPPORTED }
+    let is_start_state =
+        |value: &str| ["standby", "online", "default"].contains(&&*value.to_ascii_lowercase());
+    let effect = |name: &str, value: &str| match name {
+        _ if daemon != "pacemaker" => UNSUPPORTED,
+        "PCMK_node_start_state" if is_start_state(value) => Effect::Applies,
+        "PCMK_node_start_state" => Effect::Ignored("set it to standby, online or default"),
+        _ if name.starts_with("PCMK_") => UNSUPPORTED,
+        _ => Effect::Applies,
     };
     for file in variable_files(daemon) {
         list.add_saved_by_rpm(paths, &file);
         let variables: IndexMap<_, _> =
             environment_file::parse(&list.text_of(paths, &file)).into_iter().collect();
         let changed = variables.iter().filter(|(name, value)| is_changed(name, value));
-        list.add_settings(&file, changed.map(|(name, _)| (name.as_str(), effect(name))));
+        list.add_settings(&file, changed.map(|(name, value)| (name.as_str(), effect(name, value))));
     }
 }

@@ -5,6 +5,7 @@ use crate::app::App;
 use crate::duties::{Next, Work};
 use crate::replication::digests::{self, OF_FILES, OfNodes};
 use crate::replication::{INTERVAL, Kind};
+use crate::site::kept;
 use crate::stamps::Stamps;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -20,6 +21,8 @@ pub struct CheckFiles {
     digests: OfNodes,
     /// The time of that swap, and whether it has reached all nodes.
     last_swap: Option<(Instant, bool)>,
+    /// Why the copies of the site's files are not up to date.
+    copy_error: Option<String>,
 }
 
 impl Work for CheckFiles {
@@ -30,7 +33,11 @@ impl Work for CheckFiles {
             at.elapsed() >= INTERVAL
                 && (is_troubled || !is_complete || !app.digests.of_nodes(OF_FILES).are_all_known())
         });
-        if self.stamps.have_changed(|| scan::inputs(app))
+        let have_files_changed = self.stamps.have_changed(|| scan::inputs(app));
+        if have_files_changed || self.copy_error.is_some() {
+            self.copy_error = kept::renew_all(&app.paths).err().map(|error| format!("{error:#}"));
+        }
+        if have_files_changed
             || (is_troubled && is_swap_due)
             || self.report.store_errors != super::store_errors(app)
             || self.report.failing_duties != app.duties.failing()
@@ -45,7 +52,7 @@ impl Work for CheckFiles {
                 exchange(app, Swap { report: self.report.clone(), wants_new_report: false }).await;
             (self.digests, self.last_swap) = (digests, Some((Instant::now(), is_complete)));
         }
-        Next::after(LOOK_INTERVAL)
+        Next::after(LOOK_INTERVAL).with_error(self.copy_error.clone())
     }
 }
 

@@ -88,6 +88,11 @@ impl Scanner {
         let settings =
             Settings::load(paths).err().map(|error| Damage::invalid(&paths.pcsd_toml(), error.root_cause()));
         problems.add(settings, "correct it, because rhapsody-pcsd does not start with it");
+        let copies = crate::site::kept::directory(paths);
+        problems.add(
+            app.settings.site.local_only.iter().map(|reason| Damage::invalid(&copies, reason)),
+            "correct or drop the copy there, and restart rhapsody-pcsd, which now answers no other host",
+        );
         let found_nodes = StateFile::read(&paths.found_nodes(), |bytes| {
             Conf::parse(&String::from_utf8_lossy(bytes)).map_err(|error| error.to_string())
         });

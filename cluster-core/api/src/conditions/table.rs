@@ -155,6 +155,7 @@ table! {
     SettingMisread "SETTING_MISREAD" "" "";
     SiteSettingIgnored "SITE_SETTING_IGNORED" "setting-ignored@ITEM" "";
     DropInIgnored "DROP_IN_IGNORED" "setting-ignored@ITEM" "";
+    SiteFileMissing "SITE_FILE_MISSING" "site-file-missing@ITEM" "";
     PcsdCertificate "" "pcsd-certificate@NODE" "";
     SecretMissing "SECRET_MISSING" "" "";
     RevocationPending "TOKEN_REVOCATION_PENDING" "" "";
