@@ -51,7 +51,7 @@ end
 
 %pre -p <lua>
 -- All Lua scripts of a transaction share their variables; see refuse.lua.
-if rhapsody_is_refused then error("Rhapsody was not installed, because Corosync or Pacemaker is running.", 0) end
+if rhapsody_is_refused then error("Rhapsody was not installed, because its other packages have refused.", 0) end
 
 %post
 # The second directory is for a firewalld that is installed later.

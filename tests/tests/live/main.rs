@@ -23,6 +23,7 @@ mod operating;
 mod other_programs;
 mod outcomes;
 mod package;
+mod package_refusal;
 mod peers_read_our_cib;
 mod plain_lab;
 mod plans;
