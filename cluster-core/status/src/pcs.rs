@@ -164,8 +164,8 @@ impl Status {
     }
 }
 
-/// The line of `pcs status nodes` on which a node is listed.
-#[derive(Clone, Copy, PartialEq, Eq)]
+/// A line of `pcs status nodes`.
+#[derive(Clone, Copy)]
 enum NodeGroup {
     Online,
     Standby,
@@ -182,15 +182,18 @@ const NODE_GROUP_LABELS: [(NodeGroup, &str); 5] = [
     (NodeGroup::Offline, "Offline"),
 ];
 
-fn node_group(node: &Node) -> NodeGroup {
-    if !node.online {
-        NodeGroup::Offline
-    } else if node.standby || node.standby_onfail {
-        if node.resources.is_empty() { NodeGroup::Standby } else { NodeGroup::StandbyWithResources }
-    } else if node.maintenance {
-        NodeGroup::Maintenance
-    } else {
-        NodeGroup::Online
+impl NodeGroup {
+    /// A node that is both in standby and in maintenance is on both lines.
+    fn includes(self, node: &Node) -> bool {
+        let is_standby = node.standby || node.standby_onfail;
+        match self {
+            NodeGroup::Offline => !node.online,
+            _ if !node.online => false,
+            NodeGroup::Online => !is_standby && !node.maintenance,
+            NodeGroup::Standby => is_standby && node.resources.is_empty(),
+            NodeGroup::StandbyWithResources => is_standby && !node.resources.is_empty(),
+            NodeGroup::Maintenance => node.maintenance,
+        }
     }
 }
 
@@ -199,7 +202,7 @@ fn node_groups_text(nodes: &[&Node]) -> String {
     let mut text = String::new();
     for (group, label) in NODE_GROUP_LABELS {
         let mut names: Vec<&str> =
-            nodes.iter().filter(|node| node_group(node) == group).map(|node| node.name.as_str()).collect();
+            nodes.iter().filter(|node| group.includes(node)).map(|node| node.name.as_str()).collect();
         names.sort_unstable();
         let names: String = names.iter().map(|name| format!(" {name}")).collect();
         let _ = writeln!(text, " {label}:{}", printable::line(&names));

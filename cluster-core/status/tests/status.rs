@@ -418,3 +418,15 @@ fn a_restart_in_place_is_shown_as_a_start() {
         assert_eq!(pending(&running.replace("<lrm id=", &mark)), Some("Starting"));
     }
 }
+
+#[test]
+fn a_node_in_standby_and_in_maintenance_is_listed_under_both() {
+    let both = r#"uname="n2"><instance_attributes id="a"><nvpair id="a1" name="standby" value="on"/>
+        <nvpair id="a2" name="maintenance" value="on"/></instance_attributes></node>"#;
+    let members = |n2: &str| {
+        let text = read(&cib(OFF, "", "", n2).replacen(r#"uname="n2"/>"#, both, 1)).pcs_nodes_text();
+        Vec::from_iter(text.lines().filter(|line| line.contains(" n")).map(str::to_owned))
+    };
+    assert_eq!(members(ONLINE), [" Online: n1", " Standby: n2", " Maintenance: n2"]);
+    assert_eq!(members(LOST), [" Online: n1", " Offline: n2"]);
+}
