@@ -15,7 +15,7 @@ pub const NEWEST_SCHEMA: &str = "pacemaker-4.0";
 impl Cib {
     /// Returns this CIB upgraded to the newest schema. It is borrowed if only the schema's name would change.
     pub fn upgraded(&self) -> Cow<'_, Cib> {
-        if !self.predates_schema_3() && !to_4::is_needed(self) {
+        if !is_needed(self) {
             return Cow::Borrowed(self);
         }
         let mut cib = self.clone();
@@ -23,9 +23,19 @@ impl Cib {
         Cow::Owned(cib)
     }
 
+    /// An upgraded copy of a document, or `None` if [`Cib::upgraded`] would borrow it, or it is no CIB.
+    ///
+    /// The handles of nodes, resources, operations and the status are the same in both.
+    #[doc(hidden)]
+    pub fn upgraded_copy(doc: &Document) -> Option<Document> {
+        let mut cib = is_needed(doc).then(|| Cib::try_from(doc.clone()))?.ok()?;
+        cib.upgrade();
+        Some(cib.into_document())
+    }
+
     /// Upgrades this CIB in place.
     pub fn upgrade(&mut self) {
-        if self.predates_schema_3() {
+        if predates_schema_3(self) {
             to_3::upgrade(self);
         }
         to_4::upgrade(self);
@@ -48,13 +58,22 @@ impl Cib {
 
     /// The major and minor number of the schema, such as (3, 9) for `pacemaker-3.9`. `None` for any other kind of name.
     pub fn schema_number(&self) -> Option<(u32, u32)> {
-        let (major, minor) = self.schema()?.strip_prefix("pacemaker-")?.split_once('.')?;
-        Some((major.parse().ok()?, minor.parse().ok()?))
+        schema_number(self)
     }
+}
 
-    fn predates_schema_3(&self) -> bool {
-        self.schema_number().is_some_and(|(major, _)| major < 3)
-    }
+fn is_needed(doc: &Document) -> bool {
+    predates_schema_3(doc) || to_4::is_needed(doc)
+}
+
+fn schema_number(doc: &Document) -> Option<(u32, u32)> {
+    let (major, minor) =
+        doc.attr(doc.root(), "validate-with")?.strip_prefix("pacemaker-")?.split_once('.')?;
+    Some((major.parse().ok()?, minor.parse().ok()?))
+}
+
+fn predates_schema_3(doc: &Document) -> bool {
+    schema_number(doc).is_some_and(|(major, _)| major < 3)
 }
 
 fn select(doc: &Document, path: &str) -> Vec<Element> {

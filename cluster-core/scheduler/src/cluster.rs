@@ -28,7 +28,7 @@ pub struct InstanceCounts {
 impl Cluster {
     /// Reads the configuration and the status section.
     pub fn read(input: &Input) -> Cluster {
-        let (config, observed) = observe::observe(input, Config::read(input));
+        let (config, observed) = input.upgraded(|input| observe::observe(input, Config::read(input)));
         Cluster { now: input.now, config, observed }
     }
 

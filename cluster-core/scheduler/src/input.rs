@@ -1,11 +1,11 @@
 //! The input that every stage reads: the document, the time and the mode of the run.
 
 use crate::place::Excerpt;
-use rhapsody_cib::{RuleContext, time};
+use rhapsody_cib::{Cib, RuleContext, time};
 use rhapsody_xml::{Document, Element};
-use std::cell::Cell;
+use std::cell::{Cell, OnceCell};
 
-/// The input of one run.
+/// The input of one run. The document may have any schema version, because each public stage upgrades it.
 #[derive(Debug)]
 pub struct Input<'a> {
     pub doc: &'a Document,
@@ -21,13 +21,37 @@ pub struct Input<'a> {
     pub(crate) excerpt: Option<&'a Excerpt>,
     /// Rules are evaluated on demand, and each evaluation records when its result will change.
     next_rule_change: Cell<Option<i64>>,
+    /// The upgraded copy of `doc`, or `None` if it needs no upgrade. The first stage fills it.
+    upgraded: OnceCell<Option<Box<Document>>>,
 }
 
 impl<'a> Input<'a> {
     pub fn new(doc: &'a Document, now: i64) -> Input<'a> {
         let utc_offset_s = time::local_offset_s(now);
-        let next_rule_change = Cell::new(None);
-        Input { doc, now, utc_offset_s, live: false, sanitized: false, excerpt: None, next_rule_change }
+        let (next_rule_change, upgraded) = (Cell::new(None), OnceCell::new());
+        Input {
+            doc,
+            now,
+            utc_offset_s,
+            live: false,
+            sanitized: false,
+            excerpt: None,
+            next_rule_change,
+            upgraded,
+        }
+    }
+
+    /// Runs a stage on the upgraded document, which is what the cluster reads. Every stage that another crate can call
+    /// must begin with this. The document is examined once for all stages, and copied only if it has an older form.
+    pub(crate) fn upgraded<T>(&self, stage: impl FnOnce(&Input) -> T) -> T {
+        let Some(doc) = self.upgraded.get_or_init(|| Cib::upgraded_copy(self.doc).map(Box::new)) else {
+            return stage(self);
+        };
+        let next_rule_change = self.next_rule_change.clone();
+        let input = Input { doc, next_rule_change, upgraded: OnceCell::from(None), ..*self };
+        let result = stage(&input);
+        self.next_rule_change.set(input.next_rule_change());
+        result
     }
 
     /// Lets placement count the load of the resources that the document leaves out.

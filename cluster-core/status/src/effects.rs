@@ -2,6 +2,7 @@
 //! where everything would run afterwards.
 
 use crate::simulation::Text;
+use rhapsody_cib::Cib;
 use rhapsody_scheduler::simulate::{Request, simulate};
 use rhapsody_scheduler::{Options, schedule_document};
 use rhapsody_transition::{ActionKind, Transition};
@@ -37,7 +38,7 @@ pub struct Effects {
     pub touched: BTreeMap<String, Touch>,
     /// Status before, actions, status after, as `simulate` prints them.
     pub text: String,
-    /// The CIB after all actions have completed.
+    /// The upgraded CIB after all actions have completed.
     pub after: Document,
 }
 
@@ -72,7 +73,8 @@ fn count_actions(transition: &Transition) -> BTreeMap<String, Touch> {
 
 /// A copy of the CIB in which every `resource-stickiness` is 0.
 pub fn without_stickiness(cib: &Document) -> Document {
-    let mut copy = cib.clone();
+    // An older schema has the default in a cluster property.
+    let mut copy = Cib::upgraded_copy(cib).unwrap_or_else(|| cib.clone());
     let pairs: Vec<_> = copy
         .descendants(copy.root())
         .filter(|&element| copy.name(element) == "nvpair")

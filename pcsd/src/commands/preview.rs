@@ -97,3 +97,6 @@ fn transition_actions(cib: &Cib, simulation: Request) -> Result<Vec<String>, Str
         |line: &String| line.trim_start_matches([' ', '*']).split_whitespace().collect::<Vec<_>>().join(" ");
     Ok(preview::transition_summary(cib, simulation)?.iter().map(without_layout).collect())
 }
+
+#[cfg(test)]
+mod older_forms;

@@ -20,6 +20,7 @@ fn section(cib: &Cib, name: &str) -> String {
 fn a_current_cib_is_not_copied() {
     let cib = Cib::empty();
     assert!(matches!(cib.upgraded(), Cow::Borrowed(_)));
+    assert!(Cib::upgraded_copy(&cib).is_none());
 }
 
 #[test]

@@ -11,8 +11,8 @@ const OBSOLETE_META: [&str; 6] =
     ["restart-type", "restart_type", "can_fail", "can-fail", "role_after_failure", "role-after-failure"];
 
 /// Whether [`upgrade`] would change anything.
-pub(super) fn is_needed(cib: &Cib) -> bool {
-    let Some(configuration) = cib.configuration() else { return false };
+pub(super) fn is_needed(cib: &Document) -> bool {
+    let Some(configuration) = cib.child(cib.root(), "configuration") else { return false };
     cib.descendants(configuration).any(|e| match cib.name(e) {
         "master" | "lifetime" => true,
         "rsc_location" => cib.children_named(e, "rule").nth(1).is_some(),

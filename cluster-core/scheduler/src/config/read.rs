@@ -15,6 +15,10 @@ const NO_FENCE_DEVICE: &str = "No resource will start: fencing is enabled, but t
 impl Config {
     /// Reads the `<configuration>` section. Invalid elements are left out and reported in [`Config::issues`].
     pub fn read(input: &Input) -> Config {
+        input.upgraded(Config::read_upgraded)
+    }
+
+    fn read_upgraded(input: &Input) -> Config {
         let mut issues = Vec::new();
         let settings = Settings::read(input, &mut issues);
         let nodes = node::read(input, &settings, &mut issues);

@@ -86,8 +86,7 @@ pub struct Origin {
 
 /// Explains a resource (a primitive, a group, a clone, an instance) in the transition for a CIB.
 pub fn explain(cib: &rhapsody_cib::Cib, now: i64, id: &str) -> Result<Vec<Reasons>, String> {
-    let cib = cib.upgraded();
-    let input = Input::new(&cib, now);
+    let input = Input::new(cib, now);
     let cluster = Cluster::read(&input).for_planning();
     let primitives = primitives_named(&cluster, id);
     if primitives.is_empty() {
@@ -99,6 +98,15 @@ pub fn explain(cib: &rhapsody_cib::Cib, now: i64, id: &str) -> Result<Vec<Reason
 /// Explains each of the primitives, from a single placement. `cluster` must be
 /// [prepared for planning](Cluster::for_planning).
 pub fn explain_units(
+    input: &Input,
+    cluster: &Cluster,
+    facts: &Facts,
+    primitives: &[ResourceIdx],
+) -> Vec<Reasons> {
+    input.upgraded(|input| explain_upgraded(input, cluster, facts, primitives))
+}
+
+fn explain_upgraded(
     input: &Input,
     cluster: &Cluster,
     facts: &Facts,

@@ -22,6 +22,10 @@ use crate::{Cluster, Input};
 
 /// Collects the facts for placement. `cluster` should be [prepared for planning](Cluster::for_planning).
 pub fn placement_facts(input: &Input, cluster: &Cluster) -> Facts {
+    input.upgraded(|input| collect(input, cluster))
+}
+
+fn collect(input: &Input, cluster: &Cluster) -> Facts {
     let config = &cluster.config;
     let mut issues = Vec::new();
     let locations = location::read(input, cluster, &mut issues);

@@ -51,14 +51,14 @@ pub fn place_watching(
     options: &Options,
     watched: &[ResourceIdx],
 ) -> Placement {
-    run(input, cluster, facts, options, watched, None)
+    input.upgraded(|input| run(input, cluster, facts, options, watched, None))
 }
 
 /// Like [`place`], and records the turns for an [`Excerpt`].
 #[doc(hidden)]
 pub fn place_recording(input: &Input, cluster: &Cluster, facts: &Facts) -> (Placement, Turns) {
     let (options, mut turns) = (Options { now: input.now, ..Options::default() }, Turns::default());
-    (run(input, cluster, facts, &options, &[], Some(&mut turns)), turns)
+    (input.upgraded(|input| run(input, cluster, facts, &options, &[], Some(&mut turns))), turns)
 }
 
 fn run(

@@ -22,7 +22,6 @@ use engine::Execution;
 use rhapsody_cib::{Cib, number, time};
 use rhapsody_xml::Document;
 use status::StatusWriter;
-use std::borrow::Cow;
 
 /// The options of a simulation.
 #[derive(Debug, Clone, Default)]
@@ -67,7 +66,11 @@ pub struct Answer {
 }
 
 /// Runs a simulation. An error means an invalid request, such as a bad date or an unknown node.
+///
+/// The document may have any schema version. Those that [`Answer`] and [`Output`] get are upgraded.
 pub fn simulate(doc: &Document, request: &Request, out: &mut dyn Output) -> Result<Answer, String> {
+    let upgraded = Cib::upgraded_copy(doc);
+    let doc = upgraded.as_ref().unwrap_or(doc);
     let time = EffectiveTime::choose(doc, request)?;
     let mut input = time.input_for(doc);
     let mut cluster = Cluster::read(&input);
@@ -215,8 +218,5 @@ pub fn read_cib(xml: String) -> Result<Document, String> {
         return Ok(doc);
     }
     let cib = Cib::try_from(doc).map_err(|e| format!("not a CIB: {e}"))?;
-    Ok(match cib.upgraded() {
-        Cow::Owned(upgraded) => upgraded.into_document(),
-        Cow::Borrowed(_) => cib.into_document(),
-    })
+    Ok(Cib::upgraded_copy(&cib).unwrap_or_else(|| cib.into_document()))
 }
