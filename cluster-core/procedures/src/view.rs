@@ -300,7 +300,8 @@ impl View {
     }
 
     /// The time within which an agent replaces a promotion score from before the instance's start.
-    pub(crate) fn score_refresh_time(&self, primitive: ResourceIdx) -> Duration {
+    #[doc(hidden)]
+    pub fn score_refresh_time(&self, primitive: ResourceIdx) -> Duration {
         let intervals = [false, true].map(|promoted| self.shortest_interval_ms(primitive, promoted));
         let longest = intervals.into_iter().flatten().filter(|ms| *ms <= SCORE_MONITOR_MAX_MS).max();
         longest.map_or(Duration::ZERO, |ms| Duration::from_millis(ms + MONITOR_MARGIN_MS))

@@ -108,3 +108,47 @@ fn resources_are_moved_restarted_and_asked_about() {
     c.ok("n1", "rhapsody resource refresh a");
     runs_on(&c, "a", &at);
 }
+
+#[test]
+#[ignore = "needs root with namespaces, and Pacemaker's agents: make test-system"]
+fn a_switchover_keeps_its_constraint_only_if_the_new_scores_would_undo_it() {
+    if !can_run_live() {
+        return;
+    }
+    let c = Cluster::start("switchover", 2, &[]);
+    c.ok("n1", "rhapsody property set stonith-enabled=false");
+    c.ok(
+        "n1",
+        "rhapsody resource create db ocf:pacemaker:Stateful state=/run/db op monitor interval=1s role=Promoted \
+         op monitor interval=2s role=Unpromoted promotable --wait=60",
+    );
+    let is_promoted_on = |node: &str| {
+        c.ok("n1", "rhapsody status wait 60");
+        c.ok("n1", "rhapsody resource status").contains(&format!("* Promoted: [ {node} ]"))
+    };
+    let (first, second) = if is_promoted_on("n1") { ("n1", "n2") } else { ("n2", "n1") };
+    let clean = constraints(&c);
+
+    // The agent gives 10 to whichever node is promoted, and 5 to the other.
+    c.ok("n1", "rhapsody resource move db-clone --promoted");
+    assert!(is_promoted_on(second));
+    assert_eq!(constraints(&c), clean);
+
+    // No score that the agent gives outweighs this constraint, so nothing is moved.
+    c.ok("n1", &format!("rhapsody constraint location db-clone rule id=r constraint-id=l role=Promoted score=50 '#uname' eq {second}"));
+    c.refused("n1", "rhapsody resource move db-clone --promoted", &["would move back"]);
+    assert!(is_promoted_on(second));
+
+    // A primary whose score was high enough, but the agent gives the next one less.
+    c.ok(second, "crm_attribute --name master-db --update 100 --lifetime reboot");
+    let kept = format!("'cli-ban-db-clone-on-{second}' is kept");
+    c.refused(
+        "n1",
+        "rhapsody resource move db-clone --promoted",
+        &[&kept, "forbids a failover", "resource clear db-clone"],
+    );
+    assert!(is_promoted_on(first));
+    assert!(!constraints(&c).contains("for-now"), "{}", constraints(&c));
+    c.ok("n1", "rhapsody resource clear db-clone");
+    assert!(is_promoted_on(second));
+}

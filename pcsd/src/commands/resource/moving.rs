@@ -1,6 +1,8 @@
 //! `resource.move_autoclean`: moves a resource with a temporary constraint, if it would stay there once that is
 //! removed.
 
+mod switchover;
+
 use super::awaited::Expectation;
 use super::undo_log::UndoEntry;
 use super::{
@@ -25,6 +27,7 @@ use rhapsody_rest::resource::{Cleanup, Move};
 use rhapsody_rest::wait::Wait;
 use rhapsody_status::effects;
 use std::collections::BTreeSet;
+use tokio::time::Instant;
 
 /// Stronger than an ordinary preference, and too weak to keep the resource from its target.
 const WAY_BACK_SCORE: &str = "10000";
@@ -54,12 +57,29 @@ pub async fn autoclean(ctx: &Ctx, mut params: Move) -> Done {
 
 async fn move_with_constraint(ctx: &Ctx, params: &Move, wait: Wait) -> Done {
     advice::warn(ctx, &move_step(params)).await;
-    let (undo, old) = add_constraint(ctx, params).await?;
-    ctx.info(messages::resource_move_constraint_created_for_now(&params.resource_id));
+    let id = &params.resource_id;
+    let (undo, old, constraint_id) = add_constraint(ctx, params).await?;
+    ctx.info(messages::resource_move_constraint_created_for_now(id));
+    let deadline = Instant::now() + wait::at_most(wait);
     let arrived = arrive(ctx, params, &old, wait).await;
-    // The constraint is temporary, so it is removed after a failure too.
-    undo.roll_back(ctx).await?;
-    ctx.info(messages::resource_move_constraint_removed(&params.resource_id));
+    match switchover::held_by_constraint(ctx, params, &old, &undo, deadline).await? {
+        Some(nodes) => {
+            if undo.keep(ctx, &constraint_id).await? {
+                // Without a target, the constraint is a ban from the former node.
+                let banned =
+                    if params.node.is_none() { nodes_of_moved_role(&old, params) } else { BTreeSet::new() };
+                return Err(ctx.stop(messages::resource_move_constraint_kept(
+                    id,
+                    &nodes,
+                    &constraint_id,
+                    &banned,
+                )));
+            }
+        }
+        // The constraint is temporary, so it is removed after a failure too.
+        None => undo.roll_back(ctx).await?,
+    }
+    ctx.info(messages::resource_move_constraint_removed(id));
     arrived
 }
 
@@ -113,8 +133,9 @@ pub async fn preview(ctx: &Ctx, old: &Cib, mut params: Move) -> Done<Scenario> {
     Ok(Scenario::new(trial.new))
 }
 
-/// Checks the move and adds its temporary constraints. Returns the CIB before that too.
-async fn add_constraint(ctx: &Ctx, params: &Move) -> Done<(UndoEntry, Cib)> {
+/// Checks the move and adds its temporary constraints. Also returns the CIB before that, and the usual id of the
+/// move's constraint.
+async fn add_constraint(ctx: &Ctx, params: &Move) -> Done<(UndoEntry, Cib, String)> {
     let step = move_step(params);
     for attempt in commit::attempts() {
         let mut trial = Trial::run(ctx, &step).await?;
@@ -122,7 +143,7 @@ async fn add_constraint(ctx: &Ctx, params: &Move) -> Done<(UndoEntry, Cib)> {
         let constraint_id = check(ctx, params, &lifted).await?;
         let way_back = add_way_back(&mut trial, params, &own_name(&ctx.app));
         if let Some(undo) = UndoEntry::apply_trial(ctx, trial, &constraint_id, way_back, attempt).await? {
-            return Ok((undo, lifted.old));
+            return Ok((undo, lifted.old, constraint_id));
         }
     }
     Err(Stop)
@@ -157,6 +178,8 @@ async fn check(ctx: &Ctx, params: &Move, trial: &Trial) -> Done<String> {
     if let Some(constraint) = rhapsody_ops::ids::find(&after_move, &constraint_id) {
         after_move.remove(constraint);
     }
+    let old = trial.old.clone();
+    let after_move = simulate(ctx, move || Ok(switchover::with_expected_scores(old, after_move))).await?;
     let affected_by_removal = effects_of(ctx, &after_move).await?.touched;
     if affected_by_removal.keys().any(|primitive| params.strict || requested.contains(primitive)) {
         return Err(ctx.stop(messages::resource_move_autoclean_simulation_failure(id)));

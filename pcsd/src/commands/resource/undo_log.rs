@@ -6,10 +6,12 @@ use super::{Step, Trial, apply_step};
 use crate::app::App;
 use crate::auth::User;
 use crate::cluster_files::own_name;
+use crate::commands::cib::current;
 use crate::commands::commit::{self, Attempt};
 use crate::commands::{Ctx, Done, Sink, Stop};
 use crate::duties::{Id, Next, Work};
 use rhapsody_api::task::CommandOptions;
+use rhapsody_cib::Cib;
 use rhapsody_host::{files, unix_seconds};
 use rhapsody_ops::ids;
 use std::path::{Path, PathBuf};
@@ -30,6 +32,8 @@ pub struct UndoEntry {
     path: PathBuf,
     rollback: Step,
     is_pending: bool,
+    /// The ids of the temporary constraints. The operation has created the first.
+    constraints: Vec<String>,
 }
 
 impl UndoEntry {
@@ -66,10 +70,7 @@ impl UndoEntry {
         if let Some((section, permanent)) = new.constraints().zip(ids::find(&old, id)) {
             new.copy_from(section, usize::MAX, &old, permanent);
         }
-        let undo = UndoEntry::record(
-            ctx,
-            Step::remove_constraints([unique_id].into_iter().chain(companion).collect()),
-        );
+        let undo = UndoEntry::record(ctx, [unique_id].into_iter().chain(companion).collect());
         if commit::apply(ctx, &old, new, attempt).await? {
             return Ok(Some(undo));
         }
@@ -78,8 +79,9 @@ impl UndoEntry {
     }
 
     /// Records the rollback. Call this before the change.
-    fn record(ctx: &Ctx, rollback: Step) -> UndoEntry {
+    fn record(ctx: &Ctx, constraints: Vec<String>) -> UndoEntry {
         static NEXT_NUMBER: AtomicU64 = AtomicU64::new(0);
+        let rollback = Step::remove_constraints(constraints.clone());
         let directory = ctx.app.paths.undo_log();
         let number = NEXT_NUMBER.fetch_add(1, Ordering::Relaxed);
         let path = directory.join(format!("{}-{}-{number}.json", unix_seconds(), *PROCESS));
@@ -90,7 +92,28 @@ impl UndoEntry {
             // The command still works, unless this daemon ends before the rollback.
             tracing::warn!("{} cannot be written: {error}", path.display());
         }
-        UndoEntry { app: ctx.app.clone(), path, rollback, is_pending: true }
+        UndoEntry { app: ctx.app.clone(), path, rollback, is_pending: true, constraints }
+    }
+
+    /// A copy of the CIB after the rollback.
+    pub(super) fn rolled_back(&self, cib: &Cib) -> Cib {
+        without(cib, &self.constraints)
+    }
+
+    /// Makes the operation's constraint permanent under its usual `id`, and rolls the rest back in the same change.
+    /// Returns false after a plain rollback if somebody has since removed the constraint, or created one with that id.
+    pub(super) async fn keep(self, ctx: &Ctx, id: &str) -> Done<bool> {
+        for attempt in commit::attempts() {
+            let old = current(ctx).await?;
+            let Some(new) = with_first_kept(&old, &self.constraints, id) else {
+                return self.roll_back(ctx).await.map(|()| false);
+            };
+            if commit::apply(ctx, &old, new, attempt).await? {
+                self.discard();
+                return Ok(true);
+            }
+        }
+        Err(Stop)
     }
 
     /// Rolls the change back. If that fails, it is retried in the background.
@@ -100,7 +123,7 @@ impl UndoEntry {
         Ok(())
     }
 
-    /// Discards the entry, because nothing was changed or the change is rolled back.
+    /// Discards the entry, because nothing is left to roll back.
     fn discard(mut self) {
         self.is_pending = false;
         let _ = files::remove(&self.path);
@@ -116,6 +139,24 @@ impl Drop for UndoEntry {
             );
         }
     }
+}
+
+fn without(cib: &Cib, constraints: &[String]) -> Cib {
+    let mut copy = cib.clone();
+    for id in constraints {
+        if let Some(constraint) = ids::find(&copy, id) {
+            copy.remove(constraint);
+        }
+    }
+    copy
+}
+
+fn with_first_kept(cib: &Cib, constraints: &[String], id: &str) -> Option<Cib> {
+    let (kept, others) = constraints.split_first().filter(|_| ids::find(cib, id).is_none())?;
+    let mut copy = without(cib, others);
+    let constraint = ids::find(&copy, kept)?;
+    copy.set_attr(constraint, "id", id);
+    Some(copy)
 }
 
 /// Tries the rollback until it succeeds or [`TRIES`] are used up, and then removes its file.
@@ -169,4 +210,24 @@ impl Work for RollBack {
 
 fn read_rollback(path: &Path) -> Option<Step> {
     serde_json::from_slice(&std::fs::read(path).ok()?).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::commands::resource::constraint_ids;
+
+    #[test]
+    fn a_kept_constraint_gets_its_usual_id_unless_somebody_else_has_decided() {
+        let kept = |present: &[&str]| {
+            let constraints: String = present.iter().map(|id| format!("<rsc_location id='{id}'/>")).collect();
+            let xml =
+                format!("<cib><configuration><constraints>{constraints}</constraints></configuration></cib>");
+            let temporary = ["move".to_owned(), "way-back".to_owned()];
+            with_first_kept(&Cib::parse(&xml).unwrap(), &temporary, "usual").map(|cib| constraint_ids(&cib))
+        };
+        assert_eq!(kept(&["own", "move", "way-back"]).unwrap(), ["own", "usual"]);
+        assert_eq!(kept(&["move", "usual"]), None);
+        assert_eq!(kept(&["way-back"]), None);
+    }
 }
