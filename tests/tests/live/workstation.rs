@@ -236,3 +236,65 @@ fn only_the_logins_of_new_nodes_are_forwarded() {
     let variables = c.ok("n1", "grep -ao 'RHAPSODY_[A-Z]*=' /proc/$(cat /run/second/pid)/environ");
     assert!(variables.contains("RHAPSODY_ROOT") && !variables.contains("RHAPSODY_HOST"), "{variables}");
 }
+
+#[test]
+#[ignore = "needs root with namespaces: make test-system"]
+fn twins_with_one_certificate_and_one_key_get_separate_contexts() {
+    if !can_run_live() || !has("setpriv") || !has("script") {
+        return;
+    }
+    let c = Cluster::boot("desk-twins", 4);
+    let desk = Workstation::new(&c);
+    let copy_of_n1 = |path: &str, nodes: &[&str]| {
+        let content = c.ok("n1", &format!("base64 -w0 {path}"));
+        nodes.iter().for_each(|node| drop(c.ok(node, &format!("echo {content} | base64 -d > {path}"))));
+    };
+    for file in ["pcsd.key", "pcsd.crt"] {
+        copy_of_n1(&format!("/var/lib/rhapsody/pcsd/{file}"), &["n2", "n3", "n4"]);
+    }
+    for [first, second] in [["n1", "n2"], ["n3", "n4"]] {
+        let names = format!("{} db1\n{} db2", c.address(first), c.address(second));
+        for node in [first, second] {
+            c.ok(node, &format!("echo '{names}' >> /etc/hosts"));
+        }
+        c.ok(first, "rhapsody host auth db1 db2 -u hacluster -p rhapsody");
+        c.ok(first, "rhapsody cluster setup web db1 db2 --no-cluster-uuid");
+    }
+    copy_of_n1("/etc/corosync/authkey", &["n3", "n4"]);
+    let log_in = |hosts: &str| desk.ok(&format!("rhapsody host auth {hosts} -u hacluster -p rhapsody"));
+    let contexts = || desk.ok("rhapsody context list").split_whitespace().collect::<Vec<_>>().join(" ");
+
+    // Even one login does not join a node of each, and separate logins join the nodes of one.
+    log_in("n1 n4");
+    assert_eq!(contexts(), "web@n1 n1 web@n4 n4");
+    desk.refused("rhapsody --host n1,n4 cluster enable --all", "different clusters");
+    desk.ok("rhapsody context use web@n4");
+    log_in("n3");
+    log_in("n2");
+    assert_eq!(contexts(), "web@n1 n1,n2 * web@n3 n3,n4");
+
+    // A user's login with this node's host name leads to the other cluster.
+    let as_user =
+        "setpriv --reuid nobody --regid $(id -g nobody) --clear-groups env HOME=/run/home /run/home/rhapsody";
+    c.ok("n3", "mkdir -m 777 /run/home && install -m 755 $(command -v rhapsody) /run/home");
+    c.ok("n3", &format!("{as_user} host auth n3 addr={} -u hacluster -p rhapsody", c.address("n1")));
+    c.refused("n3", &format!("{as_user} cluster destroy --all --force"), &["not an address of this machine"]);
+
+    let on_terminal = |reply: &str| {
+        desk.ok(&format!("echo {reply} | script -qc 'rhapsody cluster destroy --all --force' /dev/null"))
+    };
+    desk.refused("rhapsody cluster destroy --all --force", "--context web@n3 cluster destroy --all --force");
+    let question = on_terminal("no");
+    assert!(
+        question.contains("(db1, db2) of the cluster of n3,n4") && question.contains("not confirmed"),
+        "{question}"
+    );
+    on_terminal("yes");
+    let is_node = |node: &str| c.on(node, "test -e /etc/corosync/corosync.conf").code == 0;
+    assert_eq!(["n1", "n2", "n3", "n4"].map(is_node), [true, true, false, false]);
+
+    // A login that now leads to another machine takes no choice along.
+    desk.ok("rhapsody host deauth n2 n3 n4 && rhapsody context use web");
+    log_in(&format!("n1 addr={}", c.address("n2")));
+    desk.refused("rhapsody cluster enable --all", "not certain which hosts");
+}
