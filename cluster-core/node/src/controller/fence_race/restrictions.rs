@@ -7,9 +7,7 @@ use rhapsody_cib::{Element, Score, boolean, constraints};
 /// Whether `after` differs from `before` in nothing but such changes.
 pub(super) fn only_restricts(before: &Cib, after: &Cib) -> bool {
     let (mut before, mut after) = (before.clone(), after.clone());
-    if after.version().admin_epoch == before.version().admin_epoch {
-        after.set_version(before.version());
-    }
+    [&mut before, &mut after].into_iter().for_each(drop_bookkeeping);
     let (old_bans, new_bans) = (take_bans(&mut before), take_bans(&mut after));
     let (old_monitors, new_monitors) =
         (take_disabled_monitors(&mut before), take_disabled_monitors(&mut after));
@@ -17,6 +15,16 @@ pub(super) fn only_restricts(before: &Cib, after: &Cib) -> bool {
     old_bans.iter().all(|ban| new_bans.contains(ban))
         && old_monitors.iter().all(|monitor| new_monitors.contains(monitor))
         && (is_unchanged || edit::between(before, after).is_some_and(|edits| edits.iter().all(restricts)))
+}
+
+/// Removes the root's attributes that are no settings. A patch brings them from the client's copy, where the DC and the
+/// quorum are those of this moment.
+fn drop_bookkeeping(cib: &mut Cib) {
+    let root = cib.root();
+    let names = cib.attrs(root).map(|(name, _)| name.to_owned());
+    let names: Vec<String> =
+        names.filter(|name| !matches!(name.as_str(), "admin_epoch" | "validate-with")).collect();
+    names.iter().for_each(|name| _ = cib.remove_attr(root, name));
 }
 
 fn restricts(edit: &Edit) -> bool {
@@ -97,6 +105,17 @@ mod tests {
             assert!(only_restricts(&cib(parts), &cib(parts)), "{parts:?}");
             assert!(!only_restricts(&cib(parts), &cib([""; 4])), "{parts:?}");
         }
+    }
+
+    #[test]
+    fn a_new_dc_and_epoch_do_not_hide_a_restriction() {
+        let mut after = cib(["standby=on", "", "", ""]);
+        let root = after.root();
+        after.set_attr(root, "dc-uuid", "2");
+        after.set_attr(root, "epoch", "2");
+        assert!(only_restricts(&cib([""; 4]), &after));
+        after.set_attr(root, "admin_epoch", "1");
+        assert!(!only_restricts(&cib([""; 4]), &after));
     }
 
     #[test]
