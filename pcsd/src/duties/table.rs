@@ -128,7 +128,8 @@ duties! {
             They do not call the agents' validation.",
         cause: "The CIB has been unchanged for 5 s, or it has kept changing for 20 s and the cluster is idle. \
             The probes run every 15 minutes, and every 2 while they find a \
-            problem on a node. Each node queries its MySQL or MariaDB replica every 20 s, and probes when an error \
+            problem on a node. They also run when a node returns whose fence device had failed while it was down. \
+            Each node queries its MySQL or MariaDB replica every 20 s, and probes when an error \
             comes or goes.",
         runs_on: "The DC probes. Each node predicts. In a large cluster, a node takes the DC's prediction if both have \
             the same inputs.",

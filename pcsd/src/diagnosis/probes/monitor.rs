@@ -13,7 +13,8 @@ use rhapsody_cib::ClusterOptions;
 use rhapsody_engine::{EngineError, VersionKey, node_state};
 use rhapsody_readiness::budget::Effort;
 use rhapsody_readiness::tested::Checked;
-use rhapsody_readiness::{ResourceProblem, Scope, Verdict, text};
+use rhapsody_readiness::{Evidence, ResourceProblem, Scope, Verdict, text};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -39,6 +40,8 @@ pub struct CheckReadiness {
     /// The last round has left its prediction to a DC that was resting.
     has_waited: bool,
     replica_errors: ReplicaErrors,
+    /// The nodes whose return has caused a probe, until a probe reaches them or finds their devices working.
+    returned: BTreeSet<String>,
 }
 
 impl Default for CheckReadiness {
@@ -51,6 +54,7 @@ impl Default for CheckReadiness {
             replica_errors: ReplicaErrors::default(),
             announced: Verdict::Ready,
             has_waited: false,
+            returned: BTreeSet::new(),
         }
     }
 }
@@ -94,11 +98,34 @@ impl CheckReadiness {
             self.last_probe = Instant::now();
         }
         let interval = if needs_early_probe { PROBE_INTERVAL_WITH_PROBLEMS } else { PROBE_INTERVAL };
-        if self.last_probe.elapsed() <= interval {
+        if self.last_probe.elapsed() <= interval && !self.has_returned_node(app, version).await {
             return Ok(());
         }
         self.last_probe = Instant::now();
         if may_probe(app, version).await { probes::renew(app, Depth::Read).await } else { Ok(()) }
+    }
+
+    /// Whether a node is back that was down together with its fence device, as after a loss of power.
+    async fn has_returned_node(&mut self, app: &App, version: VersionKey) -> bool {
+        let results =
+            app.readiness.cached().results.as_ref().map(|results| down_with_device(&results.evidence));
+        let down = results.unwrap_or_default();
+        let view = if down.is_empty() { None } else { observer::view(app, version).await.ok() };
+        let is_online = |node: &str| {
+            view.as_ref().is_some_and(|view| {
+                node_state::all(&view.cib)
+                    .any(|(name, state)| name == node && node_state::is_online(&view.cib, state))
+            })
+        };
+        self.note_returns(down, is_online)
+    }
+
+    /// Each return counts once, because repeated failed logins could lock the device's account.
+    fn note_returns(&mut self, down: BTreeSet<String>, is_online: impl Fn(&str) -> bool) -> bool {
+        let online: BTreeSet<String> = down.into_iter().filter(|node| is_online(node)).collect();
+        let has_new = !online.is_subset(&self.returned);
+        self.returned = online;
+        has_new
     }
 
     /// Renews the prediction if it is out of date. Returns how long the DC rests, if it was asked.
@@ -159,6 +186,12 @@ fn has_problems(probes::Results { evidence, sources, .. }: &probes::Results) -> 
     })
 }
 
+/// The nodes that the probes have not reached, and for which a fence device has failed.
+fn down_with_device(evidence: &Evidence) -> BTreeSet<String> {
+    let failed = evidence.devices.iter().filter(|device| device.problem.is_some());
+    failed.map(|device| device.target.clone()).filter(|node| !evidence.nodes.contains_key(node)).collect()
+}
+
 /// Whether this node should probe. Only the DC does, and not in maintenance mode, when the administrator may be working
 /// on nodes and devices.
 async fn may_probe(app: &App, version: VersionKey) -> bool {
@@ -179,6 +212,14 @@ mod tests {
         assert_eq!(duty.limit_wait(later(), false), Outcome::Unavailable);
         assert_eq!(duty.limit_wait(later(), true), later());
         assert_eq!(duty.limit_wait(later(), true), Outcome::Unavailable);
+    }
+
+    #[test]
+    fn a_node_that_was_down_with_its_fence_device_causes_one_probe_for_each_return() {
+        let mut duty = CheckReadiness::default();
+        let rounds = [false, true, true, false, true];
+        let probes = rounds.map(|is_online| duty.note_returns(["n2".to_owned()].into(), |_| is_online));
+        assert_eq!(probes, [false, true, false, false, true]);
     }
 
     #[tokio::test]
