@@ -78,8 +78,8 @@ pub fn show_diff(context: &mut Context, file: &str, lines: Vec<String>) {
 
 /// Runs `verb` on a copy of the CIB, and shows the difference.
 fn try_out(context: &mut Context, verb: &Verb, words: &[String]) -> Done {
-    // A command that changes anything else takes no `-f`, and handles `--dry-run` itself.
-    if !verb.options.contains(&"-f") {
+    // A command that changes anything else handles `--dry-run` itself.
+    if !verb.works_on_cib() {
         return (verb.run)(context, words);
     }
     context.hold()?;

@@ -239,6 +239,12 @@ fn parent_exists(path: &Path) -> bool {
     path.file_name().is_some() && directory.is_none_or(Path::is_dir)
 }
 
+/// Reads a CIB file that must exist.
+pub fn read_existing(path: &str) -> Result<Cib, Failure> {
+    let path = Path::new(path);
+    parse(path, &text_file::read(path).map_err(|error| read_failure(path, &error))?)
+}
+
 fn read_failure(path: &Path, error: &io::Error) -> Failure {
     Failure::Message(format!("unable to read the CIB file '{}': {error}", path.display()))
 }

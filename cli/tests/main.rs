@@ -10,6 +10,7 @@ mod crm_remote;
 mod crm_shell;
 mod json;
 mod remote;
+mod saved_cluster;
 mod sessions;
 mod simulate;
 mod spellings;

@@ -89,9 +89,8 @@ fn check_allowed(options: &Options, words: &[String]) -> Done {
         return Err(Failure::Message(format!("option {option} belongs to the whole batch")));
     }
     let Some(verb) = find(words) else { return Ok(()) };
-    let works_on_cib = verb.options.contains(&"-f");
     // `batch`, `plan` and `apply` take `-f` too, but hold a copy of their own.
-    if !works_on_cib || super::NOUNS_WITHOUT_VERBS.contains(&words[0].as_str()) {
+    if !verb.works_on_cib() || super::NOUNS_WITHOUT_VERBS.contains(&words[0].as_str()) {
         return Err(Failure::Message(format!(
             "'{}' does not act on the configuration alone, it cannot be in a batch",
             words.join(" ")

@@ -61,6 +61,16 @@ pub struct Verb {
 }
 
 impl Verb {
+    /// Whether the command acts on a CIB alone, so that it can run on a copy.
+    pub fn works_on_cib(&self) -> bool {
+        self.options.contains(&"-f") && !self.judges_files()
+    }
+
+    /// Whether `-f` does not name the command's target, but turns its dry run into a verdict on a saved cluster.
+    fn judges_files(&self) -> bool {
+        self.words == cluster::ENGINE_SWITCH
+    }
+
     /// Returns the noun with the verb's first spelling.
     fn command(&self, noun: &Noun) -> String {
         [vec![noun.name], self.spellings().next().unwrap_or_default()].concat().join(" ")
@@ -187,7 +197,8 @@ fn refuse_options<'a>(options: impl Iterator<Item = &'a str>) -> Done {
 /// Runs the verb, on a copy of the CIB for `--dry-run`, and adds its usage to a failure from [`usage`].
 fn run_verb(context: &mut Context, noun: &Noun, verb: &Verb, arguments: &[String]) -> Done {
     context.arguments = arguments.to_vec();
-    let result = if context.options.has("--dry-run") {
+    let is_verdict = verb.judges_files() && context.options.has("-f");
+    let result = if context.options.has("--dry-run") && !is_verdict {
         crate::dry_run::run(context, verb, arguments)
     } else {
         (verb.run)(context, arguments)

@@ -4,6 +4,7 @@
 //! Resources keep running during a switch, because the cluster is in maintenance mode ([`set_maintenance`]).
 //!
 //! - `checks` finds the settings that the new engine cannot run.
+//! - `saved` gives the verdict on a cluster that is known only from its files.
 //! - `simulation` prepares and reads the simulations which show that no resource would be touched.
 //! - [`pending`] finds resources that still run with an outdated definition.
 //! - `carry_over` extracts and merges the state that the new engine takes over.
@@ -13,6 +14,8 @@ mod carry_over;
 mod checks;
 pub mod guard;
 pub mod pending;
+#[doc(hidden)]
+pub mod saved;
 mod simulation;
 
 pub use carry_over::{
@@ -25,6 +28,7 @@ pub use simulation::{planned_actions, shutting_down, without_failures};
 use crate::Capabilities;
 use rhapsody_api::{Message, messages};
 use rhapsody_cib::{Cib, Element, boolean, nvpair};
+use rhapsody_status::{Status, Ticket};
 
 /// The name of the cluster property that stops resource management during the switch.
 pub const MAINTENANCE: &str = "maintenance-mode";
@@ -38,6 +42,16 @@ pub fn newly_unsupported(engine: &Capabilities, old: &Cib, new: &Cib) -> Vec<Mes
     added
         .map(|(subject, feature)| messages::needs_pacemaker_engine(&subject, feature.description()))
         .collect()
+}
+
+/// The granted tickets that have a lease, each with its expiry in seconds since 1970.
+#[doc(hidden)]
+pub fn leases(cib: &Cib) -> Vec<(String, u64)> {
+    let lease = |ticket: Ticket| {
+        let expires = ticket.attributes.get("expires")?.parse::<u64>().ok()?;
+        (ticket.granted && expires > 0).then_some((ticket.id, expires))
+    };
+    Status::new(cib, rhapsody_host::unix_seconds() as i64).tickets.into_iter().filter_map(lease).collect()
 }
 
 /// Whether the cluster property `maintenance-mode` is true.

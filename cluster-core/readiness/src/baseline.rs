@@ -4,7 +4,7 @@ mod unchecked;
 
 use crate::durations::Durations;
 use crate::fencing::Devices;
-use crate::probes::{Obstacle, Probes};
+use crate::probes::{GENERIC_ERROR, Obstacle, Probes};
 use crate::quorum::Votes;
 use crate::services::{Names, ResourceOnNode, Service};
 use crate::state::{Broken, State};
@@ -33,6 +33,8 @@ pub struct Baseline<'a> {
     pub watchdogs: Watchdogs,
     pub durations: Durations,
     pub probes: Probes,
+    /// The primitives that the engine cannot start on any node.
+    unsupported: BTreeMap<String, Obstacle>,
     /// Nodes that get no resources because their watchdog is not armed.
     pub held_back: Names,
     /// The nodes that had yet to be fenced before the pending actions.
@@ -89,6 +91,7 @@ impl<'a> Baseline<'a> {
             is_embedded,
             votes: Votes::new(site, cluster, &members),
             durations: Durations::read(&cib, cluster),
+            unsupported: unsupported_primitives(&cib, cluster),
             probes: Probes::new(&cib, cluster, site),
             acknowledged: acknowledged::all(&cib),
             services: BTreeMap::new(),
@@ -104,7 +107,8 @@ impl<'a> Baseline<'a> {
 
     /// Why a start of the primitive on the node would fail.
     pub fn obstacle(&self, resource: &str, node: &str) -> Option<&Obstacle> {
-        self.probes.obstacle(resource, node).or(self.durations.too_slow.get(resource))
+        let of_node = self.probes.obstacle(resource, node);
+        self.unsupported.get(resource).or(of_node).or(self.durations.too_slow.get(resource))
     }
 
     /// One sentence for each pending start that would fail.
@@ -118,6 +122,19 @@ impl<'a> Baseline<'a> {
         sentences.dedup();
         sentences
     }
+}
+
+fn unsupported_primitives(cib: &Cib, cluster: &Cluster) -> BTreeMap<String, Obstacle> {
+    let mut obstacles = BTreeMap::new();
+    for stranded in rhapsody_status::needs_pacemaker::all(cib, cluster) {
+        for primitive in stranded.primitives {
+            let fix = stranded.condition.fix.clone().unwrap_or_default();
+            let reason = Kind::StartFails.says("it needs the Pacemaker engine").fix(fix);
+            obstacles
+                .insert(cluster.config[primitive].name.to_string(), Obstacle { rc: GENERIC_ERROR, reason });
+        }
+    }
+    obstacles
 }
 
 /// The members whose watchdog is not armed, although the cluster relies on diskless watchdogs to fence them.

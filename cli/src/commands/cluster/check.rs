@@ -10,7 +10,10 @@ use crate::failure::Failure;
 use crate::output::{advice, json};
 use crate::target_conf;
 use crate::target_live::LiveTarget;
-use rhapsody_cib::Cib;
+use rhapsody_cib::{Cib, needs_pacemaker};
+use rhapsody_engine::EngineKind;
+use rhapsody_engine::migration::saved;
+use rhapsody_host::Paths;
 use rhapsody_ops::property::set::Request;
 use rhapsody_ops::table;
 use rhapsody_readiness::tested::Checked;
@@ -54,12 +57,15 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
 fn get_readiness(context: &mut Context, request: Check) -> Result<Checked, Failure> {
     let conf = context.options.value("--corosync_conf").map(target_conf::read).transpose()?;
     if !context.options.has("-f") {
+        if context.options.has("--engine") {
+            return Err(Failure::message("--engine can only be used with -f"));
+        }
         return match conf {
             Some(_) => Err(Failure::message("--corosync_conf can only be used with -f")),
             None => context.run_on_node(CHECK_WITH_FACTS, &request).map(Checked::with_conditions),
         };
     }
-    let cib = model::cib(context)?;
+    let cib = model::cib(context).and_then(|cib| under_its_engine(context, cib))?;
     let site = Site::new(model::now(), conf.as_ref());
     if request.fail.is_empty() {
         let mut checked = rhapsody_readiness::check_with_facts(&cib, &site, Scope::All);
@@ -68,6 +74,29 @@ fn get_readiness(context: &mut Context, request: Check) -> Result<Checked, Failu
     } else {
         rhapsody_readiness::check_combination_with_facts(&cib, &site, &request.fail).map_err(Failure::Message)
     }
+}
+
+/// A file that Pacemaker has written may be checked for a move to the embedded engine. If it has resources that need
+/// Pacemaker, and `--engine` is not given, the engine of this machine therefore counts.
+fn under_its_engine(context: &Context, cib: Cib) -> Result<Cib, Failure> {
+    let chosen = context.options.value("--engine").map(str::parse).transpose().map_err(Failure::Message)?;
+    let is_of_pacemaker =
+        || rhapsody_scheduler::unpack(&cib.upgraded(), model::now()).config.settings.remote_nodes;
+    let engine = match chosen {
+        Some(engine) if (engine == EngineKind::Pacemaker) != is_of_pacemaker() => engine,
+        None if !needs_pacemaker::all(&cib).is_empty()
+            && is_of_pacemaker()
+            && rhapsody_engine::detect(&Paths::from_env()) == EngineKind::Embedded =>
+        {
+            eprintln!(
+                "Warning: This prediction is for the embedded engine, which cannot run all of these resources; \
+                 'rhapsody cluster check' takes --engine pacemaker"
+            );
+            EngineKind::Embedded
+        }
+        _ => return Ok(cib),
+    };
+    Ok(saved::under(engine, cib))
 }
 
 pub fn acknowledge(context: &mut Context, words: &[String]) -> Done {

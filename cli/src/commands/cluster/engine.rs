@@ -31,6 +31,12 @@ pub fn show(context: &mut Context, words: &[String]) -> Done {
 /// Requests one step at a time, so that each step's reports are shown as it completes.
 pub fn switch(context: &mut Context, words: &[String]) -> Done {
     let [engine] = words else { return Err(usage()) };
+    if let Some(path) = context.options.value("-f").map(str::to_owned) {
+        return super::saved::judge(context, &path, engine.parse().map_err(Failure::Message)?);
+    }
+    if context.options.has("--corosync_conf") {
+        return Err(Failure::message("--corosync_conf can only be used with -f"));
+    }
     let mut request = EngineSwitch {
         engine: engine.parse().map_err(Failure::Message)?,
         dry_run: context.options.has("--dry-run"),

@@ -22,6 +22,7 @@ mod rehearse;
 mod remote;
 mod rename;
 mod report;
+mod saved;
 mod setup;
 mod setup_summary;
 mod sync;
@@ -37,6 +38,8 @@ pub use verify::{Problem, problems, upgrade_warnings, warn_of_misread};
 /// The options of a command that changes corosync.conf.
 const CONF_CHANGE: &[&str] = &["--corosync_conf", "--dry-run", "--skip-offline"];
 const FORCEABLE_CONF_CHANGE: &[&str] = &["--corosync_conf", "--dry-run", "--force", "--skip-offline"];
+
+pub const ENGINE_SWITCH: &str = "engine switch";
 
 pub const NOUN: Noun = Noun {
     name: "cluster",
@@ -74,9 +77,9 @@ pub const NOUN: Noun = Noun {
         },
         Verb { words: "engine", acts: Acts::Cluster, options: &["--json"], run: engine::show },
         Verb {
-            words: "engine switch",
+            words: ENGINE_SWITCH,
             acts: Acts::Cluster,
-            options: &["--dry-run", "--force"],
+            options: &["-f", "--corosync_conf", "--dry-run", "--force"],
             run: engine::switch,
         },
         Verb { words: "auth", acts: Acts::Cluster, options: &["-u", "-p", "--force"], run: auth::run },
@@ -224,6 +227,7 @@ pub const NOUN: Noun = Noun {
             options: &[
                 "-f",
                 "--corosync_conf",
+                "--engine",
                 "--fail",
                 "--full",
                 "--no-probes",

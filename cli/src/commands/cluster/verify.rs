@@ -5,7 +5,8 @@ use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::target_file::now;
-use rhapsody_cib::{Cib, constraints};
+use crate::version::is_called_pcs;
+use rhapsody_cib::{Cib, constraints, needs_pacemaker};
 use rhapsody_scheduler::Options;
 use rhapsody_status::{NodeKind, Status};
 use serde_json::json;
@@ -44,13 +45,19 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     let cib = Cib::parse(&text).map_err(|error| Failure::Message(format!("invalid cib: {error}")))?;
     warn_of_misread(&cib);
     super::deprecated::warnings(&cib).iter().for_each(|warning| eprintln!("Warning: {warning}"));
+    // pcs is silent about these, and they are no fault of the CIB.
+    let unsupported = if is_called_pcs() { Vec::new() } else { needs_pacemaker::all(&cib) };
+    unsupported.iter().for_each(|resource| eprintln!("Warning: {resource}"));
     let problems = problems(&cib);
     let mut lines = upgrade_warnings(&cib);
     let is_valid = problems.is_empty() && lines.is_empty();
     if context.wants_json() {
-        context.json(
-            &json!({"valid": is_valid, "problems": problems, "upgrade_warnings": cib.upgrade_warnings()}),
-        )?;
+        context.json(&json!({
+            "valid": is_valid,
+            "problems": problems,
+            "upgrade_warnings": cib.upgrade_warnings(),
+            "needs_pacemaker": Vec::from_iter(unsupported.iter().map(|resource| resource.id)),
+        }))?;
     }
     if is_valid {
         return Ok(());

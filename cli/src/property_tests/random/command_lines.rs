@@ -21,7 +21,7 @@ pub fn cib_commands() -> Vec<Command> {
         .iter()
         .filter(|noun| !EXCLUDED_NOUNS.contains(&noun.name))
         .flat_map(|noun| noun.verbs.iter().map(|verb| (noun.name, verb)))
-        .filter(|(_, verb)| verb.options.contains(&"-f"))
+        .filter(|(_, verb)| verb.works_on_cib())
         .collect()
 }
 

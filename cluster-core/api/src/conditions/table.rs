@@ -167,6 +167,7 @@ table! {
     ResourceBlocked "RESOURCE_BLOCKED" "" "resource why RESOURCE" Critical Folded;
     ResourceDown "RESOURCE_DOWN" "" "resource why RESOURCE" Folded;
     ResourceUnmanaged "RESOURCE_UNMANAGED" "" "resource why RESOURCE" Folded;
+    NeedsPacemaker "NEEDS_PACEMAKER_ENGINE" "needs-pacemaker@RESOURCE" "" Present Folded;
     NotRunning "" "not-running@RESOURCE" "" Error Present;
     NotPromoted "" "not-promoted@RESOURCE" "" Error Present;
     TicketExpired "TICKET_EXPIRED" "" "";

@@ -19,16 +19,29 @@ pub struct Findings {
 /// Finds the settings that the target engine cannot run or would ignore. `conf` is corosync.conf as written, without
 /// any discovered nodes.
 pub fn check(target: &Capabilities, cib: &Cib, conf: &Conf) -> Findings {
-    let settings = conf.settings();
+    let (mut findings, of_handover) = (check_support(target, cib, conf), check_handover(target, cib));
+    findings.obstacles.extend(of_handover.obstacles);
+    findings.warnings.extend(of_handover.warnings);
+    findings
+}
+
+/// The obstacles that remain if the cluster is stopped.
+fn check_support(target: &Capabilities, cib: &Cib, conf: &Conf) -> Findings {
+    let mut findings = Findings::default();
+    for (resource, feature) in unsupported_resources(target, cib) {
+        findings.require(target, feature, &resource);
+    }
+    findings.check_settings(target, cib, conf);
+    findings
+}
+
+/// The obstacles to handing over resources that keep running.
+pub(super) fn check_handover(target: &Capabilities, cib: &Cib) -> Findings {
     let mut findings = Findings::default();
     findings.check_watchdog(cib);
-    findings.check_features(target, cib, conf, &settings);
     findings.check_blocked_resources(cib);
     findings.check_clones(cib);
     findings.check_whitespace(target, cib);
-    findings.check_node_count(target, &settings);
-    findings.check_unsupported_settings(target, cib, conf);
-    findings.check_token_timeout(target, &settings);
     findings
 }
 
@@ -40,6 +53,15 @@ pub fn unsupported_resources(engine: &Capabilities, cib: &Cib) -> Vec<(String, F
 }
 
 impl Findings {
+    /// Adds all that the target lacks, apart from the features that resources need.
+    pub(super) fn check_settings(&mut self, target: &Capabilities, cib: &Cib, conf: &Conf) {
+        let settings = conf.settings();
+        self.check_features(target, conf, &settings);
+        self.check_node_count(target, cib, &settings);
+        self.check_unsupported_settings(target, cib, conf);
+        self.check_token_timeout(target, &settings);
+    }
+
     fn check_watchdog(&mut self, cib: &Cib) {
         let has_watchdog = cib.property("have-watchdog").is_some_and(boolean::is_true);
         if has_watchdog || !sbd::watchdog_waits(cib).is_empty() {
@@ -50,10 +72,7 @@ impl Findings {
         }
     }
 
-    fn check_features(&mut self, target: &Capabilities, cib: &Cib, conf: &Conf, settings: &Settings) {
-        for (resource, feature) in unsupported_resources(target, cib) {
-            self.require(target, feature, &resource);
-        }
+    fn check_features(&mut self, target: &Capabilities, conf: &Conf, settings: &Settings) {
         if settings.quorum.device.is_some() {
             self.require(target, Feature::QuorumDevice, "corosync.conf");
         }
@@ -101,9 +120,10 @@ impl Findings {
         }
     }
 
-    fn check_node_count(&mut self, target: &Capabilities, settings: &Settings) {
+    fn check_node_count(&mut self, target: &Capabilities, cib: &Cib, settings: &Settings) {
+        let count = if settings.nodes.is_empty() { members(cib).count() } else { settings.nodes.len() };
         if let Some(max) = target.nodes_max
-            && settings.nodes.len() > max
+            && count > max
         {
             self.obstacles.push(format!("the {} engine supports at most {max} nodes", target.engine));
         }
@@ -134,6 +154,12 @@ impl Findings {
             ));
         }
     }
+}
+
+/// The names of the CIB's cluster nodes, without remote and guest nodes.
+pub(super) fn members(cib: &Cib) -> impl Iterator<Item = &str> {
+    let nodes = cib.nodes().into_iter().flat_map(|section| cib.children_named(section, "node"));
+    nodes.filter(|node| cib.attr(*node, "type") != Some("remote")).filter_map(|node| cib.attr(node, "uname"))
 }
 
 /// Whether a clone has `clone-node-max` above 1 and no `globally-unique`. Pacemaker 2 runs one instance of such a

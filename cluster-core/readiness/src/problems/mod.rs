@@ -111,6 +111,8 @@ enum Cause<'a> {
     StopAll,
     Node(&'a str),
     Failure(&'a str),
+    /// The engine cannot start this primitive.
+    Engine(&'a str),
     Unmanaged(&'a str),
     Placement(&'a str),
 }

@@ -103,7 +103,11 @@ impl<'a> Outages<'a> {
         let has_failed = self.banned.contains(id)
             || instances.iter().any(|&it| observed[it].failed)
             || self.causes(id).iter().any(|cause| matches!(cause.kind, Kind::Failures | Kind::OnFail));
+        // A bundle's containers count under its id, and fail with their connections.
+        let whole = config.bundle_of(instances[0]).map_or(instances[0], |(bundle, _)| bundle);
+        let mut parts = config.units_of(whole).map(|it| Cause::Engine(config[it].name.as_str()));
         let candidates = [
+            parts.find(|cause| list.has(*cause)),
             Some(Cause::NoQuorum),
             Some(Cause::NoFenceDevice),
             node.map(|node| Cause::Node(config[node].name.as_str())),

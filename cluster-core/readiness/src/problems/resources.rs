@@ -13,6 +13,7 @@ const STATUS_DONE: i32 = 0;
 
 pub(super) fn add<'a>(list: &mut List<'a>, facts: Facts<'a>) {
     let Cluster { config, observed, .. } = facts.cluster;
+    add_unsupported(list, facts);
     let mut failures: BTreeMap<&str, Vec<&Failure>> = BTreeMap::new();
     // The problem of an offline remote node has the failures of its connection.
     for failure in facts.status.failures.iter().filter(|it| !list.has(Cause::Failure(it.resource()))) {
@@ -28,8 +29,12 @@ pub(super) fn add<'a>(list: &mut List<'a>, facts: Facts<'a>) {
             list.add(Cause::Failure(id), blocked(facts, primitive, &failures));
         }
     }
-    for (id, failures) in failures {
-        list.add(Cause::Failure(id), failed(facts, id, &failures));
+    for (id, mut failures) in failures {
+        // No repair and no cleanup helps against these.
+        failures.retain(|failure| !list.has(Cause::Engine(failure.resource())));
+        if !failures.is_empty() {
+            list.add(Cause::Failure(id), failed(facts, id, &failures));
+        }
     }
     if config.settings.stop_all {
         let problem = Kind::ResourceDown
@@ -50,6 +55,18 @@ pub(super) fn add<'a>(list: &mut List<'a>, facts: Facts<'a>) {
         if !list.has(Cause::Unmanaged(id)) {
             list.add(Cause::Unmanaged(id), unmanaged(id, config[owner].maintenance));
         }
+    }
+}
+
+/// Makes the engine the cause for each primitive that it cannot start.
+fn add_unsupported<'a>(list: &mut List<'a>, facts: Facts<'a>) {
+    for stranded in rhapsody_status::needs_pacemaker::all(facts.cib, facts.cluster) {
+        let Some(problem) = list.take(|it| it.id() == stranded.condition.id()) else { continue };
+        for primitive in stranded.primitives {
+            let cause = Cause::Engine(facts.cluster.config[primitive].name.as_str());
+            list.positions.insert(cause, list.problems.len());
+        }
+        list.problems.push(problem);
     }
 }
 

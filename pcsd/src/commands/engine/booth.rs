@@ -5,10 +5,11 @@ use crate::commands::cluster::refused;
 use crate::commands::{Ctx, Done, cib, resource};
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
+use rhapsody_engine::migration::leases;
 use rhapsody_engine::{EngineKind, TicketValues, migration};
 use rhapsody_host::unix_seconds;
 use rhapsody_rest::resource::Restart;
-use rhapsody_status::{Resource, Status, Ticket};
+use rhapsody_status::{Resource, Status};
 
 /// The running booth-site resources.
 fn daemons(status: &Status) -> impl Iterator<Item = &Resource> {
@@ -24,15 +25,6 @@ pub fn check(ctx: &Ctx, to: EngineKind, cib: &Cib, forced: bool) -> Done {
         return Err(ctx.stop(messages::engine_switch_refused(to, &reason)));
     }
     check_tickets(ctx, to, cib, forced)
-}
-
-/// The granted tickets that have a lease, each with its expiry in seconds since 1970.
-fn leases(cib: &Cib) -> Vec<(String, u64)> {
-    let lease = |ticket: Ticket| {
-        let expires = ticket.attributes.get("expires")?.parse::<u64>().ok()?;
-        (ticket.granted && expires > 0).then_some((ticket.id, expires))
-    };
-    Status::new(cib, unix_seconds() as i64).tickets.into_iter().filter_map(lease).collect()
 }
 
 /// Refuses a switch while a ticket has a lease. A switch can be interrupted for any time, so no lease is long enough.
