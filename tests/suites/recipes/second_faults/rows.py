@@ -99,8 +99,8 @@ def disable(scene: Scene) -> None:
     scene.lose_replica_and_board()
     disabled = time.monotonic()
     cluster.must(scene.primary, "rhapsody resource disable site --force")
-    # Pacemaker first finishes its attempt to fence.
-    if not wait_until(lambda: cluster.silent_services(4, ["web"]), 45):
+    # Pacemaker can take one attempt to fence for each resource that it stops.
+    if not wait_until(lambda: cluster.silent_services(4, ["web"]), 120):
         raise LabError("the disabled site does not stop")
     scene.repair_board(scene.replica, DEAD_S)
     scene.await_fencing(scene.replica)
@@ -123,6 +123,10 @@ def split(scene: Scene) -> None:
 def survivor_cut(scene: Scene) -> None:
     """Nobody is fenced, and only the primary's disk knows that the replica of pgsql is stale."""
     cluster = scene.cluster
+    # MariaDB's agent gives both nodes the same score after such a start, and the order of their status decides.
+    # Its recipe leaves that choice to the administrator.
+    rule = f"role=Promoted score=1 '#uname eq {scene.primary}'"
+    cluster.must(scene.primary, f"rhapsody constraint location mariadb-clone rule {rule}")
     scene.cut_power(scene.replica, "dead")
     scene.sleep_until(DEAD_S)
     if silent := cluster.silent_services(60):
