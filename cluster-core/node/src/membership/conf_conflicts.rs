@@ -73,16 +73,24 @@ impl Membership {
             return false;
         }
         // That cluster consists of the peers that have had quorum and use this version, and the nodes connected to them.
-        let mut cluster: BTreeSet<NodeId> = BTreeSet::new();
+        let (mut cluster, mut has_quorate_peer) = (BTreeSet::new(), false);
         for (id, row) in self.connected_rows(cx) {
             if id != cx.me() && row.beacon.counted && row.beacon.corosync == cx.config.corosync.version {
                 cluster.extend(row.hears.iter().copied().chain([id, cx.me()]));
+                has_quorate_peer |= row.beacon.quorate;
             }
         }
         cluster.retain(|id| !self.shows_unagreed_conf(cx, *id));
         // Only the votes by the current file count here, without `wait_for_all` and without earlier files.
         let memory = quorum::Memory { waited: true, before: Vec::new(), ..self.quorum.clone() };
-        quorum::judge(&cx.config, &memory, &cluster).quorate
+        if quorum::judge(&cx.config, &memory, &cluster).quorate {
+            return true;
+        }
+        // That cluster counts its witness when it demands the rollback. Otherwise the file would go back and forth.
+        let has_vote =
+            has_quorate_peer && quorum::judge_with(&cx.config, &memory, &cluster, DeviceVote::Cast).quorate;
+        cover!(RollbackKeptByWitness, has_vote);
+        has_vote
     }
 
     /// The rows that the matrix has for the connected peers.

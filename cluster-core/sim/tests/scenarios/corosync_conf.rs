@@ -63,6 +63,28 @@ fn first_heartbeats_do_not_mark_a_conf_as_agreed() {
 }
 
 #[test]
+fn a_rollback_lasts_beside_a_cluster_that_needs_its_witness() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let device =
+            Some(rhapsody_sim::world::witness::device(rhapsody_witness::Algorithm::LastManStanding, 7));
+        let quorum = QuorumConfig { device, ..QuorumConfig::default() };
+        let mut plan = Plan { fencing: false, quorum, ..quiet(seed, 7, Rack::default()) };
+        plan.inject(6000, "split", |world| world.split(&[4, 5, 6]));
+        plan.inject(12_000, "a file for the minority", |world| reload(world, 4, 2));
+        plan.inject(14_000 + 13 * seed, "n5 reaches both sides", |world| {
+            for (from, to) in (0..4).flat_map(|m| [(m, 4), (4, m)]) {
+                world.network.link(from, to).cut = false;
+            }
+        });
+        plan.inject(17_000, "healed", |world| world.network.heal());
+        end_by(&mut plan, 1);
+        let report = run(seed, plan, true);
+        must(&report, after(&report, 14.0, "version 2 is applied").is_empty(), "no node takes the file again")
+    }
+    check(scenario, "RollbackKeptByWitness");
+}
+
+#[test]
 fn file_of_a_minority_does_not_replace_the_majoritys() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = Plan { fencing: false, ..quiet(seed, 5, Rack::default()) };
