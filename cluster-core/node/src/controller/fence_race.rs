@@ -116,7 +116,9 @@ pub(crate) fn fencing_settings(cib: &Cib) -> Vec<String> {
 fn ids_with_devices(cib: &Cib) -> Vec<&str> {
     let is_device = |element: Element| cib.attr(devices::kind(cib, element), "class") == Some("stonith");
     cib.descendants(cib.root())
-        .filter(|element| matches!(cib.name(*element), "primitive" | "template" | "group" | "clone"))
+        .filter(|element| {
+            matches!(cib.name(*element), "primitive" | "template" | "group" | "clone" | "master")
+        })
         .filter(|resource| cib.descendants(*resource).any(is_device))
         .filter_map(|resource| cib.attr(resource, "id"))
         .collect()

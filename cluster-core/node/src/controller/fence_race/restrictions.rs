@@ -108,6 +108,17 @@ mod tests {
     }
 
     #[test]
+    fn the_older_form_of_a_promotable_clone_can_be_disabled() {
+        let with_master = |meta: &str| {
+            let master = format!("<master id='ms'>{meta}<primitive id='db'/></master></resources>");
+            Cib::parse(&cib([""; 4]).to_xml().replace("</resources>", &master)).unwrap()
+        };
+        let meta =
+            "<meta_attributes id='a'><nvpair id='b' name='target-role' value='Stopped'/></meta_attributes>";
+        assert!(only_restricts(&with_master(""), &with_master(meta)));
+    }
+
+    #[test]
     fn a_new_dc_and_epoch_do_not_hide_a_restriction() {
         let mut after = cib(["standby=on", "", "", ""]);
         let root = after.root();

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 /// The elements whose attributes an agent can record.
-const OWNERS: [&str; 5] = ["crm_config", "node", "primitive", "group", "clone"];
+const OWNERS: [&str; 6] = ["crm_config", "node", "primitive", "group", "clone", "master"];
 const SETS: [&str; 4] = ["cluster_property_set", "instance_attributes", "meta_attributes", "utilization"];
 
 /// The element that has a set of attributes.
