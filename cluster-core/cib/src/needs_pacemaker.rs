@@ -9,6 +9,7 @@ use std::fmt;
 
 /// What a resource uses that the embedded engine lacks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum Need {
     RemoteNodes,
     Bundles,
@@ -89,9 +90,10 @@ fn need_of_primitive(cib: &Cib, primitive: Element) -> Option<Need> {
         ("ocf", "LVM-activate") => {
             parameter_is("vg_access_mode", "lvmlockd") || parameter_is("vg_access_mode", "clvmd")
         }
+        // OCFS2 has a lock manager of its own, which it uses by default and which works beside any engine.
         ("ocf", "Filesystem") => {
             parameter_is("fstype", "gfs2") && !is_mounted_with("lockproto=lock_nolock")
-                || parameter_is("fstype", "ocfs2") && !is_mounted_with("cluster_stack=o2cb")
+                || parameter_is("fstype", "ocfs2") && is_mounted_with("cluster_stack=pcmk")
         }
         _ => false,
     };
@@ -131,7 +133,7 @@ mod tests {
             "lsb::clvmd",
             "ocf:heartbeat:LVM-activate vg_access_mode=lvmlockd",
             "ocf:heartbeat:Filesystem fstype=gfs2 options=noatime",
-            "ocf:heartbeat:Filesystem fstype=ocfs2",
+            "ocf:heartbeat:Filesystem fstype=ocfs2 options=cluster_stack=pcmk",
         ] {
             let clone = format!("<master id='c'><group id='g'>{}</group></master>", primitive(line));
             assert_eq!(needs(&clone), [("x".to_owned(), Need::Dlm)], "{line}");
@@ -145,7 +147,7 @@ mod tests {
             "ocf:heartbeat:LVM-activate vg_access_mode=system_id",
             "ocf:heartbeat:Filesystem fstype=xfs directory=gfs2",
             "ocf:heartbeat:Filesystem fstype=gfs2 options=noatime,lockproto=lock_nolock",
-            "ocf:heartbeat:Filesystem fstype=ocfs2 options=cluster_stack=o2cb",
+            "ocf:heartbeat:Filesystem fstype=ocfs2",
             "ocf:heartbeat:Dummy remote-node=guest",
         ] {
             assert_eq!(needs(&primitive(line)), [], "{line}");

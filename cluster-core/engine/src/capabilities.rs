@@ -28,8 +28,8 @@ impl Feature {
         match need {
             Need::RemoteNodes => Feature::RemoteNodes,
             Need::Bundles => Feature::Bundles,
-            Need::Dlm => Feature::CorosyncApi,
             Need::LegacyAgents => Feature::LegacyAgents,
+            _ => Feature::CorosyncApi,
         }
     }
 

@@ -29,7 +29,7 @@ fn stranded(Cluster { config, observed, .. }: &Cluster, resource: Resource) -> O
         match resource.need {
             Need::RemoteNodes => is_part && is_connection,
             Need::Bundles => is_part && (is_connection || config[primitive].origin == Origin::Configured),
-            Need::Dlm | Need::LegacyAgents => is_part,
+            _ => is_part,
         }
     };
     let primitives: Vec<ResourceIdx> = config.units().filter(cannot_start).collect();

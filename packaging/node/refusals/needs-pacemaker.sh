@@ -51,7 +51,7 @@ needing_pacemaker() {
       if (agent == "LVM-activate") return parameter("vg_access_mode", "^(lvmlockd|clvmd)$")
       if (agent != "Filesystem") return agent ~ /^(controld|lvmlockd|o2cb|clvm|clvmd|cmirrord)$/
       if (parameter("fstype", "^gfs2$") && !mounted_with("lockproto=lock_nolock")) return 1
-      return parameter("fstype", "^ocfs2$") && !mounted_with("cluster_stack=o2cb")
+      return parameter("fstype", "^ocfs2$") && mounted_with("cluster_stack=pcmk")
     }
     function need(   definition, class, agent) {
       if (kind[resource] == "bundle") return has_primitive[resource] ? "bundles with a primitive" : ""

@@ -40,7 +40,7 @@ pub fn judge(context: &mut Context, path: &str, target: EngineKind) -> Done {
     match judgement.verdict {
         Verdict::SwitchesLive => Ok(()),
         Verdict::NeedsAStop => Err(Failure::Code(NEEDS_A_STOP)),
-        Verdict::NeedsPacemaker => Err(Failure::Code(NEEDS_PACEMAKER)),
+        _ => Err(Failure::Code(NEEDS_PACEMAKER)),
     }
 }
 

@@ -15,6 +15,7 @@ const DC_VERSION: &str = "dc-version";
 /// The answers, from the best to the worst.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
+#[non_exhaustive]
 pub enum Verdict {
     #[default]
     SwitchesLive,
