@@ -72,6 +72,8 @@ pub struct Network {
     pub uplinks: BTreeMap<usize, Uplink>,
     /// By sending and receiving machine. A link without an entry has no faults.
     links: BTreeMap<(usize, usize), Link>,
+    /// The pairs of machines that stay cut off from each other when the network heals.
+    lasting_cuts: Vec<(usize, usize)>,
     /// The additional delay of the second network, if there is one. The faults in [`Link`] apply to both networks.
     pub second_ms: Option<u64>,
     /// By network, sending machine and receiving machine.
@@ -102,9 +104,23 @@ impl Network {
         self.links.values().any(|link| link.cut)
     }
 
-    /// Ends the faults of all [`Link`]s.
+    /// Cuts the link between two machines in a way that [`Network::heal`] does not end.
+    pub(crate) fn cut_lastingly(&mut self, a: usize, b: usize) {
+        self.lasting_cuts.push((a, b));
+        self.cut_between(a, b);
+    }
+
+    /// Lets the next healing end all cuts.
+    pub(crate) fn end_lasting_cuts(&mut self) {
+        self.lasting_cuts.clear();
+    }
+
+    /// Ends the faults of all [`Link`]s, except the lasting cuts.
     pub fn heal(&mut self) {
         self.links.clear();
+        for (a, b) in self.lasting_cuts.clone() {
+            self.cut_between(a, b);
+        }
     }
 
     pub fn drops_heartbeats(&self, from: usize, to: usize) -> bool {

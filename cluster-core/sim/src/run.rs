@@ -2,6 +2,7 @@
 
 use crate::checks::Checks;
 use crate::faults;
+use crate::outage;
 use crate::plan::{LAST_MS, Plan};
 use crate::tally::Tally;
 use crate::world::{Event, World};
@@ -94,19 +95,20 @@ fn queue_planned_events(world: &mut World) {
     world.at(0, Event::Check);
     world.at(LAST_MS, Event::EndOfFaults);
     for delay_ms in FINAL_CLEANUPS_MS {
-        world.at(LAST_MS + delay_ms, Event::FinalCleanup);
+        world.at(outage::end_ms(&world.plan) + delay_ms, Event::FinalCleanup);
     }
 }
 
 /// Handles events until the cluster is at rest or an invariant is violated, and returns their number.
 fn run_to_end(world: &mut World) -> u64 {
+    let last_ms = outage::end_ms(&world.plan);
     let mut events = 0;
     while world.step() {
         events += 1;
         if !world.checks.violations.is_empty() {
             break;
         }
-        if is_at_rest(world) {
+        if is_at_rest(world, last_ms) {
             if !world.plan.ends_with_a_crash {
                 Checks::changes_survive(world);
                 break;
@@ -115,7 +117,7 @@ fn run_to_end(world: &mut World) -> u64 {
             world.plan.ends_with_a_crash = false;
             faults::final_crash(world);
         }
-        if let Some(violation) = exceeded_limit(world, events) {
+        if let Some(violation) = exceeded_limit(world, last_ms, events) {
             world.checks.violations.push(violation);
             break;
         }
@@ -124,8 +126,8 @@ fn run_to_end(world: &mut World) -> u64 {
 }
 
 /// Whether the faults are over, the cluster has stayed settled, and no request or fencing is outstanding.
-fn is_at_rest(world: &World) -> bool {
-    world.now > LAST_MS + NOTICED_MS
+fn is_at_rest(world: &World, last_ms: u64) -> bool {
+    world.now > last_ms + NOTICED_MS
         && world.checks.settled_for(world.now) >= STAYS_SETTLED_MS
         && world.waiting_clients == 0
         && world.now > world.checks.fencing_ends_at
@@ -133,8 +135,8 @@ fn is_at_rest(world: &World) -> bool {
 }
 
 /// The violation to report if the run has taken too much time or too many events.
-fn exceeded_limit(world: &World, events: u64) -> Option<String> {
-    if world.now > LAST_MS + SETTLE_MS {
+fn exceeded_limit(world: &World, last_ms: u64, events: u64) -> Option<String> {
+    if world.now > last_ms + SETTLE_MS {
         let reason = Checks::settled(world).err().unwrap_or_else(|| "it did not stay settled".to_owned());
         return Some(format!("L1: not settled {} s after the last fault: {reason}", SETTLE_MS / 1000));
     }

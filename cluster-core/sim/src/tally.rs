@@ -135,6 +135,12 @@ impl Tally {
         self.faults.get(&fault).copied().unwrap_or(0)
     }
 
+    /// How often the injection of this name has happened.
+    #[doc(hidden)]
+    pub fn of_injection(&self, name: &str) -> u64 {
+        self.injections.get(name).copied().unwrap_or(0)
+    }
+
     /// The faults and injections that never happened.
     pub fn missing(&self) -> Vec<String> {
         let faults = ALL.into_iter().filter(|fault| self.of(*fault) == 0).map(|fault| format!("{fault:?}"));

@@ -195,6 +195,9 @@ impl Controller {
         if let Some(runner) = self.phase.runner_mut()
             && let Some(id) = runner.find_in_flight(fences_node)
         {
+            if planted!(cx.config, OverlooksFencing) {
+                return self.invalidate_schedule();
+            }
             runner.confirm(id);
             self.invalidate_schedule();
             cover!(ScheduledAfterFencing);

@@ -7,6 +7,7 @@ mod crashes;
 mod fencings;
 mod history;
 mod idle;
+mod progress;
 mod quorum;
 pub(crate) mod records;
 mod retries;

@@ -107,6 +107,9 @@ const ALL: &[(&str, Topic)] = &[
     ("failed fencing", failed_fencing::TOPIC),
 ];
 
+/// The number of topics.
+pub(crate) const COUNT: usize = ALL.len();
+
 /// Applies the first `topics` topics to a plan.
 pub fn draw(plan: &mut Plan, seed: u64, topics: usize) {
     for (name, topic) in ALL.iter().take(topics) {

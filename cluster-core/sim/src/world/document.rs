@@ -38,7 +38,9 @@ fn cluster_properties(plan: &Plan) -> String {
     ];
     let mut properties = String::new();
     for (name, value) in common {
-        properties += &attribute("cib-bootstrap-options", name, value);
+        if !plan.properties.iter().any(|(own, _)| *own == name) {
+            properties += &attribute("cib-bootstrap-options", name, value);
+        }
     }
     for (name, value) in &plan.properties {
         properties += &attribute("cib-bootstrap-options", name, value);

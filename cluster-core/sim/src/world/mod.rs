@@ -45,7 +45,7 @@ use crate::rng::Rng;
 use crate::tally::{Fault, Tally};
 use queue::Queue;
 use rhapsody_node::Input;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// The whole state of a run.
@@ -79,6 +79,8 @@ pub struct World {
     pub broken_agents: Vec<defects::Broken>,
     /// A resource whose start fails on every machine.
     pub(crate) cannot_start: Option<&'static str>,
+    /// The machines that stay off once they have lost power.
+    pub(crate) cannot_boot: BTreeSet<usize>,
     /// By machine and resource: how long each start takes until one has recovered the service from its crash.
     pub(crate) recoveries: BTreeMap<(usize, String), u64>,
     /// Every document that lost a merge, as text.
@@ -134,6 +136,7 @@ impl World {
             slow_agents: Vec::new(),
             broken_agents: Vec::new(),
             cannot_start: None,
+            cannot_boot: BTreeSet::new(),
             recoveries: BTreeMap::new(),
             lost_documents: Vec::new(),
             faults_have_ended: false,

@@ -14,7 +14,7 @@ impl World {
     /// Switches a machine on if one of its supplies has power, and schedules the start of its node process.
     pub fn boot(&mut self, m: usize) {
         let machine = &mut self.machines[m];
-        if machine.powered || !has_supply(machine) {
+        if machine.powered || !has_supply(machine) || self.cannot_boot.contains(&m) {
             return;
         }
         machine.powered = true;

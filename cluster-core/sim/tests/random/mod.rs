@@ -7,7 +7,10 @@
 mod bugs;
 mod copies;
 mod joins;
+mod outages;
 mod procedures;
+#[cfg(debug_assertions)]
+mod search;
 
 use rhapsody_node::QuorumConfig;
 use rhapsody_sim::plan::{Plan, PlannedFault};

@@ -18,9 +18,9 @@ const LABEL: &str = "resources in groups and clones";
 pub const TOPIC: Topic = Topic { injections: &[LABEL], draw, repair: |_| {} };
 
 /// The members of the group `g`. Each starts after the ones before it, on their node, and stops before them.
-pub(super) const GROUP: [&str; 3] = ["g1", "g2", "g3"];
+pub(crate) const GROUP: [&str; 3] = ["g1", "g2", "g3"];
 /// The primitive of a clone with one instance on each node.
-pub(super) const CLONE: &str = "everywhere";
+pub(crate) const CLONE: &str = "everywhere";
 /// The primitive of the promotable clone.
 pub(crate) const PROMOTABLE: &str = "database";
 /// The node attribute with its promotion score.
@@ -67,7 +67,7 @@ pub(crate) fn follow_primary(plan: &mut Plan) {
 }
 
 /// Whether the plan has the group and the clones.
-pub(super) fn is_in(plan: &Plan) -> bool {
+pub(crate) fn is_in(plan: &Plan) -> bool {
     plan.extra_resources.contains("<group")
 }
 

@@ -1,0 +1,77 @@
+//! Checks that a healthy, quorate set of nodes runs the services while the others stay away (L5).
+
+use super::Checks;
+use crate::outage::{BOUND_MS, HOLDS};
+use crate::topics::arrangements::{self, CLONE, GROUP, PROMOTABLE, PROMOTED};
+use crate::world::World;
+
+/// Something that has to run on one of some machines.
+struct Service<'a> {
+    /// Its entry in `Machine::active`.
+    name: &'a str,
+    /// The primitives that have to be able to run on its machine.
+    needs: Vec<&'a str>,
+    machines: &'a [usize],
+}
+
+impl Checks {
+    /// L5: each service that may run on the `healthy` machines does so. The tally counts each service that does, and
+    /// each use of an exemption.
+    pub(crate) fn progress_without_minority(world: &mut World, healthy: &[usize]) {
+        let checks = &world.checks;
+        if checks.wait_for_all && !healthy.iter().any(|m| checks.machines[*m].has_seen_all) {
+            return world.tally.count_injection("L5 waived: wait_for_all");
+        }
+        let primitives = world.plan.resources.clone();
+        for service in services(&primitives, arrangements::is_in(&world.plan), healthy) {
+            let Service { name, machines, .. } = service;
+            if machines.iter().any(|m| world.machines[*m].active.contains(name)) {
+                world.tally.count_injection(HOLDS);
+            } else if let Some(exemption) = exemption(world, &service, healthy) {
+                world.tally.count_injection(exemption);
+            } else {
+                let nodes: Vec<&str> = machines.iter().map(|m| world.machines[*m].name.as_str()).collect();
+                let seconds = BOUND_MS / 1000;
+                Self::fail(world, format!("L5: {name} runs on none of {nodes:?}, healthy for {seconds} s"));
+            }
+        }
+    }
+}
+
+fn services<'a>(primitives: &'a [String], has_collections: bool, healthy: &'a [usize]) -> Vec<Service<'a>> {
+    let anywhere = |name, needs| Service { name, needs, machines: healthy };
+    let mut services: Vec<Service> =
+        primitives.iter().map(|id| anywhere(id.as_str(), vec![id.as_str()])).collect();
+    if has_collections {
+        services.extend(GROUP.map(|member| anywhere(member, GROUP.to_vec())));
+        services.push(anywhere(PROMOTED, vec![PROMOTABLE]));
+        for machines in healthy.chunks(1) {
+            services.extend([CLONE, PROMOTABLE].map(|name| Service { name, needs: vec![name], machines }));
+        }
+    }
+    services
+}
+
+/// The setting that keeps this service stopped until a cleanup, if there is one.
+fn exemption(world: &World, service: &Service, healthy: &[usize]) -> Option<&'static str> {
+    let has_failed = |m: &usize, action: &str| {
+        service.needs.iter().any(|id| is_infinite(world, *m, &format!("fail-count-{id}#{action}_0")))
+    };
+    if service.machines.iter().all(|m| has_failed(m, "start")) {
+        Some("L5 waived: start-failure-is-fatal")
+    } else if !world.plan.fencing && healthy.iter().any(|m| has_failed(m, "stop")) {
+        Some("L5 waived: on-fail=block")
+    } else {
+        None
+    }
+}
+
+/// Whether machine `m` has this fail count at `INFINITY`.
+fn is_infinite(world: &World, m: usize, count: &str) -> bool {
+    let machine = &world.machines[m];
+    let Some(cib) = machine.node().map(|node| node.cib()) else { return false };
+    cib.descendants(cib.root())
+        .filter(|state| cib.name(*state) == "node_state" && cib.attr(*state, "uname") == Some(&machine.name))
+        .flat_map(|state| cib.descendants(state))
+        .any(|pair| cib.attr(pair, "name") == Some(count) && cib.attr(pair, "value") == Some("INFINITY"))
+}
