@@ -55,23 +55,34 @@ fn services<'a>(primitives: &'a [String], has_collections: bool, healthy: &'a [u
 /// The setting that keeps this service stopped until a cleanup, if there is one.
 fn exemption(world: &World, service: &Service, healthy: &[usize]) -> Option<&'static str> {
     let has_failed = |m: &usize, action: &str| {
-        service.needs.iter().any(|id| is_infinite(world, *m, &format!("fail-count-{id}#{action}_0")))
+        let is_count =
+            |name: &str| service.needs.iter().any(|id| name == format!("fail-count-{id}#{action}_0"));
+        has_attribute(world, *m, |name, value| is_count(name) && value == "INFINITY")
+    };
+    // A node that was asked to leave starts nothing. Without fencing, any failed stop keeps it from leaving.
+    let cannot_leave = |m: &usize| {
+        !world.plan.fencing
+            && has_attribute(world, *m, |name, _| name == "shutdown")
+            && has_attribute(world, *m, |name, value| name.ends_with("#stop_0") && value == "INFINITY")
     };
     if service.machines.iter().all(|m| has_failed(m, "start")) {
         Some("L5 waived: start-failure-is-fatal")
     } else if !world.plan.fencing && healthy.iter().any(|m| has_failed(m, "stop")) {
         Some("L5 waived: on-fail=block")
+    } else if service.machines.iter().all(|m| has_failed(m, "start") || cannot_leave(m)) {
+        Some("L5 waived: on-fail=block holds up a shutdown")
     } else {
         None
     }
 }
 
-/// Whether machine `m` has this fail count at `INFINITY`.
-fn is_infinite(world: &World, m: usize, count: &str) -> bool {
+/// Whether the status of machine `m` has an attribute with such a name and value.
+fn has_attribute(world: &World, m: usize, is_wanted: impl Fn(&str, &str) -> bool) -> bool {
     let machine = &world.machines[m];
     let Some(cib) = machine.node().map(|node| node.cib()) else { return false };
     cib.descendants(cib.root())
         .filter(|state| cib.name(*state) == "node_state" && cib.attr(*state, "uname") == Some(&machine.name))
         .flat_map(|state| cib.descendants(state))
-        .any(|pair| cib.attr(pair, "name") == Some(count) && cib.attr(pair, "value") == Some("INFINITY"))
+        .filter_map(|pair| cib.attr(pair, "name").zip(cib.attr(pair, "value")))
+        .any(|(name, value)| is_wanted(name, value))
 }
