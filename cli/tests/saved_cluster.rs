@@ -74,6 +74,16 @@ impl Site {
 }
 
 #[test]
+fn the_file_of_another_cluster_gets_warnings_in_the_verdict() {
+    let site = saved("cluster-name=shop", "", "");
+    let nodes = "nodelist {\nnode {\nname: x1\nnodeid: 1\nring0_addr: 192.0.2.1\n}\n}\n";
+    site.write("other.conf", &format!("totem {{\nversion: 2\ncluster_name: other\n}}\n{nodes}"));
+    let warnings = site.answer(&format!("{SWITCH} --corosync_conf other.conf"))["warnings"].to_string();
+    assert!(warnings.contains("names the cluster 'other'"), "{warnings}");
+    assert!(warnings.contains("lists no node of the CIB"), "{warnings}");
+}
+
+#[test]
 fn an_ordinary_cluster_switches_live_as_far_as_its_files_show() {
     let site = saved("", "", "");
     let before = site.says("cat saved.xml", 0, &[]);

@@ -25,7 +25,7 @@ impl Need {
             Need::RemoteNodes => "remote and guest nodes",
             Need::Bundles => "bundles with a primitive",
             Need::Dlm => "DLM and cluster file systems",
-            Need::LegacyAgents => "nagios and upstart resources",
+            Need::LegacyAgents => "nagios, upstart and rkt resources",
         }
     }
 }
@@ -53,7 +53,8 @@ pub fn all(cib: &Cib) -> Vec<Resource<'_>> {
     let elements = cib.resources().into_iter().flat_map(|section| cib.descendants(section));
     let resource = |element| {
         let need = match cib.name(element) {
-            "bundle" => cib.child(element, "primitive").map(|_| Need::Bundles),
+            "bundle" if cib.child(element, "primitive").is_some() => Some(Need::Bundles),
+            "bundle" => cib.child(element, "rkt").map(|_| Need::LegacyAgents),
             "primitive" => need_of_primitive(cib, element),
             _ => None,
         }?;
@@ -65,7 +66,12 @@ pub fn all(cib: &Cib) -> Vec<Resource<'_>> {
 fn need_of_primitive(cib: &Cib, primitive: Element) -> Option<Need> {
     let template = cib.template_of(primitive);
     let has = |kind: &str, name: &str, is_wanted: &dyn Fn(&str) -> bool| {
-        let blocks = std::iter::once(primitive).chain(template).flat_map(|it| cib.children_named(it, kind));
+        // The agent also gets the parameters of its group and its clone.
+        let parents = std::iter::successors(cib.parent(primitive), |it| cib.parent(*it));
+        let owners = std::iter::once(primitive)
+            .chain(template)
+            .chain(parents.filter(|_| kind == "instance_attributes"));
+        let blocks = owners.flat_map(|it| cib.children_named(it, kind));
         let mut is_found = false;
         for block in blocks.filter_map(|block| crate::rules::referenced(cib, block)) {
             nvpair::values_of(cib, block, &mut |other, value| is_found |= other == name && is_wanted(value));
@@ -169,6 +175,9 @@ mod tests {
              <primitive id='logs' class='ocf' type='Filesystem'><instance_attributes id-ref='i'/></primitive>
              <primitive id='vm'><meta_attributes><nvpair id-ref='n' name='remote-node'/></meta_attributes></primitive>
              <bundle id='boxes'><primitive id='app'/></bundle>
+             <clone id='c'><instance_attributes id-ref='i'/>
+               <group id='g'><primitive id='heir' class='ocf' type='Filesystem'/></group></clone>
+             <bundle id='pod'><rkt image='i'/></bundle>
              <primitive id='probe' class='nagios' type='check_tcp'/>",
         );
         let expected = [
@@ -177,6 +186,8 @@ mod tests {
             ("logs", Need::Dlm),
             ("vm", Need::RemoteNodes),
             ("boxes", Need::Bundles),
+            ("heir", Need::Dlm),
+            ("pod", Need::LegacyAgents),
             ("probe", Need::LegacyAgents),
         ];
         assert_eq!(found, expected.map(|(id, need)| (id.to_owned(), need)));

@@ -43,7 +43,11 @@ needing_pacemaker() {
     function has(blocks, key, pattern) {
       return own_has(resource, blocks, key, pattern) || (template && own_has(template, blocks, key, pattern))
     }
-    function parameter(key, pattern) { return has("instance_attributes", key, pattern) }
+    function parameter(key, pattern,   owner) {
+      for (owner = parent_of[resource]; owner; owner = parent_of[owner])
+        if (own_has(owner, "instance_attributes", key, pattern)) return 1
+      return has("instance_attributes", key, pattern)
+    }
     function mounted_with(option) { return parameter("options", "(^|,) *" option " *(,|$)") }
     function uses_dlm(class, agent) {
       if (class ~ /^(systemd|service|lsb)$/) return agent ~ /^(dlm|cman|clvm|clvmd|cmirrord)$/
@@ -54,7 +58,8 @@ needing_pacemaker() {
       return parameter("fstype", "^ocfs2$") && mounted_with("cluster_stack=pcmk")
     }
     function need(   definition, class, agent) {
-      if (kind[resource] == "bundle") return has_primitive[resource] ? "bundles with a primitive" : ""
+      if (kind[resource] == "bundle" && has_primitive[resource]) return "bundles with a primitive"
+      if (kind[resource] == "bundle") return has_rkt[resource] ? "nagios, upstart and rkt resources" : ""
       template = attribute(resource, "template") == "" ? "" : by_id["template", attribute(resource, "template")]
       if (has("meta_attributes", "remote-node", ".")) return "remote and guest nodes"
       definition = template ? template : resource
@@ -62,7 +67,7 @@ needing_pacemaker() {
       agent = attribute(definition, "type")
       sub(/[.]service$/, "", agent)
       if (class == "ocf" && agent == "remote" && attribute(definition, "provider") == "pacemaker") return "remote and guest nodes"
-      if (class == "nagios" || class == "upstart") return "nagios and upstart resources"
+      if (class == "nagios" || class == "upstart") return "nagios, upstart and rkt resources"
       return uses_dlm(class, agent) ? "DLM and cluster file systems" : ""
     }
     BEGIN {
@@ -92,7 +97,9 @@ needing_pacemaker() {
         tag[NR] = rest
         child[parent, ++child_count[parent]] = NR
         if (name ~ /^(template|nvpair|meta_attributes|instance_attributes)$/) by_id[name, attribute(NR, "id")] = NR
+        parent_of[NR] = parent
         if (name == "primitive") has_primitive[parent] = 1
+        if (name == "rkt") has_rkt[parent] = 1
         if (is_resource[NR] && (name == "primitive" || name == "bundle")) resources[++count] = NR
       }
       gsub(quoted, "", rest)

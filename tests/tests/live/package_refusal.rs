@@ -90,6 +90,9 @@ const STRUCTURES: &str = r##"
     <primitive id="unset"><meta_attributes><nvpair name="remote-node" value="#default"/></meta_attributes></primitive>
     <primitive description="a/> class='nagios'" id="web" class="ocf" type="apache"><operations/></primitive>
     <primitive description="a>b" id="bücher" class="upstart" type="a"/>
+    <clone id="shared"><group id="stack"><primitive id="heir" class="ocf" type="Filesystem"/></group>
+      <instance_attributes id-ref="i"/></clone>
+    <bundle id="pod"><rkt image="a"/></bundle>
     <bundle id="empty"><podman image="a"/></bundle>
     <bundle id="boxes"><primitive id="app"/></bundle>"##;
 
@@ -103,7 +106,7 @@ fn the_script_follows_references_in_any_layout() {
         xml.replace('\'', "").replace('"', "'"),
     ];
     for layout in layouts {
-        assert_eq!(compare(&layout), 6, "{layout}");
+        assert_eq!(compare(&layout), 8, "{layout}");
     }
 }
 

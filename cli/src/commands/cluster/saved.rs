@@ -5,7 +5,6 @@ use crate::commands::status::model;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::{target_conf, target_file};
-use rhapsody_cib::Cib;
 use rhapsody_conf::Conf;
 use rhapsody_engine::EngineKind;
 use rhapsody_engine::migration::saved::{self, Judgement, Verdict};
@@ -28,7 +27,7 @@ pub fn judge(context: &mut Context, path: &str, target: EngineKind) -> Done {
         return Err(Failure::message("--force does not change the verdict on a file; leave it out"));
     }
     let cib = target_file::read_existing(path)?;
-    let conf = context.options.value("--corosync_conf").map(|path| read_conf(path, &cib)).transpose()?;
+    let conf = context.options.value("--corosync_conf").map(read_conf).transpose()?;
     let judgement = saved::judge(&cib, conf.as_ref(), model::now())
         .map_err(|error| Failure::Message(format!("unable to simulate the state in '{path}': {error}")))?;
     if context.wants_json() {
@@ -44,17 +43,11 @@ pub fn judge(context: &mut Context, path: &str, target: EngineKind) -> Done {
     }
 }
 
-/// A failed copy, or the file of another cluster, would give a verdict that means nothing.
-fn read_conf(path: &str, cib: &Cib) -> Result<Conf, Failure> {
+/// A failed copy would give a verdict that means nothing.
+fn read_conf(path: &str) -> Result<Conf, Failure> {
     let conf = target_conf::read(path)?;
     if conf.root().sections("totem").next().is_none() {
         return Err(Failure::Message(format!("'{path}' is not a corosync.conf: it has no section 'totem'")));
-    }
-    if let (Some(of_conf), Some(of_cib)) = (conf.get("totem", "cluster_name"), cib.property("cluster-name"))
-        && of_conf != of_cib
-    {
-        let (of_conf, of_cib) = (printable::line(of_conf), printable::line(of_cib));
-        eprintln!("Warning: '{path}' names the cluster '{of_conf}', and the CIB names '{of_cib}'");
     }
     Ok(conf)
 }

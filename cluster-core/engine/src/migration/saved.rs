@@ -59,6 +59,7 @@ pub struct Judgement {
 /// `now` is in seconds since 1970. It fails if the saved state cannot be simulated.
 pub fn judge(cib: &Cib, conf: Option<&Conf>, now: i64) -> Result<Judgement, String> {
     let mut judgement = Judgement::default();
+    judgement.warnings.extend(conf.into_iter().flat_map(|conf| signs_of_another_cluster(cib, conf)));
     judgement.add_support(cib, conf);
     let is_valid = cib.errors().is_empty();
     let cib = cib.upgraded();
@@ -73,6 +74,25 @@ pub fn judge(cib: &Cib, conf: Option<&Conf>, now: i64) -> Result<Judgement, Stri
     judgement.unchecked = unchecked(&cib, conf, has_state);
     judgement.reasons.sort_by_key(|reason| std::cmp::Reverse(reason.verdict));
     Ok(judgement)
+}
+
+/// The verdict means nothing if the two files are not of one cluster.
+fn signs_of_another_cluster(cib: &Cib, conf: &Conf) -> Vec<String> {
+    let mut signs = Vec::new();
+    if let (Some(of_conf), Some(of_cib)) = (conf.get("totem", "cluster_name"), cib.property("cluster-name"))
+        && of_conf != of_cib
+    {
+        signs.push(format!("corosync.conf names the cluster '{of_conf}', and the CIB names '{of_cib}'"));
+    }
+    let settings = conf.settings();
+    let has_common_node = members(cib).any(|name| settings.node(name).is_some());
+    if !has_common_node && !settings.nodes.is_empty() && members(cib).next().is_some() {
+        signs.push(
+            "corosync.conf lists no node of the CIB by name; check that both files are of one cluster"
+                .to_owned(),
+        );
+    }
+    signs
 }
 
 fn embedded() -> &'static Capabilities {
