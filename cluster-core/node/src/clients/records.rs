@@ -15,8 +15,8 @@ const UNKNOWN_OPERATION_WAIT_MS: u64 = 10_000;
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Caller {
     pub operation: OperationId,
-    /// When the agent was called, on the monotonic clock.
-    pub began_at: u64,
+    /// When the agent was called, on the monotonic clock; `None` if the operation is unknown.
+    pub began_at: Option<u64>,
 }
 
 impl Reads<'_> {
@@ -25,7 +25,7 @@ impl Reads<'_> {
     pub(super) fn race_wait_ends(&self, caller: Caller) -> u64 {
         let timeout_ms = self.local.timeout_of(caller.operation);
         let wait_ms = timeout_ms.map_or(UNKNOWN_OPERATION_WAIT_MS, |timeout_ms| timeout_ms / 2);
-        (caller.began_at + wait_ms).min(self.now.mono_ms + STALL_MS)
+        (caller.began_at.unwrap_or(self.now.mono_ms) + wait_ms).min(self.now.mono_ms + STALL_MS)
     }
 
     /// The request's records. There are none if it has to take the way of any other change.

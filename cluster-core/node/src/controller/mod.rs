@@ -22,6 +22,7 @@ mod records;
 mod related;
 mod removal;
 mod requests;
+mod reunion;
 mod scheduling;
 mod standing;
 mod tickets;
@@ -59,6 +60,7 @@ pub(crate) struct Controller {
     records: records::Records,
     stop_leases: StopLeases,
     primaries: primaries::ErasedPrimaries,
+    outdated_scores: reunion::OutdatedScores,
     /// `start-failure-is-fatal`, as the scheduler evaluated it for the last transition.
     start_failure_is_fatal: Option<bool>,
     /// When the scheduler runs again without a change: after `cluster-recheck-interval`, a rule's date or a
@@ -216,6 +218,7 @@ impl Controller {
         self.term = Term { dirty_since: Some(now), housekeeping_at: Some(now), ..Term::default() };
         self.adopt_operations(cx, installed);
         self.primaries.on_view(cx, installed);
+        self.outdated_scores.on_view(cx, installed);
         cx.probe_after_maintenance();
         self.adopt_dampened(cx);
         self.records.on_view();
@@ -260,6 +263,7 @@ impl Controller {
         self.tick_detached(cx);
         self.tick_incompatible_peers(cx);
         self.tick_records(cx);
+        self.tick_outdated_scores(cx);
     }
 
     /// Does the work that waits for the cluster to be idle, and responds to the clients that wait for that.
@@ -282,6 +286,7 @@ impl Controller {
             // No client's wait depends on the disks that agents have stopped waiting for.
 && (self.changes.is_idle() || (cx.replica.has_overdue_records() && !self.changes.has_clients()))
 && !self.records.has_calls()
+            && self.outdated_scores.deadline().is_none()
             && cx.log.is_applied()
             && cx.fencer.is_idle()
     }
@@ -309,6 +314,7 @@ impl Controller {
             self.changes_deadline(cx),
             self.tickets_deadline(cx),
             self.records_deadline(cx),
+            if_future(self.outdated_scores.deadline()),
         ]
         .into_iter()
         .flatten()

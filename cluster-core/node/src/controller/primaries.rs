@@ -105,7 +105,7 @@ fn is_pending_probe(op: &OpRecord) -> bool {
 }
 
 /// Whether the instance was promoted, and no monitor has found it in another role since.
-fn is_promoted(history: &History) -> bool {
+pub(super) fn is_promoted(history: &History) -> bool {
     let latest = history.ops.values().filter(|op| !op.is_pending()).max_by_key(|op| op.call_id);
     let has_other_role = latest.is_some_and(|op| {
         op.task == Task::Monitor

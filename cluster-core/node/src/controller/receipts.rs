@@ -26,6 +26,16 @@ impl Controller {
         }
     }
 
+    /// Forgets all receipts, and asks for one of the last entry. Returns its number.
+    pub(super) fn request_fresh_receipts(&mut self, cx: &mut Context, view: ViewId) -> u64 {
+        let number = cx.log.last();
+        self.term.receipts.clear();
+        for member in cx.other_members() {
+            cx.send(member, Message::Have { view, number });
+        }
+        number
+    }
+
     /// Records that a member has all entries of `view` up to this number.
     pub fn handle_receipt(&mut self, cx: &Reads, from: NodeId, view: ViewId, number: u64) {
         if cx.view_id() == Some(view) {

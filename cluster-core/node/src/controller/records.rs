@@ -33,6 +33,8 @@ struct Call {
     position: Option<Mark>,
     /// When the call stops waiting for the fence race of a [split](crate::replica::records::split).
     race_wait_ends: u64,
+    /// The position for which the peer of a two-node cluster was asked for a receipt, after the call had arrived.
+    asked_at: Option<Mark>,
 }
 
 impl Records {
@@ -64,7 +66,7 @@ impl Controller {
             let text = "too many changes are waiting; try again".to_owned();
             return cx.respond(origin, Response::Error(CoreError::NotReady { text }));
         }
-        self.records.calls.push(Call { origin, edits, position: None, race_wait_ends });
+        self.records.calls.push(Call { origin, edits, position: None, race_wait_ends, asked_at: None });
     }
 
     /// Called when an entry with records has been applied.
@@ -87,13 +89,34 @@ impl Controller {
             && (cx.is_in_split() || cx.now.mono_ms >= cx.fence_race_until())
             && cx.view_uses_current_conf()
         {
-            for call in std::mem::take(&mut self.records.calls) {
-                match self.advance_call(cx, &call) {
+            for mut call in std::mem::take(&mut self.records.calls) {
+                let may_advance = !self.awaits_peer(cx, &mut call);
+                match may_advance.then(|| self.advance_call(cx, &call)).flatten() {
                     Some(response) => cx.respond(call.origin, response),
                     None => self.records.calls.push(call),
                 }
             }
         }
+    }
+
+    /// Whether the call waits for a sign that the peer of a two-node cluster is still there.
+    ///
+    /// A sequenced record can be read here at once, and agents take that for success. If the peer is lost and that is not
+    /// noticed yet, the record would so pass the fence race. A call from the peer is such a sign itself.
+    fn awaits_peer(&mut self, cx: &mut Context, call: &mut Call) -> bool {
+        let may_race = cx.has_both_nodes() && cx.replica.supports_split_records() && !cx.witness_decides();
+        let Some(view) = cx.view_id().filter(|_| may_race && call.origin.node == cx.me()) else {
+            return false;
+        };
+        let in_view = |mark: Option<Mark>| mark.filter(|(of, _)| *of == view);
+        if in_view(call.position).is_some() {
+            return false;
+        }
+        let (_, number) =
+            in_view(call.asked_at).unwrap_or_else(|| (view, self.request_fresh_receipts(cx, view)));
+        call.asked_at = Some((view, number));
+        cover!(RecordAwaitsPeer, !self.all_have(cx, number));
+        !self.all_have(cx, number)
     }
 
     /// Sequences the call's records, or returns its response if that is due.

@@ -144,7 +144,7 @@ impl Driver {
     /// The timeout of `operation`, if that is running, bounds the wait for a fence race.
     #[doc(hidden)]
     pub fn expect_from_operation(&mut self, id: u64, operation: crate::OperationId) {
-        let began_at = self.agents.ordered_ms(operation).unwrap_or(self.now.mono_ms);
+        let began_at = self.agents.ordered_ms(operation);
         self.node.expect_from_operation(id, crate::clients::Caller { operation, began_at });
     }
 

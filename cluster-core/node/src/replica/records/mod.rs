@@ -150,6 +150,11 @@ impl Replica {
         self.records.table.split.is_supported()
     }
 
+    /// Whether a promoted instance has made records in a [split], and both nodes have yet to commit them.
+    pub fn has_split_records_of_primary(&self) -> bool {
+        self.records.table.split.edits().any(|edit| edit.is_from_primary)
+    }
+
     /// Whether a record has waited for longer than sound disks take.
     pub fn has_overdue_records(&self) -> bool {
         self.records.is_overdue

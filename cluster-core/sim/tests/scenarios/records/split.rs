@@ -223,6 +223,49 @@ fn the_loser_of_a_race_acknowledges_no_record() {
     check(scenario, "RecordAwaitsRace");
 }
 
+/// Agents read a value back to see whether they have written it.
+#[test]
+fn a_record_from_before_the_loss_is_noticed_cannot_be_read_during_the_race() {
+    let scenario = |seed| {
+        let mut plan = split(seed);
+        plan.inject(6001, "the device hangs", |world| world.fence_mode = FenceMode::Hangs);
+        (0..2).for_each(|m| record(&mut plan, 6050, m));
+        plan.inject(12_000, "a look", |world| {
+            let processes = world.machines.iter().flat_map(|machine| &machine.process);
+            if processes.map(|process| markers(&process.node().configuration().to_xml())).sum::<usize>() > 0 {
+                world.checks.violations.push("a record is in force during the race".to_owned());
+            }
+        });
+        let report = run(seed, plan, true);
+        must(&report, after(&report, 16.0, "IN FORCE").len() == 2, "both take effect after the wait")
+    };
+    check(scenario, "RecordAwaitsPeer");
+}
+
+#[test]
+fn a_replica_is_monitored_with_the_records_of_its_primary_before_it_is_promoted() {
+    let scenario = |seed| {
+        let mut plan = quiet(seed, 2, patient_rack());
+        arrangements::add(&mut plan);
+        plan.inject(6000, "the fencing fails", |world| world.fence_mode = FenceMode::Fails);
+        cut_off(&mut plan, 6000, 12_000);
+        plan.inject(11_000, "record", |world| during_operation(world, 0, "database", name_the_primary));
+        power_cut(&mut plan, 17_500, 0, 18_000);
+        plan.inject(18_000, "n1 starts slowly", |world| world.slow_agents.push(("start", 4000)));
+        for (at, is_on) in [(19_000, true), (29_000, false)] {
+            plan.inject(at, "standby", move |world| {
+                world.change(1, |cib| rhapsody_sim::topics::attribute(cib, 0, "standby", is_on));
+            });
+        }
+        let report = run(seed, plan, true);
+        let [monitored, promoted] = ["database_monitor_5000 on n2: rc 0", "database_promote_0 on n2"]
+            .map(|words| after(&report, 18.0, words));
+        let has_waited = monitored.first().zip(promoted.first()).is_some_and(|(first, then)| first <= then);
+        must(&report, has_waited, "n2 is monitored, and then promoted")
+    };
+    check(scenario, "PromotionAwaitsMonitor");
+}
+
 #[test]
 fn a_failure_in_an_earlier_split_does_not_end_the_next_race() {
     let scenario = |seed| {
