@@ -1,7 +1,7 @@
 //! Finds the user's contexts, and asks the hosts where the [`Memory`] of them is not enough.
 
 use super::identity::Identity;
-use super::memory::{ClusterContext, Memory};
+use super::memory::{ClusterContext, Memory, NewLogins};
 use super::survey::{Survey, pairs};
 use super::{Live, LiveError, known_hosts};
 use rhapsody_cib::secrets::HIDDEN;
@@ -36,9 +36,18 @@ pub fn refresh() -> Result<(Memory, Vec<(String, LiveError)>), LiveError> {
     Ok((memory, survey.missing))
 }
 
-/// Accepts the clusters in which these hosts are now. Returns the context of the first. The logins in `replaced` may
-/// lead to other machines than before, so they keep neither their context nor a choice.
-pub fn accept(hosts: &[&str], replaced: &[&str]) -> Option<ClusterContext> {
+/// Accepts the clusters in which these hosts are now. Returns the context of the first.
+pub fn accept(hosts: &[&str]) -> Option<ClusterContext> {
+    accept_logins(hosts, &NewLogins::default())
+}
+
+/// Whether a host still takes the token of this login, which no other machine has issued.
+pub fn is_recognized(name: &str, login: &known_hosts::Host) -> bool {
+    Live::with_login(name, login).and_then(|host| super::survey::ask(&host, true)).is_ok()
+}
+
+/// Like [`accept`], for the hosts to which the user has just logged in.
+pub fn accept_logins(hosts: &[&str], logins: &NewLogins) -> Option<ClusterContext> {
     // A command that needs the logins has reported an unreadable file already.
     known_hosts::load().ok()?;
     let warn = |error: &LiveError| eprintln!("Warning: {error}");
@@ -54,11 +63,17 @@ pub fn accept(hosts: &[&str], replaced: &[&str]) -> Option<ClusterContext> {
         survey = ask(&known, |name| hosts.contains(&name) || may_confirm(name));
     }
     survey.ask_for_peers(|name| connect(&known, name));
-    let updated = Memory::update(|memory| {
-        memory.hosts.retain(|name, _| !replaced.contains(&name.as_str()));
-        memory.learn_anew(&mut survey, hosts);
-    });
+    let updated = Memory::update(|memory| memory.learn_logins(&mut survey, hosts, logins));
     let memory = updated.and_then(|(memory, stored)| stored.map(|()| memory)).inspect_err(warn).ok()?;
+    let has_renewed = !(logins.recognized.is_empty() && logins.unrecognized.is_empty());
+    if let Some(former) = known.chosen_context().filter(|_| has_renewed && memory.chosen_context().is_none())
+    {
+        eprintln!(
+            "Warning: nothing shows that these hosts are still the chosen cluster '{}', so choose again\n{}",
+            former.cluster.name.escape_debug(),
+            advice(&memory)
+        );
+    }
     memory.context_of(hosts.first()?)
 }
 

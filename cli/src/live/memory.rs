@@ -2,8 +2,11 @@
 
 mod file;
 mod grouping;
+mod renewal;
 #[cfg(test)]
 mod tests;
+
+pub use renewal::NewLogins;
 
 use super::LiveError;
 use super::here::Machine;
@@ -119,13 +122,15 @@ impl Memory {
     /// Like [`Memory::learn`], but accepts any cluster for the `named` hosts, because the user has just logged in or
     /// put them there. They form a batch.
     pub fn learn_anew(&mut self, survey: &mut Survey, named: &[&str]) {
-        let batch = self.next_number();
+        // A user without logins has no directory for the file, so nothing may change for that user.
+        let mut batch = None;
         for &host in named {
             let answer = survey.answers.iter().find(|it| it.host == host);
             if !answer.is_some_and(|it| it.summary.cluster_name.is_some() && self.check(it).is_ok()) {
                 self.hosts.remove(host);
             }
             if self.logins.known_hosts.contains_key(host) {
+                let batch = *batch.get_or_insert_with(|| self.next_number());
                 self.hosts.entry(host.to_owned()).or_default().batch = Some(batch);
             }
         }
@@ -243,6 +248,10 @@ impl Memory {
         self.choice =
             context.as_ref().map(|it| Choice { context: it.number, machine: Some(Machine::this()) });
         self.chosen = context.map(|it| it.cluster);
+    }
+
+    pub fn chosen_context(&self) -> Option<ClusterContext> {
+        self.context(self.choice.as_ref()?.context)
     }
 
     pub fn is_chosen(&self, context: &ClusterContext) -> bool {

@@ -35,7 +35,7 @@ pub fn add(context: &mut Context, words: &[String]) -> Done {
     // An older host cannot confirm the new node, but it has just added it.
     let adder = context.remote.as_ref().and_then(|remote| remote.chosen()).map(|host| host.name());
     let hosts: Vec<&str> = [name.as_str()].into_iter().chain(adder.as_deref()).collect();
-    crate::live::contexts::accept(&hosts, &[]);
+    crate::live::contexts::accept(&hosts);
     Ok(())
 }
 

@@ -95,7 +95,7 @@ fn set_up_nodes(context: &mut Context, mut request: Setup) -> Done {
         response.reports = super::setup_summary::shorten(response.reports);
     }
     context.handle_response(response)?;
-    let new_context = live::contexts::accept(&nodes, &[]);
+    let new_context = live::contexts::accept(&nodes);
     let list = nodes.join(",");
     if goes_to_first_node && live::environment::default_hosts().as_ref() != Some(&list) {
         let can_choose = live::environment::applies() && live::selection::why_no_stored_choice().is_none();

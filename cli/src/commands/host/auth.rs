@@ -8,6 +8,7 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::live;
 use crate::live::known_hosts::{self, Destination};
+use crate::live::memory::NewLogins;
 use indexmap::IndexMap;
 use rhapsody_rest as rest;
 use rhapsody_rest::hosts::{Addresses, Auth, AuthToken};
@@ -50,7 +51,7 @@ fn store_token(context: &mut Context, hosts: &Hosts, token: &str) -> Done {
 /// present another certificate than the pinned one.
 pub fn log_in_as_user(hosts: &Hosts, login: &Login, force: bool) -> Done {
     let mut file = known_hosts::load()?;
-    let (mut authorized, mut replaced) = (Vec::new(), Vec::new());
+    let (mut authorized, mut logins) = (Vec::new(), NewLogins::default());
     for (name, destinations) in hosts {
         let of_machine = known_hosts::of_machine(name)?;
         if of_machine.is_some() && live::is_node() {
@@ -68,12 +69,14 @@ pub fn log_in_as_user(hosts: &Hosts, login: &Login, force: bool) -> Done {
         match live::login(name, destinations, pin.as_deref(), &login.username, &login.password) {
             Ok(host) => {
                 // Without `force`, the pin or the site's CA has vouched for the certificate.
-                let is_renewal = file.known_hosts.get(name).is_some_and(|former| {
+                let renewed = file.known_hosts.get(name).filter(|former| {
                     former.destinations(name) == host.destinations(name)
                         && (!force || former.cert_sha256 == host.cert_sha256)
                 });
-                if !is_renewal {
-                    replaced.push(name.as_str());
+                match renewed.map(|former| live::contexts::is_recognized(name, former)) {
+                    None => logins.replaced.push(name),
+                    Some(true) => logins.recognized.push(name),
+                    Some(false) => logins.unrecognized.push(name),
                 }
                 file.known_hosts.insert(name.clone(), host);
                 authorized.push(name.as_str());
@@ -85,7 +88,7 @@ pub fn log_in_as_user(hosts: &Hosts, login: &Login, force: bool) -> Done {
         }
     }
     known_hosts::save(file)?;
-    live::contexts::accept(&authorized, &replaced);
+    live::contexts::accept_logins(&authorized, &logins);
     if authorized.len() < hosts.len() { Err(Failure::Reported) } else { Ok(()) }
 }
 

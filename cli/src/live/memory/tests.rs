@@ -169,6 +169,74 @@ fn a_confirmed_login_that_now_leads_to_the_twin_ends_its_context() {
     assert_eq!(listed(&memory), ["web@a a", "web@b b"]);
 }
 
+/// Renews the logins on `named`, of which `rejected` have not accepted the former token.
+fn renew(memory: &mut Memory, mut survey: Survey, named: &[&str], rejected: &[&str]) -> String {
+    let (unrecognized, recognized) = named.iter().partition(|host| rejected.contains(host));
+    memory.learn_logins(&mut survey, named, &NewLogins { recognized, unrecognized, replaced: Vec::new() });
+    assert!(memory.chosen.is_some(), "a command would go to this machine");
+    listed(memory).join(" | ")
+}
+
+/// The answers of the `asked` hosts while the names a and b lead to c and d, whose cluster has this UUID.
+fn redirected(asked: &str, uuid: Option<&str>) -> Survey {
+    let name = |host: &str| host.replace('c', "a").replace('d', "b");
+    let mut survey = twins(&asked.replace('a', "c").replace('b', "d"), "abcd", "abcd");
+    for answer in &mut survey.answers {
+        (answer.host, answer.summary.cluster_uuid) = (name(&answer.host), uuid.map(str::to_owned));
+    }
+    survey.peers = survey.peers.into_iter().map(|(host, peers)| (name(&host), peers)).collect();
+    survey
+}
+
+#[test]
+fn a_new_login_does_not_take_the_choice_to_a_twin() {
+    for (uuid, after_first) in
+        [(Some("1"), "web a,b"), (Some("2"), "web@a a | web@b b"), (None, "web@a a | web@b b")]
+    {
+        let mut memory = log_in("ab", "abcd", "abcd");
+        assert_eq!(renew(&mut memory, redirected("a", uuid), &["a"], &["a"]), after_first);
+        assert_eq!(renew(&mut memory, redirected("ab", uuid), &["b"], &["b"]), "web a,b");
+
+        let mut memory = log_in("ab", "abcd", "abcd");
+        assert_eq!(renew(&mut memory, redirected("ab", uuid), &["a", "b"], &["a", "b"]), "web a,b");
+    }
+    // A copy of a machine has its tokens too.
+    let mut memory = log_in("ab", "abcd", "abcd");
+    assert_eq!(renew(&mut memory, redirected("ab", Some("2")), &["a", "b"], &[]), "web a,b");
+}
+
+#[test]
+fn a_renewal_keeps_the_context_and_with_a_proof_also_the_choice() {
+    for (asked, new, rejected, expected) in [
+        ("a", "abcd", &[][..], "*web a,b"),
+        ("a", "", &[], "*web a,b"),
+        ("ab", "abcd", &["a"], "*web a,b"),
+        ("a", "abcd", &["a"], "web a,b"),
+        ("ab", "", &["a"], "web a,b"),
+    ] {
+        let mut memory = log_in("ab", "abcd", new);
+        assert_eq!(
+            renew(&mut memory, twins(asked, "abcd", new), &["a"], rejected),
+            expected,
+            "{asked}, {new}"
+        );
+        memory.choose(memory.context_named("web"));
+        memory.learn(&mut twins("ab", "abcd", new));
+        assert_eq!(listed(&memory), ["*web a,b"]);
+    }
+    let mut memory = log_in("ab cd", "abcd", "abcd");
+    let both = ["c", "d"];
+    assert_eq!(renew(&mut memory, twins("cd", "abcd", "abcd"), &both, &both), "*web@a a,b | web@c c,d");
+}
+
+#[test]
+fn a_setup_without_logins_leaves_nothing_to_store() {
+    let mut memory = Memory::default();
+    memory.adopt_older_file();
+    memory.learn_logins(&mut Survey::default(), &["a", "b"], &NewLogins::default());
+    assert_eq!(memory, Memory::default());
+}
+
 #[test]
 fn a_clone_that_finds_its_original_is_not_confirmed() {
     let mut survey = twins("bc", "bc", "abcd");
