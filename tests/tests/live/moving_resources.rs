@@ -134,6 +134,14 @@ fn a_switchover_keeps_its_constraint_only_if_the_new_scores_would_undo_it() {
     assert!(is_promoted_on(second));
     assert_eq!(constraints(&c), clean);
 
+    // The agent sets its score only when the role changes, so this one lasts.
+    c.ok(first, "crm_attribute --name master-db --update=-1 --lifetime reboot");
+    for target in [first, ""] {
+        let command = format!("rhapsody resource move db-clone {target} --promoted");
+        c.refused("n1", &command, &["promotion score -1", "may lack data"]);
+    }
+    c.ok(first, "crm_attribute --name master-db --update 5 --lifetime reboot");
+
     // No score that the agent gives outweighs this constraint, so nothing is moved.
     c.ok("n1", &format!("rhapsody constraint location db-clone rule id=r constraint-id=l role=Promoted score=50 '#uname' eq {second}"));
     c.refused("n1", "rhapsody resource move db-clone --promoted", &["would move back"]);
@@ -151,4 +159,53 @@ fn a_switchover_keeps_its_constraint_only_if_the_new_scores_would_undo_it() {
     assert!(!constraints(&c).contains("for-now"), "{}", constraints(&c));
     c.ok("n1", "rhapsody resource clear db-clone");
     assert!(is_promoted_on(second));
+}
+
+#[test]
+#[ignore = "needs root with namespaces, and Pacemaker's agents: make test-system"]
+fn a_switchover_ends_when_its_promotion_fails_or_its_constraint_is_cleared() {
+    if !can_run_live() {
+        return;
+    }
+    let c = Cluster::start("unpromotable", 2, &[]);
+    let agent = "#!/bin/sh\n\
+                 if [ $1 = promote ]; then\n\
+                 [ ! -e /run/broken ] || exit 1\n\
+                 while [ -e /run/slow ]; do sleep 0.1; done\n\
+                 fi\n\
+                 exec /usr/lib/ocf/resource.d/pacemaker/Stateful $1\n";
+    for node in ["n1", "n2"] {
+        // The nodes share the machine's /usr.
+        c.ok(node, "cp -a /usr/lib/ocf /run && mount -t tmpfs none /usr/lib/ocf && cp -a /run/ocf /usr/lib");
+        c.ok(node, &format!("printf '{agent}' | install -D /dev/stdin /usr/lib/ocf/resource.d/moving/db"));
+    }
+    c.ok("n1", "rhapsody property set stonith-enabled=false");
+    c.ok("n1", "rhapsody resource create db ocf:moving:db state=/run/db promotable --wait=60");
+    let is_promoted_on = |node: &str| {
+        c.ok("n1", "rhapsody status wait 60");
+        c.ok("n1", "rhapsody resource status").contains(&format!("* Promoted: [ {node} ]"))
+    };
+    let (first, second) = if is_promoted_on("n1") { ("n1", "n2") } else { ("n2", "n1") };
+    // With equal scores, the cluster might go on trying the broken node.
+    c.ok(
+        "n1",
+        &format!("rhapsody constraint location db-clone rule role=Promoted score=1 '#uname' eq {first}"),
+    );
+    let clean = constraints(&c);
+    let switchover = format!("rhapsody resource move db-clone {second} --promoted --wait=60");
+
+    c.ok(second, "touch /run/broken");
+    c.refused("n1", &switchover, &[&format!("the promotion of 'db' failed on node '{second}'")]);
+    assert_eq!(constraints(&c), clean);
+    assert!(is_promoted_on(first));
+
+    c.ok(second, "mv /run/broken /run/slow; rhapsody resource cleanup db");
+    assert!(is_promoted_on(first));
+    c.ok("n1", &format!("({switchover}; echo ended) >/run/move.log 2>&1 </dev/null &"));
+    c.ok("n1", "timeout 60 sh -c 'until rhapsody constraint --full | grep -q for-now; do sleep 0.1; done'");
+    c.ok("n1", "rhapsody resource clear db-clone");
+    assert_eq!(constraints(&c), clean);
+    c.ok(second, "rm /run/slow");
+    c.ok("n1", "timeout 60 sh -c 'until grep -q ended /run/move.log; do sleep 0.1; done'");
+    assert!(c.ok("n1", "cat /run/move.log").contains("has been removed"));
 }

@@ -2,7 +2,7 @@
 //! their ids, so every front end writes and finds them here.
 
 use rhapsody_cib::constraints::{self, Location};
-use rhapsody_cib::{Cib, Element, duration, time};
+use rhapsody_cib::{Cib, Element, duration, ids, time};
 
 const BAN_PREFIX: &str = "cli-ban-";
 const PREFERENCE_PREFIX: &str = "cli-prefer-";
@@ -120,15 +120,24 @@ pub fn find(cib: &Cib, resource: Option<&str>, node: Option<&str>) -> Vec<Elemen
         let id = location.id();
         match (resource, node) {
             (None, _) => is_ban_or_preference(id),
-            (Some(resource), None) => id == preference_id(resource) || is_ban_of(*location, resource),
+            (Some(resource), None) => is_preference_of(id, resource) || is_ban_of(*location, resource),
             (Some(resource), Some(node)) => {
                 let is_node = |name: &str| name.eq_ignore_ascii_case(node);
-                id.strip_prefix(&ban_id(resource, "")).is_some_and(is_node)
-                    || (id == preference_id(resource) && node_of(cib, *location).is_some_and(is_node))
+                usual_id(id).strip_prefix(&ban_id(resource, "")).is_some_and(is_node)
+                    || (is_preference_of(id, resource) && node_of(cib, *location).is_some_and(is_node))
             }
         }
     };
     constraints::locations(cib).filter(matches).map(|location| location.element()).collect()
+}
+
+/// The id without the suffix that the temporary constraint of a running move has.
+fn usual_id(id: &str) -> &str {
+    ids::for_now_by(id).and(id.rsplit_once("-for-now-")).map_or(id, |(usual, _)| usual)
+}
+
+fn is_preference_of(id: &str, resource: &str) -> bool {
+    [id, usual_id(id)].contains(&preference_id(resource).as_str())
 }
 
 /// Whether the constraint is a ban of `resource` from any node.
@@ -157,6 +166,21 @@ mod tests {
         Placement { resource: "web-on-call", role: "Started", node: "n1", end: None }.ban(&mut cib);
         assert_eq!(find(&cib, Some("web-on-call"), None).len(), 1);
         assert_eq!(find(&cib, Some("web"), None).len(), 0);
+    }
+
+    #[test]
+    fn the_temporary_constraints_of_a_move_are_found() {
+        for usual in [preference_id("r"), ban_id("r", "n1")] {
+            let id = ids::for_now(&usual, 26, "n2");
+            let location = format!("<rsc_location id='{id}' rsc='r' node='n1'/>");
+            let xml =
+                format!("<cib><configuration><constraints>{location}</constraints></configuration></cib>");
+            let cib = Cib::parse(&xml).unwrap();
+            assert_eq!(find(&cib, Some("r"), None).len(), 1, "{id}");
+            assert_eq!(find(&cib, Some("r"), Some("n1")).len(), 1, "{id}");
+            assert_eq!(find(&cib, Some("r"), Some("n2")).len(), 0, "{id}");
+            assert_eq!(find(&cib, Some("r-for"), None).len(), 0, "{id}");
+        }
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! `resource.move_autoclean`: moves a resource with a temporary constraint, if it would stay there once that is
 //! removed.
 
+mod promotion;
 mod switchover;
 
 use super::awaited::Expectation;
@@ -22,6 +23,7 @@ use rhapsody_host::unix_seconds;
 use rhapsody_ops::awaited::Wish;
 use rhapsody_ops::resource::moving::Request;
 use rhapsody_ops::table;
+use rhapsody_procedures::View;
 use rhapsody_procedures::failures::forget_failures;
 use rhapsody_rest::resource::{Cleanup, Move};
 use rhapsody_rest::wait::Wait;
@@ -58,10 +60,18 @@ pub async fn autoclean(ctx: &Ctx, mut params: Move) -> Done {
 async fn move_with_constraint(ctx: &Ctx, params: &Move, wait: Wait) -> Done {
     advice::warn(ctx, &move_step(params)).await;
     let id = &params.resource_id;
-    let (undo, old, constraint_id) = add_constraint(ctx, params).await?;
+    let (undo, old, Checked { constraint_id, switched }) = add_constraint(ctx, params).await?;
     ctx.info(messages::resource_move_constraint_created_for_now(id));
     let deadline = Instant::now() + wait::at_most(wait);
-    let arrived = arrive(ctx, params, &old, wait).await;
+    let arrived = tokio::select! {
+        arrived = arrive(ctx, params, &old, wait) => arrived,
+        failure = promotion::failure(ctx, params, &old, &switched) => {
+            let stop = failure.map_or_else(|stop| stop, |message| ctx.stop(message));
+            undo.roll_back_rest(ctx).await?;
+            ctx.info(messages::resource_move_constraint_removed(id));
+            return Err(stop);
+        }
+    };
     match switchover::held_by_constraint(ctx, params, &old, &undo, deadline).await? {
         Some(nodes) => {
             if undo.keep(ctx, &constraint_id).await? {
@@ -77,7 +87,7 @@ async fn move_with_constraint(ctx: &Ctx, params: &Move, wait: Wait) -> Done {
             }
         }
         // The constraint is temporary, so it is removed after a failure too.
-        None => undo.roll_back(ctx).await?,
+        None => undo.roll_back_rest(ctx).await?,
     }
     ctx.info(messages::resource_move_constraint_removed(id));
     arrived
@@ -133,17 +143,18 @@ pub async fn preview(ctx: &Ctx, old: &Cib, mut params: Move) -> Done<Scenario> {
     Ok(Scenario::new(trial.new))
 }
 
-/// Checks the move and adds its temporary constraints. Also returns the CIB before that, and the usual id of the
-/// move's constraint.
-async fn add_constraint(ctx: &Ctx, params: &Move) -> Done<(UndoEntry, Cib, String)> {
+/// Checks the move and adds its temporary constraints. Also returns the CIB before that.
+async fn add_constraint(ctx: &Ctx, params: &Move) -> Done<(UndoEntry, Cib, Checked)> {
     let step = move_step(params);
     for attempt in commit::attempts() {
         let mut trial = Trial::run(ctx, &step).await?;
         let lifted = without_bans(&trial, params);
-        let constraint_id = check(ctx, params, &lifted).await?;
+        let checked = check(ctx, params, &lifted).await?;
         let way_back = add_way_back(&mut trial, params, &own_name(&ctx.app));
-        if let Some(undo) = UndoEntry::apply_trial(ctx, trial, &constraint_id, way_back, attempt).await? {
-            return Ok((undo, lifted.old, constraint_id));
+        if let Some(undo) =
+            UndoEntry::apply_trial(ctx, trial, &checked.constraint_id, way_back, attempt).await?
+        {
+            return Ok((undo, lifted.old, checked));
         }
     }
     Err(Stop)
@@ -159,8 +170,16 @@ fn nodes_of_moved_role(cib: &Cib, params: &Move) -> BTreeSet<String> {
     nodes_in_roles(cib, &params.resource_id, Roles::of_move(params.master))
 }
 
-/// Refuses unless the resource would move and stay. Returns the id of the temporary constraint.
-async fn check(ctx: &Ctx, params: &Move, trial: &Trial) -> Done<String> {
+/// A move that is expected to succeed.
+struct Checked {
+    /// The usual id of the move's constraint.
+    constraint_id: String,
+    /// The primitives that the move promotes on another node.
+    switched: BTreeSet<String>,
+}
+
+/// Refuses unless the resource would move and stay.
+async fn check(ctx: &Ctx, params: &Move, trial: &Trial) -> Done<Checked> {
     let id = &params.resource_id;
     let current_nodes = nodes_of_moved_role(&trial.old, params);
     if current_nodes.is_empty() {
@@ -178,13 +197,29 @@ async fn check(ctx: &Ctx, params: &Move, trial: &Trial) -> Done<String> {
     if let Some(constraint) = rhapsody_ops::ids::find(&after_move, &constraint_id) {
         after_move.remove(constraint);
     }
-    let old = trial.old.clone();
-    let after_move = simulate(ctx, move || Ok(switchover::with_expected_scores(old, after_move))).await?;
+    let (old, resource) = (trial.old.clone(), id.clone());
+    let (after_move, switched, refusal) = simulate(ctx, move || {
+        let now = unix_seconds() as i64;
+        let (before, after) = (View::new(old, now), View::new(after_move, now));
+        let (switched, refusal) =
+            (switchover::switched(&before, &after), why_it_returns(&resource, &before, &after));
+        Ok((switchover::with_expected_scores(before.cib, after.cib), switched, refusal))
+    })
+    .await?;
     let affected_by_removal = effects_of(ctx, &after_move).await?.touched;
     if affected_by_removal.keys().any(|primitive| params.strict || requested.contains(primitive)) {
-        return Err(ctx.stop(messages::resource_move_autoclean_simulation_failure(id)));
+        return Err(ctx.stop(refusal));
     }
-    Ok(constraint_id)
+    Ok(Checked { constraint_id, switched })
+}
+
+/// The refusal of a move that would not last. It advises a lasting constraint only if that promotes no unfit replica.
+fn why_it_returns(id: &str, before: &View, after: &View) -> Message {
+    let general = messages::resource_move_autoclean_simulation_failure(id);
+    let unfit = switchover::promotions(before, after).into_iter().find_map(|(primitive, node)| {
+        promotion::unfit_refusal(&general, id, before, |it| it.id == primitive && it.node == node)
+    });
+    unfit.unwrap_or(general)
 }
 
 /// Returns the predicted CIB after the move. Refuses if the resource would not move, or with `strict` if other
@@ -220,7 +255,8 @@ fn has_moved(after: &Cib, params: &Move, current_nodes: &BTreeSet<String>) -> bo
     }
 }
 
-/// Names fail counts as the cause if the resource would move without them. `cib` has the move's constraint.
+/// Names fail counts as the cause if the resource would move without them, or else an unfit replica.
+/// `cib` has the move's constraint.
 fn why_not_moved(cib: &Cib, params: &Move, current_nodes: &BTreeSet<String>) -> Message {
     let id = &params.resource_id;
     let mut cleaned = cib.clone();
@@ -235,7 +271,13 @@ fn why_not_moved(cib: &Cib, params: &Move, current_nodes: &BTreeSet<String>) -> 
         .filter_map(|(name, _)| Some(name.strip_prefix("fail-count-")?.split(['#', ':']).next()?.to_owned()))
         .collect();
     if failed.is_empty() {
-        return messages::resource_move_not_affecting_resource(id);
+        let (view, own) =
+            (View::new(cib.clone(), unix_seconds() as i64), primitives_of(cib, std::slice::from_ref(id)));
+        let general = messages::resource_move_not_affecting_resource(id);
+        let unfit = promotion::unfit_refusal(&general, id, &view, |it| {
+            params.master && own.contains(it.id) && params.node.as_ref().is_none_or(|node| node == it.node)
+        });
+        return unfit.unwrap_or(general);
     }
     // Without failures of its own, it follows a resource that has some.
     let own = &failed & &primitives_of(cib, std::slice::from_ref(id));

@@ -106,7 +106,7 @@ impl UndoEntry {
         for attempt in commit::attempts() {
             let old = current(ctx).await?;
             let Some(new) = with_first_kept(&old, &self.constraints, id) else {
-                return self.roll_back(ctx).await.map(|()| false);
+                return self.roll_back_rest(ctx).await.map(|()| false);
             };
             if commit::apply(ctx, &old, new, attempt).await? {
                 self.discard();
@@ -121,6 +121,18 @@ impl UndoEntry {
         apply_step(ctx, &self.rollback).await?;
         self.discard();
         Ok(())
+    }
+
+    /// Like [`UndoEntry::roll_back`], for constraints of which `resource clear` may have removed some.
+    pub(super) async fn roll_back_rest(mut self, ctx: &Ctx) -> Done {
+        let cib = current(ctx).await?;
+        self.constraints.retain(|id| ids::find(&cib, id).is_some());
+        if self.constraints.is_empty() {
+            self.discard();
+            return Ok(());
+        }
+        self.rollback = Step::remove_constraints(self.constraints.clone());
+        self.roll_back(ctx).await
     }
 
     /// Discards the entry, because nothing is left to roll back.

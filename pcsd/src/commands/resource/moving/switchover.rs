@@ -20,7 +20,7 @@ use tokio::time::Instant;
 
 /// The longest wait for an agent that sets its scores only at a later monitor.
 const SCORES_WAIT_MAX: Duration = Duration::from_secs(60);
-const POLL_INTERVAL: Duration = Duration::from_millis(500);
+pub const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The predicted CIB `after` a move, in which the promotion scores have followed each role that has moved. Its
 /// primaries have the highest of the present scores, and its other candidates have the lowest.
@@ -52,21 +52,23 @@ pub fn with_expected_scores(before: Cib, after: Cib) -> Cib {
 }
 
 /// The name of the node attribute that has the instance's promotion score, if there is one.
-fn score_attribute(view: &View, instance: &Instance) -> Option<String> {
+pub fn score_attribute(view: &View, instance: &Instance) -> Option<String> {
     let resource = &view.cluster.config[instance.primitive];
     let mut names = [&resource.id, &resource.name].into_iter().map(|id| format!("master-{id}"));
     names.find(|name| view.attribute(instance.node, name).is_some())
 }
 
 /// The ids of the primitives that are promoted on a node where they were not before.
-fn switched<'a>(before: &View, after: &'a View) -> BTreeSet<&'a str> {
-    let former: BTreeSet<_> =
-        before.instances().filter(|it| it.promoted).map(|it| (it.id, it.node)).collect();
-    after
-        .instances()
-        .filter(|it| it.promoted && !former.contains(&(it.id, it.node)))
-        .map(|it| it.id)
-        .collect()
+pub fn switched(before: &View, after: &View) -> BTreeSet<String> {
+    promotions(before, after).into_iter().map(|(id, _)| id).collect()
+}
+
+/// Each primitive, with the node, that is promoted where it was not before.
+pub fn promotions(before: &View, after: &View) -> BTreeSet<(String, String)> {
+    let promoted = |view: &View| -> BTreeSet<_> {
+        view.instances().filter(|it| it.promoted).map(|it| (it.id.to_owned(), it.node.to_owned())).collect()
+    };
+    &promoted(after) - &promoted(before)
 }
 
 /// A transient attribute overrides a permanent one, so this serves agents that write either.
