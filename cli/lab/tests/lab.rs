@@ -217,7 +217,8 @@ fn a_command_in_a_paused_node_ends_with_the_pause_or_the_lab() {
     };
     let [mut resumed, mut paused] = ["n1", "n2"].map(|node| {
         let mut command = lab.command(node).unwrap();
-        command.args(["sh", "-c", "touch /run/here; cat"]).stdin(std::process::Stdio::piped());
+        // A shell that waits in vfork for a paused child would never stop.
+        command.args(["sh", "-c", ": > /run/here; exec cat"]).stdin(std::process::Stdio::piped());
         let nsenter = command.spawn().unwrap();
         until("the command", || lab.path(node, "/run/here").unwrap().exists());
         lab.pause(node).unwrap();

@@ -200,7 +200,8 @@ pub mod tests {
 
     #[test]
     fn a_connection_to_a_remote_node_is_never_up_and_always_stopped() {
-        let locations = AgentLocations::find(&rhapsody_host::Paths::below("/nonexistent"));
+        let root = tempfile::tempdir().unwrap();
+        let locations = AgentLocations::find(&rhapsody_host::Paths::below(root.path()));
         for (task, expected) in [("monitor", rc::NOT_RUNNING), ("stop", rc::OK), ("start", rc::INSTALLED)] {
             let operation = ocf::tests::operation("ocf", Some("pacemaker"), "remote", task);
             assert!(
