@@ -58,8 +58,8 @@ impl Reads<'_> {
         }
         let edits = edit::between(before.clone(), after).filter(|edits| !edits.iter().any(is_rule));
         let mut edits = edits.unwrap_or_default();
-        let is_from_primary = self.local.runs_on_primary(caller.operation);
-        edits.iter_mut().for_each(|edit| edit.is_from_primary = is_from_primary);
+        let primary_of = self.local.promoted_resource_of(caller.operation);
+        edits.iter_mut().for_each(|edit| edit.primary_of = primary_of.map(str::to_owned));
         Ok(edits)
     }
 }

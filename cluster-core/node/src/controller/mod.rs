@@ -60,7 +60,6 @@ pub(crate) struct Controller {
     records: records::Records,
     stop_leases: StopLeases,
     primaries: primaries::ErasedPrimaries,
-    outdated_scores: reunion::OutdatedScores,
     /// `start-failure-is-fatal`, as the scheduler evaluated it for the last transition.
     start_failure_is_fatal: Option<bool>,
     /// When the scheduler runs again without a change: after `cluster-recheck-interval`, a rule's date or a
@@ -218,7 +217,7 @@ impl Controller {
         self.term = Term { dirty_since: Some(now), housekeeping_at: Some(now), ..Term::default() };
         self.adopt_operations(cx, installed);
         self.primaries.on_view(cx, installed);
-        self.outdated_scores.on_view(cx, installed);
+        cx.delete_outdated_scores();
         cx.probe_after_maintenance();
         self.adopt_dampened(cx);
         self.records.on_view();
@@ -263,7 +262,6 @@ impl Controller {
         self.tick_detached(cx);
         self.tick_incompatible_peers(cx);
         self.tick_records(cx);
-        self.tick_outdated_scores(cx);
     }
 
     /// Does the work that waits for the cluster to be idle, and responds to the clients that wait for that.
@@ -286,7 +284,6 @@ impl Controller {
             // No client's wait depends on the disks that agents have stopped waiting for.
 && (self.changes.is_idle() || (cx.replica.has_overdue_records() && !self.changes.has_clients()))
 && !self.records.has_calls()
-            && self.outdated_scores.deadline().is_none()
             && cx.log.is_applied()
             && cx.fencer.is_idle()
     }
@@ -314,7 +311,6 @@ impl Controller {
             self.changes_deadline(cx),
             self.tickets_deadline(cx),
             self.records_deadline(cx),
-            if_future(self.outdated_scores.deadline()),
         ]
         .into_iter()
         .flatten()

@@ -239,7 +239,6 @@ impl Reads<'_> {
         if let Some(controller) = controller {
             controller.apply_stop_leases(&mut snapshot.configuration);
             controller.primaries.show_promoted(self, &mut snapshot.status);
-            controller.outdated_scores.hide(&mut snapshot.status);
         }
         self.allow_self_fencing(&mut snapshot.configuration);
         self.standby_newcomers(&mut snapshot.status);

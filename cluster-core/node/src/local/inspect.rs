@@ -7,6 +7,7 @@ use crate::invariant::{Checked, ensure};
 use crate::ocf::{OcfCode, Task};
 use crate::replica::shared::Shared;
 use crate::replica::status::{History, NodeState, OpRecord};
+use crate::resources::base;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// The state that a node maintains for one resource. A crash of the node process must not change it (invariant S8 in
@@ -66,19 +67,17 @@ impl LocalOperations {
         self.running.get(&operation).map(|job| job.intent.timeout_ms)
     }
 
-    /// Whether the resource of a running operation is promoted here, or is being promoted.
-    pub fn runs_on_primary(&self, operation: OperationId) -> bool {
+    /// The resource of a running operation, if it is promoted here or is being promoted.
+    pub fn promoted_resource_of(&self, operation: OperationId) -> Option<&str> {
         let is_promoted = |op: &OpRecord| {
             matches!((&op.task, op.rc), (Task::Promote, OcfCode::Success | OcfCode::Pending))
                 || matches!(op.rc, OcfCode::Promoted | OcfCode::DegradedPromoted)
         };
-        let history =
-            self.running.get(&operation).and_then(|job| self.state.resources.get(&job.intent.resource.id));
+        let id = &self.running.get(&operation)?.intent.resource.id;
+        let last = self.state.resources.get(id)?.last_op()?;
         // A pending probe has the last certain result in `previous`.
-        let last = history.and_then(|history| history.last_op());
-        last.is_some_and(|op| {
-            is_promoted(op) || (op.task == Task::Monitor && op.previous.as_deref().is_some_and(is_promoted))
-        })
+        let before_probe = last.previous.as_deref().filter(|_| last.task == Task::Monitor);
+        (is_promoted(last) || before_probe.is_some_and(is_promoted)).then(|| base(id))
     }
 
     /// The number of recurring monitors that are using a fence device.

@@ -38,9 +38,9 @@ struct Pair {
 pub(crate) struct Edit {
     pub key: Key,
     pair: Option<Pair>,
-    /// The agent's node had its resource promoted.
-    #[serde(default, skip_serializing_if = "crate::format::is_default")]
-    pub is_from_primary: bool,
+    /// The agent's resource, if that was promoted on its node.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub primary_of: Option<String>,
 }
 
 /// The value is left out, because it may be secret.
@@ -53,7 +53,7 @@ impl fmt::Display for Edit {
 
 impl Edit {
     fn new(key: Key, pair: Option<Pair>) -> Edit {
-        Edit { key, pair, is_from_primary: false }
+        Edit { key, pair, primary_of: None }
     }
 
     /// The value that is set; `None` for a deletion.

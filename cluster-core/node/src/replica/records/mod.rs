@@ -22,7 +22,7 @@ use edit::Edit;
 use rhapsody_protocol::EventData;
 use serde::{Deserialize, Serialize};
 use split::Split;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The first protocol version with records.
 pub(crate) const RECORDS_VERSION: u16 = 4;
@@ -150,9 +150,9 @@ impl Replica {
         self.records.table.split.is_supported()
     }
 
-    /// Whether a promoted instance has made records in a [split], and both nodes have yet to commit them.
-    pub fn has_split_records_of_primary(&self) -> bool {
-        self.records.table.split.edits().any(|edit| edit.is_from_primary)
+    /// The resources whose promoted instances have made records in a [split] that both nodes have yet to commit.
+    pub fn primaries_with_split_records(&self) -> BTreeSet<&str> {
+        self.records.table.split.edits().filter_map(|edit| edit.primary_of.as_deref()).collect()
     }
 
     /// Whether a record has waited for longer than sound disks take.

@@ -170,7 +170,7 @@ impl<'a> Reunion<'a> {
                 if Some(id) != fenced {
                     cover!(SplitRecordKept, id != winner_id && !edit.is_in(&winner.cib));
                     if id == winner_id || !planted!(DropsRecordsOfSplit) {
-                        candidates.push(((true, edit.is_from_primary, id == winner_id), edit, undo));
+                        candidates.push(((true, edit.primary_of.is_some(), id == winner_id), edit, undo));
                     }
                 } else if id == winner_id && self.has_own_changes(flush) && !self.has_fenced(flush) {
                     cover!(SplitRecordUndone);

@@ -243,7 +243,7 @@ fn a_record_from_before_the_loss_is_noticed_cannot_be_read_during_the_race() {
 }
 
 #[test]
-fn a_replica_is_monitored_with_the_records_of_its_primary_before_it_is_promoted() {
+fn a_replica_is_not_promoted_on_a_score_from_before_the_records_of_its_primary() {
     let scenario = |seed| {
         let mut plan = quiet(seed, 2, patient_rack());
         arrangements::add(&mut plan);
@@ -258,12 +258,11 @@ fn a_replica_is_monitored_with_the_records_of_its_primary_before_it_is_promoted(
             });
         }
         let report = run(seed, plan, true);
-        let [monitored, promoted] = ["database_monitor_5000 on n2: rc 0", "database_promote_0 on n2"]
-            .map(|words| after(&report, 18.0, words));
-        let has_waited = monitored.first().zip(promoted.first()).is_some_and(|(first, then)| first <= then);
-        must(&report, has_waited, "n2 is monitored, and then promoted")
+        let is_promoted = !after(&report, 18.0, "database_promote_0 on n2").is_empty();
+        let is_monitored = !after(&report, 18.0, "database_monitor_5000 on n2: rc 0").is_empty();
+        must(&report, is_monitored && !is_promoted, "n2 is monitored again, and needs a new score")
     };
-    check(scenario, "PromotionAwaitsMonitor");
+    check(scenario, "OutdatedScoreDeleted");
 }
 
 #[test]
