@@ -16,7 +16,7 @@ mod remembered;
 mod supervised;
 mod supervisor;
 
-use crate::{log, sys};
+use crate::{log, sys, systemd};
 use anyhow::Context;
 use link::Link;
 use lock::Lock;
@@ -233,9 +233,11 @@ impl Executor {
         }
         if self.leaving.is_none() && self.restart_at.is_some_and(|at| now >= at) {
             self.restarts_while_stopping += u32::from(self.terminate);
-            if self.terminate
-                && (!self.has_started_once || self.restarts_while_stopping > RESTARTS_WHILE_STOPPING)
-            {
+            // In a forced reboot no unit can be stopped, and the other nodes would wait for a node that tries.
+            let cannot_stop = !self.has_started_once
+                || self.restarts_while_stopping > RESTARTS_WHILE_STOPPING
+                || systemd::is_gone();
+            if self.terminate && cannot_stop {
                 log::warning("there is no node process to leave with; what runs is left running");
                 return Ok(Some(1));
             }
