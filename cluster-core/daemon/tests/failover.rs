@@ -5,8 +5,11 @@
 //! the monotonic clock.
 
 use crate::support::{Cluster, LOSS_TOKEN_MS, TOKEN_MS, send, until};
-use rhapsody_protocol::{Request, Response};
+use rhapsody_client::frame;
+use rhapsody_protocol::{Request, Response, ResponseFrame};
 use rustix::process::Signal;
+use serde_json::{Value, json};
+use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -125,6 +128,35 @@ fn uptime() -> f64 {
 #[test]
 fn a_service_survives_the_death_of_its_node() {
     crash_the_active_node_twice(11);
+}
+
+#[test]
+fn only_a_request_for_a_brief_cib_gets_one() {
+    let mut cluster = Cluster::new(47, 2, TOKEN_MS);
+    let log = install(&cluster, 2);
+    start_all(&mut cluster, 2);
+    create(&cluster, &log, "", "1h");
+    until(|| started_on(&log));
+    until(|| (cluster.cib(1).to_xml().matches("<lrm_resource ").count() == 2).then_some(()));
+
+    let mut socket = UnixStream::connect(cluster.root(1).join("run/rhapsody/core.sock")).unwrap();
+    let hello: Value = frame::read(&mut socket).unwrap();
+    frame::write(&mut socket, &hello).unwrap();
+    // The requests meet both in the queue and in the cache.
+    for _ in 0..2 {
+        for id in 0..4 {
+            frame::write(
+                &mut socket,
+                &json!({"id": id, "request": {"do": "snapshot"}, "brief": id % 2 == 0}),
+            )
+            .unwrap();
+        }
+        for _ in 0..4 {
+            let ResponseFrame { id, response } = frame::read(&mut socket).unwrap();
+            let Response::Snapshot { cib } = response else { panic!("{response:?}") };
+            assert_eq!(cib.matches("<lrm_resource ").count() as u64, 1 + id % 2, "{id}: {cib}");
+        }
+    }
 }
 
 /// These measure time, and run alone.

@@ -63,6 +63,12 @@ pub trait Engine: Service + Storage + Send + Sync {
 
     /// Reads the current CIB, including its status section.
     fn snapshot(&self) -> Pending<'_, Snapshot>;
+    /// Like [`snapshot`](Self::snapshot), but it may lack the probes that change nothing in the status of a node or a
+    /// resource. So it is no input for the scheduler.
+    #[doc(hidden)]
+    fn brief_snapshot(&self) -> Pending<'_, Snapshot> {
+        self.snapshot()
+    }
     /// The cache key that a snapshot would have now; `None` if the engine cannot determine it cheaply.
     fn version(&self) -> Pending<'_, Option<VersionKey>>;
     /// Applies a change exactly once, or refuses it as `Stale` if the configuration is no longer its base.

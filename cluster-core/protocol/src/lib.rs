@@ -59,6 +59,11 @@ pub struct RequestFrame {
     pub request: Request,
 }
 
+/// A field beside those of [`RequestFrame`]. If it is true, a [`Request::Snapshot`] may leave out the probes that
+/// change nothing in the status of a node or a resource. An older core ignores it.
+#[doc(hidden)]
+pub const BRIEF_FIELD: &str = "brief";
+
 /// A response, with the id of its request.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ResponseFrame {

@@ -27,6 +27,8 @@ pub struct Requester {
     pub id: u64,
     /// If the request is a change from a process of a running operation: the id of that operation.
     pub operation: Option<u64>,
+    /// If the request is for the CIB: whether a [brief](rhapsody_node::CibSnapshot::write_brief) one will do.
+    pub is_brief: bool,
 }
 
 /// A message for a client.

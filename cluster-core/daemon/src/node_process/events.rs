@@ -55,6 +55,7 @@ pub enum LoopEvent {
     /// The CIB was serialized for clients. `key` identifies its state.
     SnapshotWritten {
         key: CibKey,
+        is_brief: bool,
         response: Arc<str>,
     },
     /// The write of the configuration with this sequence number has ended.
@@ -118,8 +119,8 @@ impl Shell {
             LoopEvent::Permitted { requester, request } => self.forward_to_driver(requester, request),
             LoopEvent::ClientGone { client } => self.abandon_requests_of(client),
             LoopEvent::Permit(connection, event) => self.handle_permit_client(connection, event),
-            LoopEvent::SnapshotWritten { key, response } => {
-                self.snapshots.on_written(self.driver.node(), key, response);
+            LoopEvent::SnapshotWritten { key, is_brief, response } => {
+                self.snapshots.on_written(self.driver.node(), key, is_brief, response);
                 None
             }
             LoopEvent::Persisted { seq, result, cause } => {

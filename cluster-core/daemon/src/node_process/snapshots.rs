@@ -11,6 +11,7 @@ use rhapsody_cib::acl::{self, Who};
 use rhapsody_cib::patch;
 use rhapsody_node::{Cib, CibSnapshot, Node};
 use rhapsody_protocol::{ConfigVersion, CoreError, Request, Response};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, SyncSender, channel};
 use std::thread;
@@ -27,17 +28,23 @@ pub type CibKey = (u64, u64, u64, u64);
 pub struct Snapshots {
     to_worker: Sender<Job>,
     clients: Clients,
-    /// The last serialized response, and the state of the CIB in it.
-    cached: Option<(CibKey, Arc<str>)>,
+    /// The last serialized response and the state of the CIB in it, by whether it is brief.
+    cached: BTreeMap<bool, (CibKey, Arc<str>)>,
     /// The thread is serializing a copy, or pausing after one.
     is_busy: bool,
-    /// The requests that the next copy serves.
+    /// The requests that await a copy, the oldest first.
     waiting: Vec<Requester>,
 }
 
 enum Job {
     /// Serializes a copy of the CIB, sends it to the requesters, and then pauses.
-    Write { key: CibKey, snapshot: Box<CibSnapshot>, requesters: Vec<Requester>, pause: Duration },
+    Write {
+        key: CibKey,
+        is_brief: bool,
+        snapshot: Box<CibSnapshot>,
+        requesters: Vec<Requester>,
+        pause: Duration,
+    },
     /// Checks a `Request::Apply` of a user who is subject to ACLs.
     CheckAcls { requester: Requester, request: Request, cib: Box<Cib> },
 }
@@ -47,12 +54,12 @@ impl Snapshots {
         let (to_worker, jobs) = channel();
         let worker_clients = clients.clone();
         threads::spawn("snapshots", STACK_BYTES, move || run_jobs(&jobs, &worker_clients, &to_loop))?;
-        Ok(Snapshots { to_worker, clients, cached: None, is_busy: false, waiting: Vec::new() })
+        Ok(Snapshots { to_worker, clients, cached: BTreeMap::new(), is_busy: false, waiting: Vec::new() })
     }
 
     /// Sends the CIB to a client, at once if the cached response is still current.
     pub fn request(&mut self, node: &Node, requester: Requester) {
-        match &self.cached {
+        match self.cached.get(&requester.is_brief) {
             Some((key, response)) if *key == node.cib_key() => {
                 self.clients.respond_serialized(requester, response.clone());
             }
@@ -64,22 +71,22 @@ impl Snapshots {
     }
 
     /// Called when a response was serialized and its pause is over.
-    pub fn on_written(&mut self, node: &Node, key: CibKey, response: Arc<str>) {
-        self.cached = Some((key, response));
+    pub fn on_written(&mut self, node: &Node, key: CibKey, is_brief: bool, response: Arc<str>) {
+        self.cached.insert(is_brief, (key, response));
         self.is_busy = false;
         self.start_next_write(node);
     }
 
     fn start_next_write(&mut self, node: &Node) {
         self.waiting.retain(|requester| self.clients.is_connected(requester.client));
-        if self.is_busy || self.waiting.is_empty() {
+        let Some(&Requester { is_brief, .. }) = self.waiting.first().filter(|_| !self.is_busy) else {
             return;
-        }
+        };
         let began = Instant::now();
         let (key, snapshot) = (node.cib_key(), Box::new(node.picture()));
         let pause = (began.elapsed() * PAUSE_FACTOR).min(PAUSE_MAX);
-        let requesters = std::mem::take(&mut self.waiting);
-        self.is_busy = self.to_worker.send(Job::Write { key, snapshot, requesters, pause }).is_ok();
+        let requesters = self.waiting.extract_if(.., |requester| requester.is_brief == is_brief).collect();
+        self.is_busy = self.to_worker.send(Job::Write { key, is_brief, snapshot, requesters, pause }).is_ok();
     }
 
     /// Gives a change that is subject to ACLs to the thread, from which it comes back as [`LoopEvent::Permitted`] if
@@ -103,13 +110,14 @@ impl Snapshots {
 fn run_jobs(jobs: &Receiver<Job>, clients: &Clients, to_loop: &SyncSender<LoopEvent>) {
     for job in jobs {
         let event = match job {
-            Job::Write { key, snapshot, requesters, pause } => {
-                let response: Arc<str> = serialize(*snapshot).into();
+            Job::Write { key, is_brief, snapshot, requesters, pause } => {
+                let cib = if is_brief { snapshot.write_brief() } else { snapshot.write() };
+                let response: Arc<str> = serialize(cib).into();
                 for requester in requesters {
                     clients.respond_serialized(requester, response.clone());
                 }
                 thread::sleep(pause);
-                LoopEvent::SnapshotWritten { key, response }
+                LoopEvent::SnapshotWritten { key, is_brief, response }
             }
             Job::CheckAcls { requester, request, cib } => {
                 if let Err(error) = check_acls(&cib, &request) {
@@ -126,8 +134,8 @@ fn run_jobs(jobs: &Receiver<Job>, clients: &Clients, to_loop: &SyncSender<LoopEv
 }
 
 /// The JSON of a `Response::Snapshot`.
-fn serialize(snapshot: CibSnapshot) -> String {
-    let response = Response::Snapshot { cib: snapshot.write().to_xml() };
+fn serialize(cib: Cib) -> String {
+    let response = Response::Snapshot { cib: cib.to_xml() };
     serde_json::to_string(&response).unwrap_or_default()
 }
 

@@ -11,7 +11,9 @@ use crate::{log, threads};
 use anyhow::{Context, anyhow, bail};
 use rhapsody_client::frame;
 use rhapsody_host::Paths;
-use rhapsody_protocol::{CoreError, Hello, PROTOCOL, Request, RequestFrame, Response, ResponseFrame};
+use rhapsody_protocol::{
+    BRIEF_FIELD, CoreError, Hello, PROTOCOL, Request, RequestFrame, Response, ResponseFrame,
+};
 use std::fs;
 use std::io::{BufWriter, Write};
 use std::net::Shutdown;
@@ -179,6 +181,7 @@ impl Connection {
             // The frame is parsed in two steps, so that an unknown request is refused under its id.
             let value: serde_json::Value = frame::read_bounded(&mut stream, REQUEST_BYTES_MAX)?;
             let id = value.get("id").and_then(serde_json::Value::as_u64).unwrap_or(0);
+            let is_brief = value.get(BRIEF_FIELD) == Some(&serde_json::Value::Bool(true));
             match serde_json::from_value::<RequestFrame>(value).map(|frame| frame.request) {
                 Ok(Request::Events { .. }) if is_streaming => {
                     let text = "this connection has a stream of events".to_owned();
@@ -188,7 +191,7 @@ impl Connection {
                     is_streaming = true;
                     self.start_event_stream(id, since)?;
                 }
-                Ok(request) => self.pass_to_loop(id, request)?,
+                Ok(request) => self.pass_to_loop(id, request, is_brief)?,
                 Err(_) => self.refuse(id, CoreError::Unsupported)?,
             }
         }
@@ -200,11 +203,11 @@ impl Connection {
     }
 
     /// Returns when the loop has handled the request, which may be before its response.
-    fn pass_to_loop(&self, id: u64, request: Request) -> anyhow::Result<()> {
+    fn pass_to_loop(&self, id: u64, request: Request, is_brief: bool) -> anyhow::Result<()> {
         let (sender, released) = sync_channel(0);
         let is_change = matches!(request, Request::Apply { .. });
         let operation = is_change.then(|| callers::operation_of(&self.shared.operations, self.pid)).flatten();
-        let requester = Requester { client: self.client, id, operation };
+        let requester = Requester { client: self.client, id, operation, is_brief };
         let slot = RequestSlot { _sender: sender };
         self.shared.to_loop.send(LoopEvent::Request { requester, request, slot })?;
         // Nothing is ever sent: this returns when the loop drops the slot.

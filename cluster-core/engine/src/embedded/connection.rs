@@ -2,7 +2,9 @@
 //! responses, and hands each to the caller that waits for its id.
 
 use crate::{EngineError, Result, timeout};
-use rhapsody_api::core::{FRAME_BYTES_MAX, Hello, PROTOCOL, Request, RequestFrame, Response, ResponseFrame};
+use rhapsody_api::core::{
+    BRIEF_FIELD, FRAME_BYTES_MAX, Hello, PROTOCOL, Request, RequestFrame, Response, ResponseFrame,
+};
 use std::collections::HashMap;
 use std::io;
 use std::path::Path;
@@ -30,6 +32,27 @@ pub struct Connection {
     pub number: u64,
     to_core: mpsc::Sender<Vec<u8>>,
     shared: Arc<Shared>,
+}
+
+/// A request, and whether its frame has [`BRIEF_FIELD`].
+pub struct Call {
+    pub request: Request,
+    pub is_brief: bool,
+}
+
+impl From<Request> for Call {
+    fn from(request: Request) -> Call {
+        Call { request, is_brief: false }
+    }
+}
+
+/// A [`RequestFrame`] with the fields that were added after that type was released.
+#[derive(serde::Serialize)]
+struct Frame {
+    #[serde(flatten)]
+    released: RequestFrame,
+    #[serde(flatten)]
+    added: HashMap<&'static str, bool>,
 }
 
 /// The state that the callers share with the two tasks.
@@ -92,9 +115,9 @@ impl Connection {
     }
 
     /// Sends a request and waits for its response. A refusal by the core becomes [`EngineError::Core`].
-    pub async fn call(&self, request: Request, timeout: Duration) -> Result<Response> {
+    pub async fn call(&self, call: impl Into<Call>, timeout: Duration) -> Result<Response> {
         let (sender, response_receiver) = oneshot::channel();
-        let id = self.send(request, Waiter::Once(sender)).await?;
+        let id = self.send(call.into(), Waiter::Once(sender)).await?;
         let _guard = WaiterGuard { shared: &self.shared, id };
         match tokio::time::timeout(timeout, response_receiver).await {
             Ok(Ok(Response::Error(error))) => Err(EngineError::Core(error)),
@@ -107,14 +130,15 @@ impl Connection {
     /// Streams all responses to one request, until either side closes.
     pub async fn stream(&self, request: Request) -> Result<mpsc::Receiver<Response>> {
         let (sender, responses) = mpsc::channel(EVENTS_QUEUE_MAX);
-        self.send(request, Waiter::Stream(sender)).await?;
+        self.send(request.into(), Waiter::Stream(sender)).await?;
         Ok(responses)
     }
 
     /// Registers the waiter and queues the request. Returns the id of the request.
-    async fn send(&self, request: Request, waiter: Waiter) -> Result<u64> {
+    async fn send(&self, Call { request, is_brief }: Call, waiter: Waiter) -> Result<u64> {
         let id = self.shared.next_id.fetch_add(1, Ordering::Relaxed);
-        let frame = encode(&RequestFrame { id, request })
+        let added = is_brief.then_some((BRIEF_FIELD, true)).into_iter().collect();
+        let frame = encode(&Frame { released: RequestFrame { id, request }, added })
             .map_err(|error| EngineError::Failed(format!("cannot encode the request: {error}")))?;
         self.shared.waiting().insert(id, waiter);
         if self.to_core.send(frame).await.is_err() || self.is_closed() {

@@ -21,7 +21,7 @@ use crate::{
     LinkStatistics, Members, Pending, Result, Scope, Snapshot, Subscription, TicketValues, VersionKey,
     fence_history,
 };
-use connection::Connection;
+use connection::{Call, Connection};
 use process::CoreProcess;
 use rhapsody_api::core::{
     AttributeValue, ConfigVersion, CoreError, FenceAction, FenceEvent, Quorum, Request, Response,
@@ -108,8 +108,17 @@ impl Embedded {
 
     /// Sends a request that only reads. It fails after `READ_TIMEOUT` if the core hangs, and after `REQUEST_TIMEOUT` if
     /// the core is busy but still responds to other requests.
-    async fn read(&self, request: Request) -> Result<Response> {
+    async fn read(&self, request: impl Into<Call>) -> Result<Response> {
         self.call_while_alive(request, READ_TIMEOUT, REQUEST_TIMEOUT).await
+    }
+
+    async fn read_snapshot(&self, is_brief: bool) -> Result<Snapshot> {
+        // The key is read first, so that a concurrent change makes it too old, never too new.
+        let key = self.version().await?;
+        match self.read(Call { request: Request::Snapshot, is_brief }).await? {
+            Response::Snapshot { cib } => Ok(Snapshot { cib: cib.into(), key }),
+            other => Err(unexpected(&other)),
+        }
     }
 
     /// Sends a request that may take long, and waits up to `limit` for its response.
@@ -119,7 +128,7 @@ impl Embedded {
     /// `liveness_timeout`, and also `limit` if it is longer.
     async fn call_while_alive(
         &self,
-        request: Request,
+        request: impl Into<Call>,
         liveness_timeout: Duration,
         limit: Duration,
     ) -> Result<Response> {
@@ -188,14 +197,11 @@ impl Engine for Embedded {
     }
 
     fn snapshot(&self) -> Pending<'_, Snapshot> {
-        Box::pin(async move {
-            // The key is read first, so that a concurrent change makes it too old, never too new.
-            let key = self.version().await?;
-            match self.read(Request::Snapshot).await? {
-                Response::Snapshot { cib } => Ok(Snapshot { cib: cib.into(), key }),
-                other => Err(unexpected(&other)),
-            }
-        })
+        Box::pin(self.read_snapshot(false))
+    }
+
+    fn brief_snapshot(&self) -> Pending<'_, Snapshot> {
+        Box::pin(self.read_snapshot(true))
     }
 
     fn version(&self) -> Pending<'_, Option<VersionKey>> {

@@ -13,6 +13,7 @@ pub mod facts;
 mod fail_counts;
 pub mod fencings;
 pub(crate) mod former;
+mod idle_probes;
 pub(crate) mod log;
 mod maintenance;
 pub mod merge;

@@ -1,6 +1,7 @@
 //! Renders the status as the XML that Pacemaker writes.
 
 use super::attributes::DAMPENED;
+use super::idle_probes::IdleProbes;
 use super::migration_halves::Halves;
 use super::status::{History, NodeState, OpRecord, Status};
 use crate::coverage::cover;
@@ -27,12 +28,17 @@ pub enum Reader {
 
 /// Replaces the CIB's status section with `status`.
 pub fn status(cib: &mut Cib, status: &Status, names: &BTreeMap<NodeId, String>, reader: Reader) {
+    status_without(cib, Halves { status, names, reader }, &IdleProbes::default());
+}
+
+/// Like [`status`], without the histories in `omitted`.
+pub(super) fn status_without(cib: &mut Cib, halves: Halves<'_>, omitted: &IdleProbes) {
     let root = cib.status_mut();
     cib.clear(root);
-    for (id, state) in &status.nodes {
-        append_node_state(cib, root, *id, state, Halves { status, names, reader });
+    for (id, state) in &halves.status.nodes {
+        append_node_state(cib, root, *id, state, halves, omitted);
     }
-    status.tickets.render(cib, root);
+    halves.status.tickets.render(cib, root);
 }
 
 /// The record that the reader sees in the slot of `op`; see [`Reader::Scheduler`].
@@ -52,7 +58,14 @@ fn is_shown_online(state: &NodeState) -> bool {
     state.member || state.detached
 }
 
-fn append_node_state(cib: &mut Cib, status: Element, id: NodeId, state: &NodeState, halves: Halves<'_>) {
+fn append_node_state(
+    cib: &mut Cib,
+    status: Element,
+    id: NodeId,
+    state: &NodeState,
+    halves: Halves<'_>,
+    omitted: &IdleProbes,
+) {
     let id_text = id.to_string();
     let name = halves.names.get(&id).unwrap_or(&id_text);
     let is_online = is_shown_online(state);
@@ -71,7 +84,7 @@ fn append_node_state(cib: &mut Cib, status: Element, id: NodeId, state: &NodeSta
     if !state.resources.is_empty() || is_online {
         let lrm = cib.append(node_state, "lrm");
         cib.set_attr(lrm, "id", &id_text);
-        append_lrm_resources(cib, lrm, name, state, halves);
+        append_lrm_resources(cib, lrm, name, state, halves, omitted);
     }
     let attributes = shown_attributes(state);
     if !attributes.is_empty() {
@@ -120,10 +133,20 @@ fn is_id_char(c: char) -> bool {
     c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.')
 }
 
-fn append_lrm_resources(cib: &mut Cib, lrm: Element, node: &str, state: &NodeState, halves: Halves<'_>) {
+fn append_lrm_resources(
+    cib: &mut Cib,
+    lrm: Element,
+    node: &str,
+    state: &NodeState,
+    halves: Halves<'_>,
+    omitted: &IdleProbes,
+) {
     let resources = cib.append(lrm, "lrm_resources");
     for (id, history) in &state.resources {
         let history = halves.history(node, state, id, history);
+        if omitted.contains(id, &history) {
+            continue;
+        }
         let resource = append_lrm_resource(cib, resources, id, &history);
         for (slot, op) in &history.ops {
             let op = record_for_reader(op, state, halves.reader);

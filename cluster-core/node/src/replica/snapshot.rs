@@ -1,5 +1,7 @@
 //! A snapshot of the CIB. It is cheap to take, and is rendered off the event loop because that is slow.
 
+use super::idle_probes::IdleProbes;
+use super::migration_halves::Halves;
 use super::render::{self, Reader};
 use super::status::Status;
 use crate::{Cib, NodeId};
@@ -31,8 +33,21 @@ impl CibSnapshot {
 
     /// Renders the whole CIB, including its status section.
     pub fn write(self) -> Cib {
+        self.write_without(&IdleProbes::default())
+    }
+
+    /// Renders the CIB without the probes that change nothing in the status of a node or a resource. The scheduler
+    /// would repeat them.
+    #[doc(hidden)]
+    pub fn write_brief(self) -> Cib {
+        let omitted = IdleProbes::of(&self.configuration, &self.status);
+        self.write_without(&omitted)
+    }
+
+    fn write_without(self, omitted: &IdleProbes) -> Cib {
         let mut cib = self.configuration;
-        render::status(&mut cib, &self.status, &self.names, self.reader);
+        let halves = Halves { status: &self.status, names: &self.names, reader: self.reader };
+        render::status_without(&mut cib, halves, omitted);
         let mut version = cib.version();
         version.num_updates = self.updates;
         cib.set_version(version);

@@ -4,6 +4,7 @@
 //! one run with its log.
 
 mod aimed;
+mod brief;
 #[cfg(debug_assertions)]
 mod bugs;
 mod copies;

@@ -48,6 +48,8 @@ pub struct View {
     pub is_partial: bool,
     /// The secrets that this user must not see.
     pub hidden_secrets: Arc<BTreeSet<String>>,
+    /// What the view was computed for.
+    part: Part,
     /// The state of the CIB that the view was computed from, if the engine has a key for it.
     key: Option<VersionKey>,
     /// The time just before the engine was queried, so the view has every change that is older than this.
@@ -148,7 +150,8 @@ pub struct Cache {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Part {
     All,
-    /// The CIB, its version, and the status of the nodes and resources. All else may be a minute old.
+    /// The configuration, its version, and the status of the nodes and resources. All else may be a minute old or
+    /// missing, which makes a large cluster's view several times cheaper.
     Objects,
 }
 
@@ -167,7 +170,9 @@ pub async fn get_part(app: &Arc<App>, user: &User, part: Part) -> Result<Arc<Vie
         view.is_current(key, requested_at) || (has_part(view) && view.is_confirmed(requested_at))
     };
     let find = |accepts: &dyn Fn(&View) -> bool| {
-        lock(&cache.views).iter().find(|view| view.is_for(user, with_secrets) && accepts(view)).cloned()
+        let is_enough = |view: &View| view.part == part || view.part == Part::All;
+        let views = lock(&cache.views);
+        views.iter().find(|view| view.is_for(user, with_secrets) && is_enough(view) && accepts(view)).cloned()
     };
     if let Some(view) = find(&is_usable) {
         return Ok(view);
@@ -185,7 +190,7 @@ pub async fn get_part(app: &Arc<App>, user: &User, part: Part) -> Result<Arc<Vie
     }
     // Older views make room first, because those of a large CIB take many megabytes.
     lock(&cache.views).retain(|view| view.is_current(key, requested_at));
-    let view = Arc::new(Box::pin(compute(app.clone(), user.clone(), with_secrets)).await?);
+    let view = Arc::new(Box::pin(compute(app.clone(), user.clone(), with_secrets, part)).await?);
     let mut views = lock(&cache.views);
     views.insert(0, view.clone());
     views.truncate(VIEWS_MAX);
@@ -193,23 +198,25 @@ pub async fn get_part(app: &Arc<App>, user: &User, part: Part) -> Result<Arc<Vie
 }
 
 /// Queries the engine, and builds the user's view on a blocking thread. Fails if the ACLs let the user see nothing.
-async fn compute(app: Arc<App>, user: User, with_secrets: bool) -> Result<View, Problem> {
+async fn compute(app: Arc<App>, user: User, with_secrets: bool, part: Part) -> Result<View, Problem> {
     let (engine, computed_at) = (app.engine(), Instant::now());
+    let snapshot = if part == Part::All { engine.snapshot() } else { engine.brief_snapshot() };
     let (snapshot, mut fencing, quorum, members) =
-        tokio::try_join!(engine.snapshot(), engine.fence_history(), engine.quorum(), engine.members())?;
+        tokio::try_join!(snapshot, engine.fence_history(), engine.quorum(), engine.members())?;
     let computing = tokio::task::spawn_blocking(move || {
         let whole = Cib::parse(&snapshot.cib).map_err(messages::cib_load_error)?;
         let element_count = acl_filter::count_elements(&whole);
         let fence_loops = crate::diagnosis::warnings::fence_loops::warnings(&app, &whole);
         let only_for = acl::enabled(&whole).then(|| user.clone());
         // Collect the secrets of the whole CIB, so that they can also be masked in events and in the output of agents.
-        let hidden_secrets = if with_secrets { BTreeSet::new() } else { secrets::hide(&mut whole.clone()) };
+        let needs_copy = !with_secrets && only_for.is_some();
+        let mut hidden_secrets = if needs_copy { secrets::hide(&mut whole.clone()) } else { BTreeSet::new() };
 
         // The permissions are not read again. They may have changed, and the view is cached for those of its request.
         let mut cib =
             acl_filter::by_acls(&user, whole).ok_or_else(|| messages::not_authorized_to_see(&user.name))?;
         if !with_secrets {
-            secrets::hide(&mut cib);
+            hidden_secrets.extend(secrets::hide(&mut cib));
         }
 
         let (upgraded, now) = (cib.upgraded(), rhapsody_host::unix_seconds() as i64);
@@ -239,6 +246,7 @@ async fn compute(app: Arc<App>, user: User, with_secrets: bool) -> Result<View, 
             members,
             is_partial,
             hidden_secrets: Arc::new(hidden_secrets),
+            part,
             key: snapshot.key,
             computed_at,
             confirmed_at: Mutex::new(computed_at),
