@@ -116,9 +116,7 @@ impl Parser<'_> {
         let mut needs_decoding = false;
         let mut len = 0;
         loop {
-            while bytes.get(len).is_some_and(|b| PLAIN[*b as usize]) {
-                len += 1;
-            }
+            len += plain_prefix(&bytes[len..]);
             match bytes.get(len) {
                 None => return self.fail("the value does not end"),
                 Some(&b) if b == quote => break,
@@ -127,7 +125,7 @@ impl Parser<'_> {
                     return self.fail("`<` in a value must be written as `&lt;`");
                 }
                 Some(b'&' | b'\t' | b'\n' | b'\r') => needs_decoding = true,
-                // This is the other kind of quote, which is an ordinary character here.
+                // The other kind of quote, a space and a few more are ordinary characters here.
                 Some(_) => {}
             }
             len += 1;
@@ -142,14 +140,45 @@ impl Parser<'_> {
     }
 }
 
-/// Bytes that have no special meaning in an attribute value.
-static PLAIN: [bool; 256] = {
-    let mut plain = [true; 256];
-    let special = b"\"'<&\t\n\r";
-    let mut i = 0;
-    while i < special.len() {
-        plain[special[i] as usize] = false;
-        i += 1;
+/// The lowest byte above the quotes, `&` and white space.
+const FIRST_PLAIN: u8 = b'(';
+
+/// The number of leading bytes that surely have no special meaning in an attribute value. Values are most of a CIB, so
+/// it tests eight bytes at once.
+#[inline]
+fn plain_prefix(bytes: &[u8]) -> usize {
+    let each = |byte: u8| u64::from_le_bytes([byte; 8]);
+    // A borrow can mark further bytes, but only behind the first one that is below the limit.
+    let below = |word: u64, limit: u8| word.wrapping_sub(each(limit)) & !word & each(0x80);
+    let (words, rest) = bytes.as_chunks::<8>();
+    for (index, word) in words.iter().enumerate() {
+        let word = u64::from_le_bytes(*word);
+        let marks = below(word, FIRST_PLAIN) | below(word ^ each(b'<'), 1);
+        if marks != 0 {
+            return index * 8 + marks.trailing_zeros() as usize / 8;
+        }
     }
-    plain
-};
+    words.len() * 8 + rest.iter().take_while(|byte| is_plain(**byte)).count()
+}
+
+fn is_plain(byte: u8) -> bool {
+    byte >= FIRST_PLAIN && byte != b'<'
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_plain_prefix_ends_at_the_first_special_byte_in_any_position() {
+        for (filler, byte) in
+            [b'(', b'=', 0xff].into_iter().flat_map(|it| (0..=255).map(move |byte| (it, byte)))
+        {
+            for position in 0..19 {
+                let mut bytes = [filler; 19];
+                bytes[position] = byte;
+                assert_eq!(plain_prefix(&bytes), if is_plain(byte) { 19 } else { position }, "{bytes:?}");
+            }
+        }
+    }
+}
