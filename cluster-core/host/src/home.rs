@@ -1,6 +1,8 @@
 //! The files in a user's home directory, which may be on a server that hangs, and may belong to the caller of sudo.
 
 use crate::ExitWatch;
+use rustix::fs::{CWD, FileType, Mode, OFlags, ResolveFlags, fstat, openat2};
+use rustix::io::Errno;
 use rustix::process::{Gid, Uid, geteuid};
 use rustix::thread::{set_thread_res_gid, set_thread_res_uid};
 use std::io;
@@ -18,7 +20,18 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 ///
 /// A child tries them, because a process cannot exit while one of its threads hangs in the kernel.
 pub fn check_answers(files: &[&Path]) -> io::Result<()> {
-    check_within(files, TIMEOUT)
+    if files.iter().all(|file| is_local_or_absent(file)) { Ok(()) } else { check_within(files, TIMEOUT) }
+}
+
+/// Whether the kernel knows, without asking a disk or a server, that the root file system has a regular file or nothing
+/// there. That saves most commands the time for the child. It is false before Linux 5.12.
+fn is_local_or_absent(file: &Path) -> bool {
+    let resolve = ResolveFlags::NO_XDEV | ResolveFlags::CACHED;
+    file.is_absolute()
+        && match openat2(CWD, file, OFlags::PATH | OFlags::CLOEXEC, Mode::empty(), resolve) {
+            Ok(opened) => fstat(opened).is_ok_and(|it| FileType::from_raw_mode(it.st_mode).is_file()),
+            Err(error) => error == Errno::NOENT,
+        }
 }
 
 fn check_within(files: &[&Path], timeout: Duration) -> io::Result<()> {
@@ -80,6 +93,8 @@ mod tests {
         assert!(check_within(&[&absent], Duration::from_secs(600)).is_ok());
         let error = check_within(&[&absent, &fifo], Duration::from_millis(50)).unwrap_err();
         assert_eq!(error.kind(), io::ErrorKind::TimedOut);
+        // Only the child can tell for such a file, and for one on another file system.
+        assert!(!is_local_or_absent(&fifo) && !is_local_or_absent(Path::new("/proc/self/status")));
     }
 
     #[test]
