@@ -50,7 +50,7 @@ pub fn age_tokens(path: PathBuf) {
 
 #[tokio::test]
 async fn files_of_every_release_are_opened() {
-    for name in ["format-0", "format-1", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0"] {
+    for name in ["format-0", "format-1", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0"] {
         let (root, port) = install(name);
         let own = root.path().join("var/lib/rhapsody/pcsd");
         if name == "format-0" {
@@ -88,9 +88,15 @@ async fn files_of_every_release_are_opened() {
 
 #[tokio::test]
 async fn api_tokens_of_every_release_stay_valid_or_revoked() {
-    for name in
-        ["c8ab2d3", "0.3.0-witness", "0.4.0-witness", "0.5.0-witness", "0.6.0-witness", "0.7.0-witness"]
-    {
+    for name in [
+        "c8ab2d3",
+        "0.3.0-witness",
+        "0.4.0-witness",
+        "0.5.0-witness",
+        "0.6.0-witness",
+        "0.7.0-witness",
+        "0.8.0-witness",
+    ] {
         check_api_tokens(&fixture(name)).await;
     }
 }

@@ -114,7 +114,7 @@ async fn the_document_offers_all_that_each_release_did() {
     let pcsd = crate::common::Pcsd::start();
     let served = crate::common::client().get(pcsd.url("/openapi.json")).send().await.unwrap();
     let mut new: Value = serde_json::from_str(&served.text().await.unwrap()).unwrap();
-    for name in ["c8ab2d3", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0"] {
+    for name in ["c8ab2d3", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0"] {
         assert_eq!(breaks(&of_release(name), &new), BTreeSet::new(), "{name}");
     }
 

@@ -86,8 +86,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_contexts_of_a_release_are_read_whole() {
-        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/fixtures/0.7.0/contexts");
+    fn the_contexts_of_each_release_are_read_whole() {
+        ["0.7.0", "0.8.0"].into_iter().for_each(check_contexts);
+    }
+
+    fn check_contexts(release: &str) {
+        let path =
+            Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../tests/fixtures/{release}/contexts"));
         let mut memory: Memory = StateFile::read_json(&path, FORMAT_VERSION).into_result().unwrap().unwrap();
         assert_eq!((memory.chosen.as_ref().map(|it| &*it.name), memory.hosts.len()), (Some("kept"), 3));
         let stored: Value = serde_json::from_slice(&std::fs::read(path).unwrap()).unwrap();

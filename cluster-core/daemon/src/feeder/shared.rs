@@ -118,9 +118,15 @@ mod tests {
     #[test]
     fn the_records_of_each_releases_feeder_are_read() {
         let fixtures = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/fixtures");
-        for release in
-            ["c8ab2d3", "0.3.0-witness", "0.4.0-witness", "0.5.0-witness", "0.6.0-witness", "0.7.0-witness"]
-        {
+        for release in [
+            "c8ab2d3",
+            "0.3.0-witness",
+            "0.4.0-witness",
+            "0.5.0-witness",
+            "0.6.0-witness",
+            "0.7.0-witness",
+            "0.8.0-witness",
+        ] {
             let paths = Paths::below(fixtures.join(release));
             let file = |name| File::open(paths.watchdog(name)).unwrap();
             let grant = Record::<Grant>::new(file("lease")).read().unwrap();
