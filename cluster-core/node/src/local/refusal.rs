@@ -31,6 +31,13 @@ impl LocalOperations {
         if changes_state && is_managed && self.is_newly_blocked(cx, &intent.resource.id) {
             return Some("a monitor with on-fail=block has failed meanwhile");
         }
+        // The order has crossed a local stop. Its success would be recorded as if the resource ran.
+        let is_stopped =
+            || self.state.resources.get(&intent.resource.id).is_some_and(|it| it.ends_with_stop());
+        if (intent.task.is_reload() || intent.task == Task::Promote) && is_stopped() {
+            cover!(OrderCrossedLocalStop);
+            return Some("the resource was stopped meanwhile");
+        }
         let activates =
             matches!(intent.task, Task::Start | Task::Promote | Task::MigrateFrom | Task::MigrateTo);
         if !activates {

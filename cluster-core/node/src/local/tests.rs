@@ -345,6 +345,25 @@ fn a_start_queued_behind_a_probe_is_pending_until_it_is_refused() {
 }
 
 #[test]
+fn a_stopped_resource_is_neither_reloaded_nor_promoted() {
+    for (task, is_queued) in ["reload-agent", "promote"].into_iter().flat_map(|it| [(it, false), (it, true)])
+    {
+        let mut single = started("");
+        single.run_transition(vec![action(1, "stop", "a", "")]);
+        if !is_queued {
+            single.finish_last(SUCCESS);
+        }
+        single.run_transition(vec![action(1, task, "a", "")]);
+        if is_queued {
+            assert_eq!(single.finish_last(SUCCESS).task, "stop");
+        }
+        assert!(single.executing.is_empty(), "{task} {is_queued}");
+        let last = single.history("a_last_0").unwrap();
+        assert_eq!((&*last["operation"], &*last["rc-code"]), ("stop", "0"), "{task} {is_queued}");
+    }
+}
+
+#[test]
 fn a_monitor_that_ends_after_a_refresh_does_not_stand_in_for_the_probe() {
     let mut single = started("");
     single.run_transition(vec![action(1, "monitor 10000", "a", "")]);

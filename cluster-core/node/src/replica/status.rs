@@ -262,6 +262,13 @@ impl History {
                 .all(|(slot, op)| slot == LAST_FAILURE_SLOT || (op.interval_ms == 0 && !op.is_pending()))
     }
 
+    /// Whether the latest result, apart from those of recurring operations, is a successful stop.
+    pub(crate) fn ends_with_stop(&self) -> bool {
+        let records = self.ops.values().map(|op| op.previous.as_deref().unwrap_or(op));
+        let latest = records.filter(|op| op.interval_ms == 0 && !op.is_pending()).max_by_key(|op| op.call_id);
+        latest.is_some_and(|op| op.task == Task::Stop && !op.has_failed())
+    }
+
     /// Whether a probe would restore all of the history, because it has no failure and no lock.
     pub(crate) fn is_dispensable(&self) -> bool {
         self.shutdown_lock.is_none() && !self.ops.values().any(OpRecord::has_failed)

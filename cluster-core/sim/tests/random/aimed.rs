@@ -37,3 +37,10 @@ fn a_seed_gives_one_run() {
     let log = |seed| rhapsody_sim::run(seed, aimed::plan(seed, Some("records")), true).log;
     assert_eq!(log(1), log(1));
 }
+
+/// A reload reaches a node that has just stopped the resource for want of quorum.
+#[test]
+fn a_reload_that_crosses_a_local_stop_does_not_count_as_a_start() {
+    let run = || assert!(rhapsody_sim::run(135804089, aimed::plan(135804089, None), false).failure.is_none());
+    assert!(rhapsody_node::is_hit_by("OrderCrossedLocalStop", run) || !cfg!(debug_assertions));
+}
