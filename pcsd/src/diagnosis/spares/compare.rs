@@ -5,6 +5,7 @@ mod paths;
 #[cfg(test)]
 mod tests;
 
+use super::containers::Container;
 use super::runs::{self, Proof};
 use super::usage::Usage;
 use super::{Host, Usages, certificates, collect, packages};
@@ -140,6 +141,7 @@ impl Spare<'_> {
         self.compare_paths(has_other_version);
         self.compare_inputs();
         self.check_unit();
+        self.check_compose_files(candidate);
         self.check_certificates();
         self.check_firewall();
         self.check_default_route(candidate);
@@ -178,6 +180,21 @@ impl Spare<'_> {
             }
         }
         usage.directories.iter().for_each(|path| self.check_writable(path));
+    }
+
+    /// Warns of an override file that the active node does not have. It can add a restart policy or a mount.
+    fn check_compose_files(&mut self, candidate: &Candidate) {
+        let Spare { host, usage, id, here, active_node, .. } = *self;
+        let files =
+            Container::of(host, candidate).map(|container| container.compose_files).unwrap_or_default();
+        let (common, extra): (Vec<_>, Vec<_>) =
+            files.iter().partition(|path| usage.paths.iter().any(|used| used.path == **path));
+        // An older pcsd lists no Compose file at all.
+        for path in extra.into_iter().filter(|_| !common.is_empty()) {
+            let text =
+                format!("{path} changes the containers of {id} on {here}, and is not on {active_node}");
+            self.warn(Kind::PathExtra, path, text);
+        }
     }
 
     fn check_certificates(&mut self) {

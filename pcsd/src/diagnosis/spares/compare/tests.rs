@@ -1,9 +1,10 @@
 //! Tests of the comparison, in which this machine is both the active node `n1` and the spare `n2`.
 
+use super::super::containers::commands::Commands;
 use super::super::network;
 use super::super::processes::Processes;
 use super::super::reader::Reader;
-use super::super::usage::{Account, Input, PathKind, Port};
+use super::super::usage::{Account, Input, PathKind, PathUse, Port};
 use super::*;
 use rhapsody_scheduler::config::Agent;
 
@@ -179,4 +180,44 @@ fn a_copy_is_the_fix_only_for_a_file_without_settings_of_one_node() {
     assert!(fix("/etc/shells", ["a"; 3]).ends_with(": rhapsody cluster copy /etc/shells --from n1"));
     assert_eq!(fix("/etc/no such", ["a"; 3]), "rhapsody cluster copy '/etc/no such' --from n1");
     assert!(!fix("/etc/shells", ["a", "b", "b"]).contains("cluster copy"));
+}
+
+/// A host on which `svc` is a unit with this command.
+fn host_with_unit(start: &str, directory: &str) -> (Host, Candidate) {
+    let commands =
+        Commands { start: vec![start.to_owned()], directory: directory.to_owned(), ..Commands::default() };
+    let agent = Agent { class: "systemd".into(), provider: None, name: "svc".into() };
+    let commands = BTreeMap::from([("svc".to_owned(), commands)]).into();
+    (Host { commands, ..host("n2") }, Candidate { agent, ..service(&[]) })
+}
+
+#[test]
+fn a_writable_mount_from_the_own_disk_is_local_data_without_an_open_file() {
+    for (mode, expected) in [("", &["/srv/orders"][..]), (":ro", &[])] {
+        let (host, candidate) =
+            host_with_unit(&format!("podman run --cgroups=split -v /srv/orders:/data{mode} i"), "");
+        let mounts = Container::of(&host, &candidate).unwrap().local_mounts(&host, "svc");
+        assert_eq!(Vec::from_iter(mounts), expected);
+    }
+}
+
+#[test]
+fn a_compose_file_that_only_the_spare_has_is_reported() {
+    let temp = tempfile::tempdir().unwrap();
+    let directory = temp.path().to_str().unwrap();
+    let [usual, extra] = ["compose.yaml", "compose.override.yaml"].map(|name| format!("{directory}/{name}"));
+    [&usual, &extra].iter().for_each(|path| std::fs::write(path, "services:\n").unwrap());
+    let (spare, candidate) = host_with_unit("docker-compose up", directory);
+    let is_reported = |on_active: &[&String]| {
+        let mut usage = shell_usage(&host("n1"));
+        let example = usage.paths[0].clone();
+        usage.paths =
+            on_active.iter().map(|path| PathUse { path: path.to_string(), ..example.clone() }).collect();
+        usage.parameters = collect::parameters_digest(&candidate);
+        compare_service(&spare, &candidate, &usage, None)
+            .lasting
+            .iter()
+            .any(|id| id.starts_with("path-extra@"))
+    };
+    assert_eq!([&[&usual][..], &[&usual, &extra], &[]].map(is_reported), [true, false, false]);
 }

@@ -51,11 +51,8 @@ pub fn written_by(host: &Host, id: &str, pid: u32) -> Vec<String> {
 
 impl Container {
     /// The writable mounts that count as local data, although no open file shows that they are written to.
-    ///
-    /// A directory may only be read. So it counts only if the open files cannot be seen, or if the service has storage
-    /// that moves, where its data belong.
+    /// Many programs open a file only for the moment of a write.
     pub fn local_mounts(&self, host: &Host, id: &str) -> BTreeSet<String> {
-        let counts_directories = !self.is_inside || host.layout.after_mount.contains(id);
         let is_local_directory = |path: &str| {
             may_be_data(path)
                 && !(is_configuration(path) || is_packaged(path) || may_move(host, id, path))
@@ -64,7 +61,7 @@ impl Container {
         };
         let describe = |mount: &Mount| match mount.is_volume() {
             true => Some(format!("the named volume {}", mount.source)),
-            false => (counts_directories && is_local_directory(&mount.source)).then(|| mount.source.clone()),
+            false => is_local_directory(&mount.source).then(|| mount.source.clone()),
         };
         let writable = self.options.mounts.iter().filter(|it| !it.is_read_only && may_be_data(&it.target));
         writable.filter_map(describe).collect()
