@@ -24,8 +24,11 @@ pub fn order_does_not_demote(first: &str, then: &str) -> Message {
 #[doc(hidden)]
 pub fn service_without_mount(ids: &[String], directory: &str, is_enabled: bool) -> Message {
     let (services, point) = (super::quoted(ids), directory.escape_debug());
-    let (when, advice) =
-        if is_enabled { ("", "; delete or disable the service first") } else { (" once enabled", "") };
+    // To disable the service would end the refusal too, but nothing stops whoever enables it later.
+    let (when, advice) = match is_enabled {
+        true => ("", "; delete the service first"),
+        false => (" once enabled", "; delete the service, or tie it to a mount before you enable it"),
+    };
     let text = format!(
         "after this change, {services} could run without the mirror's mount on {point}{when}, and write to the disk \
          below it{advice}"
