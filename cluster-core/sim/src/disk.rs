@@ -26,6 +26,8 @@ pub struct Disk {
     pub edited: bool,
     /// The number of writes that are not yet synced.
     pub pending: usize,
+    /// When the last of those ends.
+    pub(crate) busy_until: u64,
     /// The newest completed write.
     last_write: WriteId,
     /// Writes that begin before this time take seconds.

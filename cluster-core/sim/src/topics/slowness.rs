@@ -116,9 +116,13 @@ pub fn change(plan: &mut Plan, at: u64, m: usize, bytes: usize) {
     plan.inject(at, "a change that must succeed", move |world| {
         let marker = world.change(m, |cib| add_bulk_property(cib, at, bytes)).unwrap_or_default();
         world.later(DEADLINE_MS - at, move |world| {
-            if !world.checks.acknowledged.contains(&marker) {
-                Checks::fail(world, format!("L4: {marker} is not acknowledged"));
-            }
+            // A change waits for the view change of a join.
+            let extension_ms = if world.slowness_is_extended { EXTENSION_MS - 1 } else { 0 };
+            world.later(extension_ms, move |world| {
+                if !world.checks.acknowledged.contains(&marker) {
+                    Checks::fail(world, format!("L4: {marker} is not acknowledged"));
+                }
+            });
         });
     });
 }

@@ -40,7 +40,12 @@ impl World {
             self.tally.count(Fault::DiskRefused);
         }
         let document = Box::new(document);
-        self.after(stall_ms + write_ms, Event::Stored { m, boot, process_id, seq, document, ok: !is_full });
+        // The real store has one thread, so a failure cannot overtake an earlier write.
+        let disk = &mut self.machines[m].disk;
+        let own_end = self.now + stall_ms + write_ms;
+        disk.busy_until = own_end.max(if disk.pending > 1 { disk.busy_until } else { 0 });
+        let end = if is_full { disk.busy_until } else { own_end };
+        self.at(end, Event::Stored { m, boot, process_id, seq, document, ok: !is_full });
     }
 
     /// Completes a write of the CIB, and reports the result to the node.

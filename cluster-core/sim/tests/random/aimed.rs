@@ -38,6 +38,15 @@ fn a_seed_gives_one_run() {
     assert_eq!(log(1), log(1));
 }
 
+/// In the first run, a failed write had overtaken an earlier one. In the second, a change waits for a slow join.
+#[test]
+fn runs_that_have_shown_errors_of_the_simulation_pass() {
+    for seed in [135805303, 135806492] {
+        let failure = rhapsody_sim::run(seed, aimed::plan(seed, None), false).failure;
+        assert!(failure.is_none(), "{seed}: {failure:?}");
+    }
+}
+
 /// A reload reaches a node that has just stopped the resource for want of quorum.
 #[test]
 fn a_reload_that_crosses_a_local_stop_does_not_count_as_a_start() {
