@@ -72,14 +72,10 @@ fn check_activation(world: &mut World, m: usize, operation: &Operation, descript
 /// Whether the node on machine `m` lacks the means to know that a resource runs on the `other`.
 fn may_run_twice(world: &mut World, m: usize, other: usize) -> bool {
     let checks = &world.checks;
-    // A falsely fenced node brings outdated knowledge into its view, such as that a node is off which is running
-    // again.
-    let view = world.machines[m].node().and_then(|node| node.belief().view);
     let exemptions = [
         (Exemption::FencingIsOff, !checks.fencing),
         (Exemption::QuorumIsIgnoredByMany, checks.ignores_quorum && world.plan.nodes > 2),
         (Exemption::FencingWasFalse, [m, other].iter().any(|m| checks.falsely_fenced.contains_key(m))),
-        (Exemption::MisledByFalseFencing, view.is_some_and(|view| checks.has_falsely_fenced_member(&view))),
     ];
     Checks::is_waived(world, exemptions)
 }

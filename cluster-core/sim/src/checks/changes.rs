@@ -61,9 +61,7 @@ impl Checks {
     pub fn uncertain(world: &mut World, m: usize, marker: &str, text: &str) {
         let blamed_nodes = text.split("not on disk on").nth(1);
         let blames_own_disk = blamed_nodes.is_some_and(|nodes| nodes.contains(&node_name(m)));
-        let disk = &world.machines[m].disk;
-        let exemptions = [(Exemption::WriteIsUnderWay, disk.pending > 0)];
-        if blames_own_disk && disk.has(marker) && !Self::is_waived(world, exemptions) {
+        if blames_own_disk && world.machines[m].disk.has(marker) {
             Self::fail(world, format!("S3: {marker} is on the disk of n{}, but: {text}", m + 1));
         }
     }

@@ -22,7 +22,6 @@ exemptions! {
         FencingIsOff: "stonith-enabled=false",
         QuorumIsIgnoredByMany: "no-quorum-policy=ignore with over two nodes, which gets a warning",
         FencingWasFalse: "S6: the word of a device or an administrator counts",
-        MisledByFalseFencing: "S6, and such a node has brought its status into the view",
     }
     "S2" {
         PolicyAllowsStarts: "no-quorum-policy=freeze or ignore",
@@ -41,7 +40,6 @@ exemptions! {
         VotesWereLowered: "quorum expected-votes",
         WitnessStoresNothing: "witness.md, Changes made by one side",
         OnlyCopyIsDamaged: "hazards.md: with lms or last_man_standing, a change may be on one disk",
-        WriteIsUnderWay: "a disk may have a change before it reports that",
         VersionOfAnotherQuorum: "two_node, no-quorum-policy=ignore, or lowered votes",
         VersionIsUnknownToWitness: "S3: with a witness, a version that was not acknowledged",
         VersionWentWithPower: "protocol.md, Which copy wins: a version that no client was told",
@@ -56,7 +54,6 @@ exemptions! {
         OperationIsUnderWay: "its result changes the state",
     }
     "S10" {
-        AnotherCopyMeetsOrder: "stonith-enabled=false",
         StopIsAFaultOfTheView: "S2: a member that loses quorum or its view stops at once",
     }
     "S11" {
@@ -81,13 +78,14 @@ exemptions! {
         PromotionHasFailed: "as in Pacemaker, the next transition considers the instance again",
         RestartIsHiddenByDemote: "as in Pacemaker, the history keeps only the last operation and failure",
         BlockedResourceShiftsBalance: "on-fail=block without fencing, and resource-stickiness=0",
-        CopyCannotBeStopped: "stonith-enabled=false with maintenance or a detached node",
     }
     "L4" {
         JoinNeedsMoreTime: "L4 sets no time: the links stay narrow for 10 s more, and the check is repeated",
     }
     "L5" {
         NotAllNodesWereSeen: "wait_for_all",
+        NodeHasNeverJoined: "hazards.md: one of three nodes is dead, and another has never joined a quorum",
+        FencedNodeStaysOut: "protocol.md, Recovery: fencing that left the node running",
         StartHasFailed: "start-failure-is-fatal",
         StopHasFailed: "on-fail=block, without fencing",
         ShutdownIsBlocked: "on-fail=block, without fencing",

@@ -2,8 +2,6 @@
 
 use super::{Checks, Exemption};
 use crate::machine::{Machine, machine_index};
-use crate::topics::arrangements::is_clone;
-use crate::topics::maintenance;
 use crate::world::World;
 use rhapsody_cib::{Cib, Element};
 use rhapsody_transition::ActionKind;
@@ -100,7 +98,6 @@ fn is_expected_to_find_work(world: &mut World, dc: usize) -> bool {
             Exemption::BlockedResourceShiftsBalance,
             !world.plan.fencing && histories().any(|history| failed_task(history) == Some("stop")),
         ),
-        (Exemption::CopyCannotBeStopped, has_unstoppable_copy(world, &cib)),
     ];
     Checks::is_waived(world, exemptions)
 }
@@ -110,26 +107,4 @@ fn recorded_task<'a>(cib: &'a Cib, history: Element, suffix: &str) -> Option<&'a
     let mut entries = cib.children(history);
     let entry = entries.find(|entry| cib.attr(*entry, "id").is_some_and(|id| id.ends_with(suffix)))?;
     cib.attr(entry, "operation")
-}
-
-/// Whether a resource is active on two nodes, in reality or according to the CIB, in a run with maintenance or a
-/// detached node. A split without fencing can leave two copies. The DC cannot stop the one on such a node, so every
-/// transition restarts the resources that are ordered after it. The CIB counts too, because the DC does not learn
-/// that such a node has lost power.
-fn has_unstoppable_copy(world: &World, cib: &Cib) -> bool {
-    if !world.plan.has_injection(maintenance::BEGIN) && !world.checks.had_detach {
-        return false;
-    }
-    let mut active = world.machines.iter().flat_map(|machine| &machine.active);
-    active.any(|id| !is_clone(id) && (world.hosts_of(id).len() > 1 || recorded_copies(cib, id) > 1))
-}
-
-/// The number of nodes on which the resource's last operation has succeeded and was not a stop.
-fn recorded_copies(cib: &Cib, resource: &str) -> usize {
-    let id = format!("{resource}{LAST_OPERATION}");
-    cib.descendants(cib.root())
-        .filter(|entry| cib.attr(*entry, "id") == Some(id.as_str()))
-        .filter(|entry| cib.attr(*entry, "operation") != Some("stop"))
-        .filter(|entry| cib.attr(*entry, "rc-code") == Some("0"))
-        .count()
 }

@@ -93,9 +93,6 @@ pub struct Checks {
     /// The number of the view before the last step.
     pub view_before: u64,
 
-    /// A node has detached.
-    pub(crate) had_detach: bool,
-
     // Fencing.
     /// Machines that are considered off but are running, and since when. A device or an administrator has wrongly
     /// confirmed their fencing. Their resources are checked again once they rejoin with a new incarnation.
@@ -134,6 +131,8 @@ struct MachineHistory {
     view: ViewId,
     /// Since its boot, it has been in a view with all nodes, or with a node that had been.
     has_seen_all: bool,
+    /// It has ever installed a quorate view.
+    has_had_quorum: bool,
     /// It was paused for longer than the token, and has not installed a new view since.
     needs_new_view: bool,
     /// The start of its current pause.
@@ -181,7 +180,6 @@ impl Checks {
             seen_all_in: None,
             split_since: None,
             view_before: 0,
-            had_detach: false,
             falsely_fenced: BTreeMap::new(),
             had_false_fencing: false,
             must_not_be_fenced: BTreeSet::new(),

@@ -52,7 +52,7 @@ fn services<'a>(primitives: &'a [String], has_collections: bool, healthy: &'a [u
     services
 }
 
-/// The setting that keeps this service stopped until a cleanup, if there is one.
+/// The setting or the hazard that keeps this service stopped, if there is one.
 fn exemption(world: &World, service: &Service, healthy: &[usize]) -> Option<Exemption> {
     let has_failed = |m: &usize, action: &str| {
         let is_count =
@@ -65,7 +65,12 @@ fn exemption(world: &World, service: &Service, healthy: &[usize]) -> Option<Exem
             && has_attribute(world, *m, |name, _| name == "shutdown")
             && has_attribute(world, *m, |name, value| name.ends_with("#stop_0") && value == "INFINITY")
     };
-    if service.machines.iter().all(|m| has_failed(m, "start")) {
+    let has_had_quorum = |m: &usize| world.checks.machines[*m].has_had_quorum;
+    if healthy.iter().any(has_had_quorum) && !healthy.iter().all(has_had_quorum) {
+        Some(Exemption::NodeHasNeverJoined)
+    } else if healthy.iter().all(|m| world.checks.falsely_fenced.contains_key(m)) {
+        Some(Exemption::FencedNodeStaysOut)
+    } else if service.machines.iter().all(|m| has_failed(m, "start")) {
         Some(Exemption::StartHasFailed)
     } else if !world.plan.fencing && healthy.iter().any(|m| has_failed(m, "stop")) {
         Some(Exemption::StopHasFailed)

@@ -100,10 +100,11 @@ fn end_false_fencing(checks: &mut Checks, view: &View) {
     }
 }
 
-/// Records whether this view fulfils `wait_for_all` for machine `m`.
+/// Records whether this view gives machine `m` quorum, and whether it fulfils `wait_for_all`.
 fn record_whether_all_were_seen(world: &mut World, m: usize, view: &View) {
     let Some(node) = world.machines[m].node() else { return };
     let checks = &mut world.checks;
+    checks.machines[m].has_had_quorum |= view.quorum.quorate;
     let has_all_nodes = node.corosync().nodes.iter().all(|peer| view.members.contains_key(&peer.id));
     let member_has_seen_all = view.members.keys().any(|id| checks.machines[machine_index(*id)].has_seen_all);
     let this_view = Some((view.id, view.members.clone()));

@@ -144,7 +144,6 @@ impl World {
     /// Ends the node process for the duration of an upgrade. Its resources keep running.
     pub(super) fn detach(&mut self, m: usize, stand_in: Option<&StandIn>) {
         self.log_line(m, || "detached".to_owned());
-        self.checks.had_detach = true;
         self.kill_process(m);
         if let Some(stand_in) = stand_in {
             self.start_stand_in(m, &stand_in.config);

@@ -45,6 +45,17 @@ fn a_change_may_be_lost_without_wait_for_all() {
     assert!(report.tally.audit.waived(Exemption::NodeHasChangedAlone) > 0);
 }
 
+#[test]
+fn a_node_that_is_new_or_was_declared_fenced_need_not_take_over() {
+    for (seed, exemption) in
+        [(135002343, Exemption::NodeHasNeverJoined), (135002988, Exemption::FencedNodeStaysOut)]
+    {
+        let report = rhapsody_sim::run(seed, outage::plan(seed), false);
+        assert!(report.failure.is_none(), "{:#?}", report.failure);
+        assert!(report.tally.audit.waived(exemption) > 0, "{exemption:?}");
+    }
+}
+
 /// The DC waits for a fencing that has long succeeded. A node that returns brings a new view, which frees it.
 #[cfg(debug_assertions)]
 #[test]

@@ -1,7 +1,7 @@
 //! Checks that operations keep the order of the group and of the constraints (S10), and where the resources end up.
 
 use super::{CLONE, GROUP, PROMOTABLE, PROMOTED};
-use crate::checks::{Checks, Exemption};
+use crate::checks::Checks;
 use crate::machine::Machine;
 use crate::world::World;
 use rhapsody_node::Operation;
@@ -30,15 +30,6 @@ impl Order {
             operation.task == self.first_task && self.first.contains(&operation.resource.id.as_str())
         })
     }
-
-    /// Whether a machine other than `m` satisfies the order. After a split without fencing, another copy of the first
-    /// resources may have been there all along.
-    fn is_met_elsewhere(&self, world: &World, m: usize) -> bool {
-        let has_all = |machine: &Machine| self.first.iter().all(|id| machine.active.contains(*id));
-        !world.plan.fencing
-            && self.first_task == "start"
-            && world.machines.iter().enumerate().any(|(other, machine)| other != m && has_all(machine))
-    }
 }
 
 /// A member of the group starts only after the earlier members, and stops only after the later ones.
@@ -64,11 +55,9 @@ pub(super) fn keeps_order_constraints(world: &mut World, m: usize, operation: &O
     }
     for order in ORDERS {
         let Order { id, first, first_task, then } = order;
-        let exemptions = [(Exemption::AnotherCopyMeetsOrder, order.is_met_elsewhere(world, m))];
         if operation.resource.id == then
             && world.plan.constraints.contains(id)
             && order.is_pending_on(&world.machines[m])
-            && !Checks::is_waived(world, exemptions)
         {
             Checks::fail(
                 world,
