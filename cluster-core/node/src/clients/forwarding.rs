@@ -148,7 +148,11 @@ impl Clients {
     pub fn on_prepared(&mut self, cx: &Reads, origin: Option<Origin>, stamp: &Stamp) {
         let local_origin = origin.filter(|origin| origin.node == cx.me());
         if let Some(pending) = local_origin.and_then(|origin| self.pending.get_mut(&origin.request)) {
-            pending.prepared = Some(stamp.clone());
+            // Once a view has adopted the change, a later stamp only confirms it, and may be lost with its view.
+            let lineage = &cx.replica.committed().lineage;
+            let adopted = pending.prepared.take().filter(|earlier| lineage.has_gone_on_from(earlier));
+            cover!(AdoptedStampKept, adopted.is_some());
+            pending.prepared = adopted.or_else(|| Some(stamp.clone()));
         }
         let in_view = self.pending.values_mut().filter(|pending| cx.view_id() == Some(pending.sent_in));
         in_view.for_each(|pending| pending.record_if_overtaken(stamp));

@@ -54,6 +54,7 @@ exemptions! {
         OperationIsUnderWay: "its result changes the state",
     }
     "S10" {
+        SecondCopyHasCrashed: "stonith-enabled=false, and no monitor has found the crash yet",
         StopIsAFaultOfTheView: "S2: a member that loses quorum or its view stops at once",
     }
     "S11" {

@@ -203,3 +203,10 @@ fn a_request_is_repeated_if_its_dc_has_lost_the_node_and_the_response() {
     }
     check(scenario, "UnansweredRequestResent");
 }
+
+/// The DC's disk stalls, so the next view has another DC, which confirms the adopted change. A join ends that view at once.
+#[test]
+fn an_adopted_change_is_acknowledged_although_its_first_confirmation_is_lost() {
+    let scenario = || no_violation(&run(135924648, Plan::with_topics(135924648, 38), true)).unwrap();
+    assert!(is_hit_by("AdoptedStampKept", scenario) || !cfg!(debug_assertions));
+}

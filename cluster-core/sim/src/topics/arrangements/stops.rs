@@ -69,7 +69,14 @@ fn check_start(world: &mut World, m: usize, operation: &Operation, first: &str) 
     let view = world.machines[m].node().and_then(|node| node.belief().view);
     let is_member =
         view.is_some_and(|view| view.members.contains_key(&machine.id)) && machine.boot == stop.boot;
-    let exemptions = [(Exemption::StopIsAFaultOfTheView, !is_member || stop.view >= operation.view)];
+    let monitors_first = |other: &Machine| {
+        other.node().is_some_and(|node| node.monitored().any(|(resource, _)| resource.id == first))
+    };
+    let has_crashed_copy = world.machines.iter().any(|other| other.id != machine.id && monitors_first(other));
+    let exemptions = [
+        (Exemption::StopIsAFaultOfTheView, !is_member || stop.view >= operation.view),
+        (Exemption::SecondCopyHasCrashed, !world.plan.fencing && has_crashed_copy),
+    ];
     let text = format!(
         "S10: start {} on n{} after the stop of {first} on {}",
         operation.resource.id,
