@@ -425,7 +425,13 @@ impl Reads<'_> {
         } else {
             requested.epoch.max(before.epoch + 1 + self.epochs_to_skip())
         };
-        cib.set_version(Version::new(requested.admin_epoch.max(before.admin_epoch), epoch, 0));
+        let mut version = (requested.admin_epoch.max(before.admin_epoch), epoch);
+        // A member may have stored a change and missed its rollback. Within one view only the version ranks the two.
+        if let Some(withdrawn) = self.replica.rolled_back().filter(|it| Some(it.made_in) == self.view_id()) {
+            cover!(WithdrawnEpochSkipped);
+            version = version.max((withdrawn.admin_epoch, withdrawn.epoch + 1));
+        }
+        cib.set_version(Version::new(version.0, version.1, 0));
         let root = cib.root();
         cib.set_attr(root, "cib-last-written", &time::format_ctime(self.wall_s(), 0));
         let node = origin.map_or(self.me(), |origin| origin.node);

@@ -82,11 +82,11 @@ impl Replica {
         self.write_rollbacks(cx);
     }
 
-    /// Drops the rollbacks of changes that are current again, or that `newest` supersedes.
+    /// Drops the rollbacks of changes that are current again, or that a committed one supersedes.
     pub(super) fn prune_rollbacks(&mut self, cx: &mut Context, newest: &Stamp) {
-        let rollbacks = &mut self.disk_lag.rollbacks;
+        let (rollbacks, committed) = (&mut self.disk_lag.rollbacks, self.committed.stamp.version());
         let old_count = rollbacks.len();
-        rollbacks.retain(|stamp| stamp != newest && stamp.version() >= newest.version());
+        rollbacks.retain(|stamp| stamp != newest && stamp.version() >= committed);
         if rollbacks.len() < old_count {
             self.write_rollbacks(cx);
         }

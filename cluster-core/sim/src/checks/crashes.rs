@@ -42,7 +42,7 @@ impl Checks {
     }
 
     /// What else could cause a start or a stop now; `None` if no process has just crashed.
-    fn other_causes(&self, now: u64) -> Option<[(Exemption, bool); 2]> {
+    fn other_causes(&self, now: u64) -> Option<[(Exemption, bool); 3]> {
         let (_, observed) = self.crashes.iter().find(|(_, observed)| observed.contains(&now))?;
         let crashed_at = observed.start;
         let recent_faults = self
@@ -54,6 +54,7 @@ impl Checks {
         Some([
             (Exemption::AnotherFaultIsRecent, recent_faults.count() != 1),
             (Exemption::ClusterWasNotSettled, !was_settled),
+            (Exemption::DeviceReportsOff, self.device_reports_off),
         ])
     }
 

@@ -48,6 +48,7 @@ exemptions! {
     "S8" {
         AnotherFaultIsRecent: "S8 is about the crash alone",
         ClusterWasNotSettled: "S8 is about the crash alone",
+        DeviceReportsOff: "hazards.md: a device begins to report a running node as off",
         RunWithoutCrashDoesTheSame: "S8 is about the crash alone",
         CrashCancelsShutdown: "a request to stop that is blocked ends with its process",
         FencedNodeRetriesStops: "protocol.md, Recovery: fencing that left the node running",

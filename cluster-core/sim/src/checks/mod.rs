@@ -97,6 +97,8 @@ pub struct Checks {
     /// Machines that are considered off but are running, and since when. A device or an administrator has wrongly
     /// confirmed their fencing. Their resources are checked again once they rejoin with a new incarnation.
     falsely_fenced: BTreeMap<usize, u64>,
+    /// The devices report each machine as off.
+    pub(crate) device_reports_off: bool,
     /// Some machine was falsely fenced during this run.
     pub had_false_fencing: bool,
     /// Machines that shut down cleanly or are new, so that there is no reason to fence them.
@@ -181,6 +183,7 @@ impl Checks {
             split_since: None,
             view_before: 0,
             falsely_fenced: BTreeMap::new(),
+            device_reports_off: false,
             had_false_fencing: false,
             must_not_be_fenced: BTreeSet::new(),
             fencing_ends_at: 0,

@@ -58,6 +58,7 @@ impl StatusQueries {
 
 impl World {
     pub fn set_status_mode(&mut self, mode: StatusMode) {
+        self.checks.device_reports_off = matches!(mode, StatusMode::SaysOff);
         self.status.mode = mode;
     }
 

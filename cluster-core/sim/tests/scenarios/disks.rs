@@ -93,3 +93,23 @@ fn a_slow_write_counts_although_a_later_one_fails() {
     };
     check(scenario, "ReplacedWriteCounted");
 }
+
+/// Only n3 stores a change, and loses power before the rollback. The next change is acknowledged in the same view.
+#[test]
+fn a_withdrawn_change_does_not_replace_the_next_one() {
+    let scenario = |seed| {
+        let mut plan = Plan { fencing: false, ..quiet(seed, 3, Rack::default()) };
+        plan.inject(8000, "a change that two disks refuse", |world| {
+            for machine in &mut world.machines[..2] {
+                (machine.disk.stalled_until, machine.disk.refuses_until) = (8200, 8001);
+            }
+            world.change(0, |_| {});
+            world.later(100, |world| world.power_off(2, "power cut"));
+            world.later(150, |world| _ = world.change(0, |_| {}));
+            world.after(300, Event::Boot { m: 2 });
+        });
+        let report = run(seed, plan, true);
+        must(&report, seen(&report, "ACKNOWLEDGED").len() == 1, "the second change is acknowledged")
+    };
+    check(scenario, "WithdrawnEpochSkipped");
+}
