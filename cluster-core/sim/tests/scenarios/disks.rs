@@ -3,6 +3,7 @@
 use super::*;
 use rhapsody_node::Input;
 use rhapsody_node::config::CorosyncConf;
+use rhapsody_sim::topics::attribute;
 
 /// The time at which the faults of these scenarios are over.
 const REPAIRED_MS: u64 = 25_000;
@@ -99,13 +100,16 @@ fn a_slow_write_counts_although_a_later_one_fails() {
 fn a_withdrawn_change_does_not_replace_the_next_one() {
     let scenario = |seed| {
         let mut plan = Plan { fencing: false, ..quiet(seed, 3, Rack::default()) };
-        plan.inject(8000, "a change that two disks refuse", |world| {
+        plan.inject(8000, "a change that two disks refuse", move |world| {
             for machine in &mut world.machines[..2] {
                 (machine.disk.stalled_until, machine.disk.refuses_until) = (8200, 8001);
             }
             world.change(0, |_| {});
             world.later(100, |world| world.power_off(2, "power cut"));
-            world.later(150, |world| _ = world.change(0, |_| {}));
+            // Of two equal versions the smaller digest would win, so each seed gives another.
+            world.later(150, move |world| {
+                _ = world.change(0, |cib| attribute(cib, 0, &format!("a{seed}"), true))
+            });
             world.after(300, Event::Boot { m: 2 });
         });
         let report = run(seed, plan, true);
