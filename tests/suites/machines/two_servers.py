@@ -141,6 +141,8 @@ class TwoServers(Volume):
         self.n1.run("systemctl kill --kill-whom=main --signal=KILL orders")
         self.site.until("the application's restart", lambda: len(self.copies.starts) > starts)
         self.await_writes(self.n1, "after the application was killed")
+        # Only the next regular monitor counts a crash that was restarted in place.
+        self.site.until("the crash to be counted", lambda: self.n1.shows("crm_mon -1", "Failed Resource Actions"))
         self.n1.run("rhapsody resource cleanup orders")
         self.settle()
 
