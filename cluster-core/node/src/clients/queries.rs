@@ -1,7 +1,7 @@
 //! Requests that are answered from the local state.
 
 use super::Reads;
-use crate::Peer;
+use crate::{Incarnation, Peer};
 use rhapsody_protocol::{AttributeValue, Member, Quorum, QuorumMember, Response};
 use std::collections::BTreeSet;
 
@@ -14,19 +14,19 @@ impl Reads<'_> {
 
     /// All nodes of corosync.conf, and whether each is in the view.
     pub fn members(&self) -> Response {
-        let view = self.view();
+        let (view, online) = (self.view(), self.reported_members());
+        let describe = |peer: &Peer| self.describe_member(peer, online.get(&peer.id).copied());
         Response::Members {
             view: view.map_or(0, |view| view.id.counter),
             dc: view.map(|view| self.name(view.dc)),
             local: self.name(self.me()),
-            members: self.config.corosync.nodes.iter().map(|peer| self.describe_member(peer)).collect(),
+            members: self.config.corosync.nodes.iter().map(describe).collect(),
         }
     }
 
     /// The addresses and links are left empty, because only the daemon knows them.
-    fn describe_member(&self, peer: &Peer) -> Member {
+    fn describe_member(&self, peer: &Peer, incarnation: Option<Incarnation>) -> Member {
         let view = self.view();
-        let incarnation = view.and_then(|view| view.members.get(&peer.id).copied());
         Member {
             id: peer.id,
             name: peer.name.clone(),
@@ -43,7 +43,7 @@ impl Reads<'_> {
     /// The data for `quorum status`.
     pub fn quorum_figures(&self) -> Response {
         let view = self.view();
-        let mut ids = view.map_or_else(|| BTreeSet::from([self.me()]), |view| view.ids());
+        let mut ids: BTreeSet<_> = self.reported_members().into_keys().chain([self.me()]).collect();
         // A node that has shut down does not count, even before the next view.
         ids.retain(|id| !self.membership.has_left(self, *id));
         let verdict = match view {
@@ -56,12 +56,12 @@ impl Reads<'_> {
             votes: peer.votes,
             local: peer.id == self.me(),
         };
-        let quorate = self.quorate();
+        let quorate = self.holds_quorum();
         Response::Quorum(Quorum {
             quorate,
             expected_votes: verdict.expected,
             highest_expected: verdict.highest_expected,
-            total_votes: verdict.total + if view.is_some() { self.device_votes() } else { 0 },
+            total_votes: verdict.total + self.device_votes(),
             quorum: verdict.quorum,
             // The verdict is that of the view's beginning, and quorum may have been lost since.
             flags: verdict.flags.into_iter().filter(|flag| quorate || flag != "Quorate").collect(),

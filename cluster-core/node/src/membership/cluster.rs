@@ -1,7 +1,7 @@
 //! Read access to the membership and the replica, for the components above them.
 
 use super::view::{View, ViewId};
-use super::{Membership, Phase, Reads};
+use super::{Members, Membership, Phase, Reads};
 use crate::context::extends;
 use crate::heartbeat::Connectivity;
 use crate::quorum::Memory;
@@ -64,6 +64,25 @@ impl<'a> Cluster<'a> {
     /// Whether the view in force is quorate, and its connected members still are.
     pub fn quorate(&self) -> bool {
         self.membership.quorate()
+    }
+
+    /// The members that clients are told of. Between two views, they are those of the last one that are still there.
+    /// Commands take a missing member, or missing quorum, as a sign that they can do no harm.
+    pub fn reported_members(&self) -> Members {
+        let Some(view) = self.last_view() else { return Members::new() };
+        let mut members = view.members.clone();
+        if self.view().is_none() {
+            let present = self.membership.present_members(self, view);
+            let is_excluded =
+                |id, incarnation| self.membership.peers.is_excluded(id, incarnation, self.now.mono_ms);
+            members.retain(|id, incarnation| present.contains(id) && !is_excluded(*id, *incarnation));
+        }
+        members
+    }
+
+    /// Like [`quorate`](Self::quorate), but a view change does not interrupt it.
+    pub fn holds_quorum(&self) -> bool {
+        !self.quorum_lost() && self.last_view().is_some_and(|view| view.quorum.quorate)
     }
 
     /// Whether the last view was quorate, but its connected members have lost quorum.

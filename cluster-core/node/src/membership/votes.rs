@@ -3,6 +3,7 @@
 use super::view::{View, ViewId};
 use super::{Context, Effect, Membership, Reads};
 use crate::bugs::planted;
+use crate::context::Env;
 use crate::coverage::cover;
 use crate::quorum::{Memory, standing};
 use crate::{NodeId, Start, kept, quorum};
@@ -99,7 +100,7 @@ impl Membership {
     }
 
     /// The members of the view that still count for its quorum, including this node.
-    fn present_members(&self, cx: &Reads, view: &View) -> BTreeSet<NodeId> {
+    pub(super) fn present_members(&self, cx: &Env, view: &View) -> BTreeSet<NodeId> {
         let mut present = self.connected_peers(cx);
         // After a new corosync.conf, the next view will count all connected nodes.
         if view.corosync == cx.config.corosync.version {

@@ -21,6 +21,40 @@ fn request_during_a_join_is_answered() {
 }
 
 #[test]
+fn members_and_quorum_are_reported_during_a_view_change() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = quiet(seed, 3, Rack::default());
+        plan.resources.clear();
+        plan.inject(8000, "n3 is stopped", |world| {
+            world.network.link(1, 0).delay_ms = 20;
+            world.request(2, Request::Stop);
+        });
+        for at in (8000..8600).step_by(5) {
+            plan.inject(at, "ask", move |world| {
+                world.request(seed as usize % 2, Request::Quorum);
+                world.request(seed as usize % 2, Request::Members);
+            });
+        }
+        let report = run(seed, plan, true);
+        let lines = |words| report.log.iter().filter(|line| line.contains(words)).collect::<Vec<_>>();
+        let (quorums, members) = (lines("response: Quorum"), lines("response: Members"));
+        must(
+            &report,
+            quorums.iter().any(|line| line.contains("view: 0,")),
+            "a request meets the view change",
+        )?;
+        let has_both = |line: &str| ["quorate: true", "\"n1\"", "\"n2\""].iter().all(|it| line.contains(it));
+        must(&report, quorums.iter().all(|line| has_both(line)), "n1 and n2 keep their quorum")?;
+        must(
+            &report,
+            members.iter().all(|line| line.matches("online: true").count() >= 2),
+            "both stay online",
+        )
+    }
+    (0..4).for_each(|seed| scenario(seed).unwrap());
+}
+
+#[test]
 fn change_succeeds_during_a_node_shutdown() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = quiet(seed, 3, Rack::default());
