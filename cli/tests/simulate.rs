@@ -90,6 +90,17 @@ fn a_cib_comes_from_a_file_a_pipe_or_a_compressed_input() {
 }
 
 #[test]
+fn a_large_file_gives_the_same_answer() {
+    let directory = TestDir::new();
+    directory.write("small.xml", vip());
+    // The heap is prepared for a file of this size.
+    directory.write("large.xml", vip().replace("<status>", &format!("{}<status>", "\n".repeat(3 << 20))));
+    let [small, large] =
+        ["-Sx small.xml", "-Sx large.xml"].map(|line| simulate(directory.0.path(), line, ""));
+    assert_eq!((large.code, large.out, large.err), (Some(0), small.out, small.err));
+}
+
+#[test]
 fn requested_output_files_are_written() {
     let directory = TestDir::new();
     directory.write("a.xml", vip());

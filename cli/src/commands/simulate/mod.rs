@@ -1,5 +1,6 @@
 //! `rhapsody simulate`: runs our scheduler on a CIB file or on the live CIB, with crm_simulate's options.
 
+mod heap;
 mod options;
 mod profile;
 mod source;

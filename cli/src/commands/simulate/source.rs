@@ -49,7 +49,10 @@ impl Source {
     pub fn read(&self, remote: Option<Remote>) -> Result<String, Failure> {
         match self {
             Source::Live => read_live(remote),
-            Source::File(path) => read_file(Path::new(path)).map_err(Failure::Message),
+            Source::File(path) => {
+                super::heap::prepare(std::fs::metadata(path).map_or(0, |file| file.len()));
+                read_file(Path::new(path)).map_err(Failure::Message)
+            }
             Source::Stdin => input::stdin(Kind::Cib)
                 .map_err(|error| Failure::Message(format!("cannot read {}: {error}", self.name()))),
         }
