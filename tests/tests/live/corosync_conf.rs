@@ -177,6 +177,20 @@ fn links_votes_and_token_change_on_a_running_cluster() {
 
 #[test]
 #[ignore = "needs root with namespaces: make test-system"]
+fn no_file_is_sent_while_the_members_are_unknown() {
+    if !can_run_live() {
+        return;
+    }
+    let c = Cluster::start("conf-unknown", 2, &[]);
+    c.ok("n2", "rhapsody cluster stop --force");
+    let before = conf(&c);
+    c.ok("n1", "kill -STOP $(pidof rhapsody-core)");
+    c.refused("n2", "rhapsody cluster sync corosync", &["on 'n1' does not answer", "--skip-offline"]);
+    assert_eq!(conf(&c), before);
+}
+
+#[test]
+#[ignore = "needs root with namespaces: make test-system"]
 fn votes_are_set_and_waiting_is_ended_by_hand() {
     if !can_run_live() {
         return;

@@ -49,6 +49,15 @@ pub fn corosync_config_leaves_out_members(nodes: &[impl AsRef<str>]) -> Message 
     Message::new(code::COROSYNC_CONFIG_LEAVES_OUT_MEMBERS, text).with("node_list", as_strs(nodes))
 }
 
+#[doc(hidden)]
+pub fn corosync_members_unknown(running: &[impl AsRef<str>]) -> Message {
+    let text = format!(
+        "Cannot tell whether corosync.conf lists all running nodes, because the cluster on {} does not answer",
+        quoted(running)
+    );
+    Message::new(code::COROSYNC_MEMBERS_UNKNOWN, text).with("node_list", as_strs(running))
+}
+
 pub fn corosync_config_too_few_nodes(reached: &[impl AsRef<str>]) -> Message {
     let text = format!(
         "corosync.conf is not changed: only {} would get it, and the other nodes may have quorum with a \

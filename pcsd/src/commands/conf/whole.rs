@@ -3,7 +3,7 @@
 use super::{validate, version};
 use crate::cluster_files::{self, Target};
 use crate::commands::quorum_view::{self, QuorumView};
-use crate::commands::{Ctx, Done, runner, setup};
+use crate::commands::{Ctx, Done, runner, setup, stop_unless};
 use base64::Engine as _;
 use rhapsody_api::{Report, messages};
 use rhapsody_conf::Conf;
@@ -27,21 +27,31 @@ pub async fn sync(ctx: &Ctx, params: Everywhere) -> Done {
     let command = runner::command(ctx, &declared::CLUSTER_SYNC, &[], flags.force(), flags.skip_offline())?;
     let admitted = super::read_ledger(ctx, command).await.admit(ctx).await?;
     let nodes = runner::nodes::query(ctx, &names, flags.skip_offline()).await?;
-    check_lists_all_members(ctx, &names, &nodes.running).await?;
+    check_lists_all_members(ctx, &names, &nodes.running, flags.skip_offline()).await?;
     let after = version::with_newest_version(ctx, conf, &nodes.reached).await?;
     admitted.run(ctx, Plan::copy(&after), nodes).await
 }
 
 /// Refuses a node list that leaves out a member. The cluster would refuse to reload it, but restarted nodes would read
 /// it from disk and then be fenced.
-async fn check_lists_all_members(ctx: &Ctx, names: &[String], running: &[String]) -> Done {
+async fn check_lists_all_members(
+    ctx: &Ctx,
+    names: &[String],
+    running: &[String],
+    skip_offline: bool,
+) -> Done {
     let local_members = ctx.app.engine().members().await.map(|view| view.members).unwrap_or_default();
     let local_members = local_members.into_iter().filter(|member| member.online).map(|member| member.name);
     let peer_members = quorum_view::query(ctx, running).await.into_iter().flat_map(QuorumView::members);
-    let left_out: BTreeSet<String> =
-        local_members.chain(peer_members).filter(|name| !names.contains(name)).collect();
+    let members: BTreeSet<String> = local_members.chain(peer_members).collect();
+    if members.is_empty() && !running.is_empty() {
+        let unknown = Report::error(messages::corosync_members_unknown(running));
+        ctx.report(runner::nodes::skippable(unknown, skip_offline));
+        return stop_unless(skip_offline);
+    }
+    let left_out: Vec<String> = members.into_iter().filter(|name| !names.contains(name)).collect();
     if !left_out.is_empty() {
-        return Err(ctx.stop(messages::corosync_config_leaves_out_members(&Vec::from_iter(left_out))));
+        return Err(ctx.stop(messages::corosync_config_leaves_out_members(&left_out)));
     }
     Ok(())
 }
