@@ -1,4 +1,5 @@
-//! A cache of agents' metadata. An entry is valid while the agent's path, modification time and size are unchanged.
+//! A cache of agents' metadata. An entry is valid while the agent's path, modification time and size are unchanged, and
+//! so is the library of its provider.
 //!
 //! If a cache file cannot be read or written, the agent is simply run again.
 
@@ -19,6 +20,9 @@ struct Entry {
     path: PathBuf,
     mtime_ns: i64,
     size: u64,
+    /// The result of [`library_stamp`].
+    #[serde(default)]
+    library: i64,
     metadata: Metadata,
 }
 
@@ -52,14 +56,15 @@ impl Cache {
         Some(self.directory.as_ref()?.join(format!("{stem}.json")))
     }
 
-    /// The cached metadata of the agent at `path`, unless that file has changed.
+    /// The cached metadata of the agent at `path`, unless that file or its library has changed.
     pub fn get(&self, name: &str, path: &Path) -> Option<Metadata> {
         let entry: Entry = serde_json::from_slice(&fs::read(self.entry_path(name)?).ok()?).ok()?;
         let stat = fs::metadata(path).ok()?;
         let is_current = entry.version == FORMAT_VERSION
             && entry.path == path
             && entry.size == stat.size()
-            && entry.mtime_ns == mtime_ns(&stat);
+            && entry.mtime_ns == mtime_ns(&stat)
+            && entry.library == library_stamp(path);
         is_current.then_some(entry.metadata)
     }
 
@@ -71,6 +76,7 @@ impl Cache {
             path: path.to_owned(),
             mtime_ns: mtime_ns(&stat),
             size: stat.size(),
+            library: library_stamp(path),
             metadata: metadata.clone(),
         };
         let Ok(text) = serde_json::to_vec(&entry) else { return };
@@ -96,6 +102,17 @@ fn user_directory() -> Option<PathBuf> {
     Some(cache_home.join("rhapsody/agents"))
 }
 
+/// A number that changes with any file in `lib/PROVIDER`, for the agent `resource.d/PROVIDER/TYPE`. Agents such as
+/// `mysql` read the defaults of their parameters from there.
+fn library_stamp(agent: &Path) -> i64 {
+    let library = agent.parent().and_then(|provider| {
+        let agents = provider.parent().filter(|agents| agents.ends_with("resource.d"))?;
+        fs::read_dir(agents.with_file_name("lib").join(provider.file_name()?)).ok()
+    });
+    let stats = library.into_iter().flatten().filter_map(|file| fs::metadata(file.ok()?.path()).ok());
+    stats.fold(0, |sum, stat| sum.wrapping_add(mtime_ns(&stat)).wrapping_add_unsigned(stat.size()))
+}
+
 fn mtime_ns(stat: &fs::Metadata) -> i64 {
     stat.mtime().wrapping_mul(1_000_000_000).wrapping_add(stat.mtime_nsec())
 }
@@ -117,5 +134,26 @@ mod tests {
         assert_eq!(cache.get("ocf:a:b", &agent), Some(metadata));
         fs::write(&agent, "longer").unwrap();
         assert_eq!(cache.get("ocf:a:b", &agent), None);
+    }
+
+    #[test]
+    fn a_changed_library_invalidates_the_entries_of_its_provider() {
+        let temp = tempfile::tempdir().unwrap();
+        let write = |name: &str, text: &str| {
+            let path = temp.path().join(name);
+            fs::create_dir_all(path.parent().unwrap()).unwrap();
+            fs::write(&path, text).unwrap();
+            path
+        };
+        let (agent, other) = (write("resource.d/a/db", ""), write("resource.d/b/db", ""));
+        write("lib/a/common.sh", "socket=/one");
+        let cache = Cache::at(temp.path());
+        let metadata = Metadata::parse_any("<resource-agent name='x'/>").unwrap();
+        cache.put("ocf:a:db", &agent, &metadata);
+        cache.put("ocf:b:db", &other, &metadata);
+        assert!(cache.get("ocf:a:db", &agent).is_some());
+        write("lib/a/common.sh", "socket=/another");
+        assert_eq!(cache.get("ocf:a:db", &agent), None);
+        assert_eq!(cache.get("ocf:b:db", &other), Some(metadata));
     }
 }
