@@ -32,7 +32,7 @@ pub fn command(state: &State, name: &str) -> Result<Command> {
     }
     reset_environment(&mut command, state);
     if name == CLIENT {
-        command.env("HOME", plain::tree::client_home(state));
+        command.env("HOME", plain::tree::client_home(state)).env("PATH", programs::client_search_path(state));
     }
     Ok(command)
 }

@@ -76,6 +76,14 @@ pub fn search_path(state: &State) -> String {
     search_path_with(state, &format!("{TOOLS_DIR}:{SYSTEMD_TOOLS_DIR}"))
 }
 
+/// Returns the client's `PATH`. The client has the host's files, so it lacks what a systemd node has installed.
+pub(crate) fn client_search_path(state: &State) -> String {
+    match directory(&state.program).filter(|_| state.systemd) {
+        Some(dir) => format!("{}:{}", dir.display(), search_path(state)),
+        None => search_path(state),
+    }
+}
+
 /// Like [`search_path`], with the low-level tools in `tools`.
 pub fn search_path_with(state: &State, tools: &str) -> String {
     let mut path = String::new();

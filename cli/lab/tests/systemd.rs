@@ -33,6 +33,8 @@ fn a_node_is_a_whole_machine() {
         run(&lab, "n1", "cat /proc/1/comm; hostname; systemctl is-system-running"),
         "systemd\nn1\nrunning"
     );
+    let programs = program().parent().unwrap().parent().unwrap().display().to_string();
+    assert_eq!(run(&lab, "client", "echo ${PATH%%:*}"), programs);
     run(&lab, "n1", "ping -c1 -W2 n2 && ping -c1 -W2 10.77.0.250");
     // D-Bus, the journal and an administrator's own service work.
     run(&lab, "n1", "busctl --system call org.freedesktop.DBus / org.freedesktop.DBus GetId");
