@@ -56,6 +56,7 @@ pub fn of_whole_cib(
     checked: Option<&Checked>,
 ) -> Vec<Condition> {
     let mut found = warnings::absent_nodes::warnings(app, cib);
+    found.extend(warnings::other_core::warning(app, cib));
     found.extend(fence_loops);
     found.extend(app.mirrors.problems());
     found.extend(crate::state_files::warnings(app, cib));

@@ -5,3 +5,4 @@ pub mod addresses;
 pub mod apart;
 pub mod fence_loops;
 pub mod link_quality;
+pub mod other_core;

@@ -231,6 +231,7 @@ async fn compute(app: Arc<App>, user: User, with_secrets: bool, part: Part) -> R
             conditions.extend(
                 crate::diagnosis::warnings::absent_nodes::warnings(&app, &cib).into_iter().chain(fence_loops),
             );
+            conditions.extend(crate::diagnosis::warnings::other_core::warning(&app, &cib));
             conditions.extend(app.mirrors.problems());
             crate::diagnosis::warnings::fence_loops::add_reasons(&app, &mut fencing, &hidden_secrets);
         }
