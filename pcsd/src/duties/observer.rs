@@ -2,6 +2,10 @@
 //!
 //! While the cluster is quiet, it waits for the engine's next event. While the cluster is busy, it polls the version
 //! instead, because a large transition has thousands of events.
+//!
+//! On a remote node it never looks, so the duties treat the cluster as stopped. Each reading passes through the node's
+//! connection. If the holder dies in the middle of its answer, pacemaker-remoted 2.1 waits a minute for the rest, accepts
+//! no other member meanwhile, and the node is fenced.
 
 use super::driver::lock;
 use super::{Id, Job, Next, Wake, Work};
@@ -83,6 +87,9 @@ pub async fn version(app: &App) -> Option<VersionKey> {
 
 /// Also returns whether the engine has the version at hand. Otherwise a hash of the CIB stands in for the epoch.
 async fn read_version(app: &App) -> Option<(VersionKey, bool)> {
+    if crate::cluster_files::is_remote_node(app) {
+        return None;
+    }
     let engine = app.engine();
     if let Some(version) = engine.version().await.ok()? {
         return Some((version, true));

@@ -149,9 +149,9 @@ duties! {
         does: "It records which services have run on this node, with the files that they use, and the outcome of \
             each takeover.",
         cause: "A service has started, stopped or failed, or a node was fenced.",
-        runs_on: "Each node.",
+        runs_on: "Each node. A remote node records its runs only when it is probed.",
         off: "It has no switch.",
-        without_pcsd: "A run that ends meanwhile is no proof for `cluster check`.",
+        without_pcsd: "`cluster check` does not learn of a run that ends meanwhile.",
     }
     CheckFiles "check-files": state_files::CheckFiles, wakes [Digests], limit QUICK, may WriteOwnFiles {
         does: "It looks for damaged files, and reports them to the other nodes. It keeps the last intact \
@@ -221,7 +221,7 @@ duties! {
     Observe "observe": observer::Observe, wakes [], limit QUICK, may Observe {
         does: "It follows the CIB for the other duties.",
         cause: "An event of the engine, and every 5 s.",
-        runs_on: "Each node.",
+        runs_on: "Each cluster node. A [remote node](../remote-nodes.md#commands-on-a-remote-node) reads the CIB only when it is asked.",
         off: "It has no switch.",
         without_pcsd: "Nothing else changes.",
     }

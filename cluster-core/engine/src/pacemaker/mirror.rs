@@ -4,11 +4,12 @@
 use super::cib_client::{self, CibClient, Header};
 use super::cib_state::{self, CibState};
 use super::event_log::EventLog;
-use super::{events, idle};
+use super::{events, idle, installation};
 use crate::Result;
 use rhapsody_api::core::{Event, EventData};
 use rhapsody_cib::patch::Patch;
 use rhapsody_cib::{Cib, Version};
+use rhapsody_host::Paths;
 use rhapsody_xml::Document;
 use std::sync::Arc;
 use std::time::Duration;
@@ -118,6 +119,10 @@ impl Follower {
                 }
                 None => {
                     tokio::time::sleep(POLL_INTERVAL).await;
+                    // On a remote node each query endangers the connection, and the engine's own handle needs none.
+                    if self.mirror.receiver_count() == 1 && installation::is_remote_node(&Paths::default()) {
+                        break;
+                    }
                     None
                 }
             };

@@ -164,6 +164,9 @@ pub async fn read_node(ctx: &Ctx, _: Nothing) -> Done<NodeResults> {
 async fn probe_node(ctx: &Ctx, depth: Depth) -> Done<NodeResults> {
     let mut own_addresses = spares::own_addresses();
     let cib = cib::whole(ctx).await?;
+    if cluster_files::is_remote_node(&ctx.app) {
+        Box::pin(spares::runs::recorder::record_on_remote_node(&ctx.app, &cib)).await;
+    }
     let here = cluster_files::own_name(&ctx.app);
     let (app, node, now) = (ctx.app.clone(), here.clone(), unix_seconds() as i64);
     let probed = blocking(move || {

@@ -12,6 +12,7 @@ use crate::diagnosis::spares::usage::Port;
 use crate::diagnosis::spares::{Host, collect, on_host};
 use crate::duties::{Next, Work, observer};
 use rhapsody_api::core::CRASHED;
+use rhapsody_cib::Cib;
 use rhapsody_engine::VersionKey;
 use rhapsody_procedures::runner::{Cluster as _, Process as _};
 use rhapsody_procedures::{Instance, View, default_watch_s};
@@ -103,6 +104,21 @@ async fn look(ctx: &Ctx, view: Arc<View>, tracker: &mut Tracker) -> Done<Option<
     ctx.app.readiness.end_refuted_proofs(&view);
     fencings::follow(ctx, tracker, view.clone(), now_s()).await;
     let soon = tracker.is_busy().then(|| now_s() + 2);
+    Ok(update(ctx, view, here).await?.into_iter().chain(soon).min())
+}
+
+/// On a remote node the [`observer`] does not follow the CIB, so the records are updated with each round of probes.
+pub async fn record_on_remote_node(app: &Arc<App>, cib: &Cib) {
+    let here = cluster_files::own_name(app);
+    let Ok(view) = observer::parse(app, cib.to_xml().into()).await else { return };
+    let ctx = background_ctx(app);
+    if view.is_online(&here) && update(&ctx, view, here).await.is_err() {
+        tracing::error!("cannot record the runs of the services: {}", ctx.error_summary());
+    }
+}
+
+/// Records the runs and failures on this node. Returns when the next run is old enough.
+async fn update(ctx: &Ctx, view: Arc<View>, here: String) -> Done<Option<i64>> {
     let app = ctx.app.clone();
     let follow = move || {
         let records = app.readiness.runs.update(&app.paths, |records| follow(records, &view, &here));
@@ -111,7 +127,7 @@ async fn look(ctx: &Ctx, view: Arc<View>, tracker: &mut Tracker) -> Done<Option<
     let Ok(pending) = tokio::task::spawn_blocking(follow).await else { return Ok(None) };
     let due = |run: &Pending| run.since_s + run.watch_s;
     let (ripe, young): (Vec<_>, Vec<_>) = pending.into_iter().partition(|run| due(run) < now_s());
-    let mut next = young.iter().map(|run| due(run) + 1).chain(soon).min();
+    let mut next = young.iter().map(|run| due(run) + 1).min();
     if !ripe.is_empty() {
         let app = ctx.app.clone();
         let restarted = on_host(ctx, move |host| record_runs(&app, host, &ripe, true)).await?;

@@ -125,10 +125,10 @@ impl Hub {
         failovers.into_iter().for_each(|event| self.push(event));
     }
 
-    /// Publishes the subscription's events until it ends.
-    async fn follow(&self, mut subscription: Subscription) {
+    /// Publishes the subscription's events until it ends, or with `needs_listener` until nobody listens.
+    async fn follow(&self, mut subscription: Subscription, needs_listener: bool) {
         let replayed = *lock(&self.last);
-        loop {
+        while !needs_listener || self.listener_count() > 0 {
             match tokio::time::timeout(TICK, subscription.recv()).await {
                 // The subscription began before the journal was read, so its first events may be published already. An
                 // event is skipped only if neither its time nor its number is new: a restart resets the numbers, and the
@@ -158,7 +158,14 @@ impl Work for FollowEvents {
         }
         // The first round reads the journal even while the cluster is stopped, because `Hub::get` waits for that.
         let is_first = !*hub.published.borrow();
-        if !is_first && observer::version(app).await.is_none() {
+        // A remote node reads the CIB only for someone who asks; see `observer`.
+        let is_remote = crate::cluster_files::is_remote_node(app);
+        if is_remote && hub.listener_count() == 0 {
+            replay_journal(app);
+            hub.published.send_replace(true);
+            return Next::WHEN_WOKEN;
+        }
+        if !is_first && !is_remote && observer::version(app).await.is_none() {
             return Next::WHEN_WOKEN;
         }
         // Subscribing first leaves no hole between the journal and the subscription. 0 selects only future events.
@@ -177,7 +184,7 @@ impl Work for FollowEvents {
         let own_app = app.clone();
         self.0 = app.duties.wake_after(Id::FollowEvents, async move {
             let hub = &own_app.v1.events;
-            hub.follow(subscription).await;
+            hub.follow(subscription, is_remote).await;
             hub.push(ClusterEvent::gap(now_ms(), "the connection to the cluster on this node ended"));
             tokio::time::sleep(TICK).await;
         });

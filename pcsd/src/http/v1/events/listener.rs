@@ -46,6 +46,8 @@ impl Listener {
         let id = log.register(position, &user.name, close.clone());
         let id = id.ok_or_else(|| Problem::refused(429, "there are too many event listeners"))?;
         peer.slot.release();
+        // On a remote node, the hub subscribes only while it has listeners.
+        app.duties.wake(crate::duties::Id::FollowEvents);
         let (gap, published) = (gap.map(Arc::new), hub.published.subscribe());
         Ok(Listener {
             app: app.clone(),
