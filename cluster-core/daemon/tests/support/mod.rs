@@ -97,6 +97,8 @@ impl Cluster {
             for signal in [Signal::STOP, Signal::KILL] {
                 processes.iter().for_each(|pid| send(signal, pid));
             }
+            // A dying process loses its environment before it frees its port and its locks.
+            until(|| processes.iter().all(|pid| has_ended(pid)).then_some(()));
         }
         if let Some(mut core) = self.cores[node].take() {
             let _ = core.kill();
@@ -186,6 +188,14 @@ fn processes_with(variable: &str) -> Vec<String> {
             && environ.windows(variable.len()).any(|part| part == variable.as_bytes())
     };
     pids.filter(matches).collect()
+}
+
+/// Whether no thread of the process is left, except as a zombie.
+fn has_ended(pid: &str) -> bool {
+    let mut threads = fs::read_dir(format!("/proc/{pid}/task")).into_iter().flatten().flatten();
+    threads.all(|thread| {
+        fs::read_to_string(thread.path().join("status")).map_or(true, |status| status.contains("State:\tZ"))
+    })
 }
 
 pub fn kill_hard(pid: Option<u32>) {
