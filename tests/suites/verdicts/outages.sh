@@ -221,6 +221,8 @@ outage_no_fence_device() {
 
 # Nodes are missing.
 
+has_no_pending_fencing() { says 'Node List' n2 rhapsody status && ! grep -q 'Pending Fencing' "$work/out"; }
+
 lose_n1_without_fencing() {
   run_on_n1
   rhapsody stonith update power pcmk_host_map='n1:gone;n2:n2'
@@ -231,6 +233,8 @@ lose_n1_without_fencing() {
   named='FENCING_FAILS'
   tidy() {
     rhapsody stonith update power pcmk_host_map=
+    # A call of the device outlasts a confirmation, and its retry would switch n1 off again.
+    await has_no_pending_fencing
     rhapsody stonith history cleanup
     lab boot n1 >>"$work/log"
     await try n1 rhapsody cluster start --wait
