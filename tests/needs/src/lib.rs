@@ -11,9 +11,19 @@ mod wait;
 
 pub use public_copy::PublicCopy;
 use std::io::Write;
+use std::path::PathBuf;
 use std::process::Command;
 use std::sync::LazyLock;
 pub use wait::Wait;
+
+/// The directory `target/PROFILE` of the running test, or the directory of any other running program.
+pub fn profile_dir() -> PathBuf {
+    let exe = std::env::current_exe().expect("the path of the running test is known");
+    let directory = exe.parent().expect("a program is in a directory");
+    // Cargo puts a test into `build/PACKAGE/HASH/out`.
+    let build = directory.ancestors().nth(3).filter(|it| it.ends_with("build") && directory.ends_with("out"));
+    build.and_then(|build| build.parent()).unwrap_or(directory).to_owned()
+}
 
 /// Reports a missing requirement that `make test-system` provides: root itself, a package, or one of our
 /// programs. The test counts as skipped.

@@ -21,10 +21,9 @@ pub fn lab_with(test: &str, options: Options) -> Option<Lab> {
     rhapsody_needs::has_namespaces().then(|| Lab::up(&options).expect(test))
 }
 
-/// Returns the path of the `lab` example, which cargo builds next to this test's directory.
+/// Returns the path of the `lab` example.
 pub fn program() -> PathBuf {
-    let exe = std::env::current_exe().unwrap();
-    let path = exe.parent().unwrap().with_file_name("examples").join("lab");
+    let path = rhapsody_needs::profile_dir().join("examples/lab");
     assert!(path.is_file(), "{} is not built; run: tests/cargo build --example lab", path.display());
     path
 }
