@@ -24,10 +24,9 @@ jobs:
       matrix:
         target: [test lint, test-system, docs, deny]
         runner: [ubuntu-24.04]
-        rust: [1.95.0]
+        rust: [1.100.1]
         include:
-          - { target: test, runner: ubuntu-24.04-arm, rust: 1.95.0 }
-          - { target: programs, runner: ubuntu-24.04, rust: 1.88.0 }
+          - { target: test, runner: ubuntu-24.04-arm, rust: 1.100.1 }
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 60
     container:

@@ -16,7 +16,7 @@ use std::time::{Duration, Instant};
 
 use netlink_packet_core::{NetlinkMessage, NetlinkPayload};
 use netlink_packet_route::RouteNetlinkMessage;
-use netlink_sys::{Socket, SocketAddr, protocols::NETLINK_ROUTE};
+use netlink_sys::{Socket, SocketAddr};
 
 use super::netlink::{self, Link, Netlink};
 use super::packet::Announcer;
@@ -201,9 +201,9 @@ enum LinkEvent {
 
 /// Opens a socket that receives the kernel's events about links and addresses.
 fn subscribe() -> io::Result<Socket> {
-    let mut socket = Socket::new(NETLINK_ROUTE)?;
+    let socket = Socket::new(libc::NETLINK_ROUTE)?;
     socket.bind(&SocketAddr::new(0, RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR))?;
-    socket.set_non_blocking(true)?;
+    socket.set_nonblocking(true)?;
     Ok(socket)
 }
 

@@ -8,16 +8,16 @@ use std::io;
 use std::net::{IpAddr, Ipv4Addr};
 
 use netlink_packet_core::{
-    NLM_F_ACK, NLM_F_CREATE, NLM_F_DUMP, NLM_F_EXCL, NLM_F_REQUEST, NetlinkHeader, NetlinkMessage,
+    Emitable, NLM_F_ACK, NLM_F_CREATE, NLM_F_DUMP, NLM_F_EXCL, NLM_F_REQUEST, NetlinkHeader, NetlinkMessage,
     NetlinkPayload,
 };
 use netlink_packet_route::address::{
-    AddressAttribute, AddressFlags, AddressMessage, AddressScope, CacheInfo,
+    AddressAttribute, AddressCacheInfo, AddressFlags, AddressMessage, AddressScope,
 };
 use netlink_packet_route::link::{LinkAttribute, LinkFlags, LinkLayerType, LinkMessage};
 use netlink_packet_route::route::{RouteAddress, RouteAttribute, RouteHeader, RouteMessage, RouteType};
 use netlink_packet_route::{AddressFamily, RouteNetlinkMessage};
-use netlink_sys::{Socket, SocketAddr, protocols::NETLINK_ROUTE};
+use netlink_sys::{Socket, SocketAddr};
 
 use super::raw::Mac;
 
@@ -89,7 +89,7 @@ pub struct NewAddress {
 
 impl Netlink {
     pub fn open() -> io::Result<Self> {
-        let mut socket = Socket::new(NETLINK_ROUTE)?;
+        let socket = Socket::new(libc::NETLINK_ROUTE)?;
         socket.bind_auto()?;
         // Port 0 is the kernel.
         socket.connect(&SocketAddr::new(0, 0))?;
@@ -187,13 +187,13 @@ impl Netlink {
             message.attributes.push(AddressAttribute::Label(label.clone()));
         }
         let mut flags = AddressFlags::empty();
-        flags.set(AddressFlags::Nodad, new.no_dad);
-        flags.set(AddressFlags::Noprefixroute, new.no_prefix_route);
+        flags.set(AddressFlags::NoDad, new.no_dad);
+        flags.set(AddressFlags::NoPrefixRoute, new.no_prefix_route);
         if !flags.is_empty() {
             message.attributes.push(AddressAttribute::Flags(flags));
         }
         if let Some(preferred) = new.preferred_s {
-            let mut info = CacheInfo::default();
+            let mut info = AddressCacheInfo::default();
             info.ifa_preferred = preferred;
             info.ifa_valid = LIFETIME_FOREVER;
             message.attributes.push(AddressAttribute::CacheInfo(info));
@@ -228,11 +228,8 @@ impl Netlink {
             {
                 match response.payload {
                     NetlinkPayload::Done(_) => return Ok(responses),
-                    NetlinkPayload::Error(error) => match error.code {
-                        // An error message without a code is the acknowledgement.
-                        None => return Ok(responses),
-                        Some(code) => return Err(io::Error::from_raw_os_error(code.get().abs())),
-                    },
+                    NetlinkPayload::Error(error) if error.is_ack() => return Ok(responses),
+                    NetlinkPayload::Error(error) => return Err(error.to_io()),
                     NetlinkPayload::InnerMessage(message) => responses.push(message),
                     _ => {}
                 }
@@ -245,10 +242,10 @@ impl Netlink {
         let mut header = NetlinkHeader::default();
         header.flags = NLM_F_REQUEST | flags;
         header.sequence_number = self.sequence;
-        let mut packet = NetlinkMessage::new(header, NetlinkPayload::from(message));
-        packet.finalize();
-        let mut bytes = vec![0; packet.buffer_len()];
-        packet.serialize(&mut bytes);
+        let mut bytes = Vec::new();
+        NetlinkMessage::new(header, NetlinkPayload::from(message))
+            .emit(&mut bytes)
+            .map_err(io::Error::other)?;
         self.socket.send(&bytes, 0)?;
         Ok(())
     }
@@ -342,7 +339,7 @@ pub fn parse_address(message: &AddressMessage) -> Option<AssignedAddress> {
         prefix: message.header.prefix_len,
         label,
         tentative: flags.contains(AddressFlags::Tentative),
-        dad_failed: flags.contains(AddressFlags::Dadfailed),
+        dad_failed: flags.contains(AddressFlags::DadFailed),
     })
 }
 

@@ -6,8 +6,11 @@ pub mod input;
 mod read;
 mod zone;
 
+pub use crate::released::zone;
 pub use read::{parse, parse_with_offset};
-pub use zone::zone;
+#[doc(hidden)]
+pub use zone::local_zone;
+pub(crate) use zone::with_default_rule;
 
 use crate::duration::Duration;
 use jiff::civil::{Date, DateTime};
@@ -43,13 +46,13 @@ pub fn format_ctime(seconds: i64, utc_offset_s: i32) -> String {
 
 /// The local time zone's UTC offset at the given time; 0 for a time outside the calendar.
 pub fn local_offset_s(seconds: i64) -> i32 {
-    Timestamp::from_second(seconds).map_or(0, |at| zone().to_offset(at).seconds())
+    Timestamp::from_second(seconds).map_or(0, |at| local_zone().to_offset(at).seconds())
 }
 
 /// Formats a time like `2026-11-20 09:30:00`, in the local time zone.
 pub fn format_local(seconds: i64) -> String {
     match Timestamp::from_second(seconds) {
-        Ok(time) => time.to_zoned(zone()).strftime("%Y-%m-%d %H:%M:%S").to_string(),
+        Ok(time) => time.to_zoned_datetime(local_zone()).strftime("%Y-%m-%d %H:%M:%S").to_string(),
         Err(_) => seconds.to_string(),
     }
 }
@@ -64,7 +67,7 @@ pub fn parse_local(text: &str) -> Option<i64> {
     let (hour, minute) = (time.next()?.parse().ok()?, time.next()?.parse().ok()?);
     let second = time.next().map_or(Ok(0), str::parse).ok()?;
     let civil = DateTime::new(year, month, day, hour, minute, second, 0).ok()?;
-    Some(civil.to_zoned(zone()).ok()?.timestamp().as_second())
+    Some(civil.to_zoned_datetime(local_zone()).ok()?.timestamp().as_second())
 }
 
 /// Adds a calendar duration: first years, then months (clamped to the month's last day), days and seconds. As in

@@ -1,9 +1,11 @@
 //! Reads the addresses of this machine over netlink.
 
-use netlink_packet_core::{NLM_F_DUMP, NLM_F_REQUEST, NetlinkHeader, NetlinkMessage, NetlinkPayload};
+use netlink_packet_core::{
+    Emitable, NLM_F_DUMP, NLM_F_REQUEST, NetlinkHeader, NetlinkMessage, NetlinkPayload,
+};
 use netlink_packet_route::RouteNetlinkMessage;
 use netlink_packet_route::address::{AddressAttribute, AddressHeaderFlags, AddressMessage};
-use netlink_sys::{Socket, SocketAddr, protocols::NETLINK_ROUTE};
+use netlink_sys::{Socket, SocketAddr};
 use std::io;
 use std::net::IpAddr;
 
@@ -60,16 +62,14 @@ pub fn locals() -> io::Result<Vec<LocalAddress>> {
 
 /// Asks the kernel for all addresses. Returns the socket on which they arrive.
 fn request_address_dump() -> io::Result<Socket> {
-    let mut socket = Socket::new(NETLINK_ROUTE)?;
+    let socket = Socket::new(libc::NETLINK_ROUTE)?;
     socket.bind_auto()?;
     socket.connect(&SocketAddr::new(0, 0))?;
     let mut header = NetlinkHeader::default();
     header.flags = NLM_F_DUMP | NLM_F_REQUEST;
     let request = RouteNetlinkMessage::GetAddress(AddressMessage::default());
-    let mut packet = NetlinkMessage::new(header, NetlinkPayload::from(request));
-    packet.finalize();
-    let mut bytes = vec![0; packet.header.length as usize];
-    packet.serialize(&mut bytes);
+    let mut bytes = Vec::new();
+    NetlinkMessage::new(header, NetlinkPayload::from(request)).emit(&mut bytes).map_err(io::Error::other)?;
     socket.send(&bytes, 0)?;
     Ok(socket)
 }
@@ -88,7 +88,7 @@ fn parse_address(message: &AddressMessage) -> Option<LocalAddress> {
     let secondary = message.header.flags.contains(AddressHeaderFlags::Secondary);
     // For IPv6, the bit of `Secondary` is `IFA_F_TEMPORARY`.
     let passing =
-        AddressHeaderFlags::Secondary | AddressHeaderFlags::Dadfailed | AddressHeaderFlags::Deprecated;
+        AddressHeaderFlags::Secondary | AddressHeaderFlags::DadFailed | AddressHeaderFlags::Deprecated;
     Some(LocalAddress {
         is_temporary: address.is_ipv6() && message.header.flags.intersects(passing),
         address,

@@ -1,6 +1,6 @@
 //! Formats exit codes, execution statuses, times and intervals, with the wording of Pacemaker 3.0.
 
-use jiff::{Timestamp, Zoned};
+use jiff::{Timestamp, ZonedDateTime};
 
 /// The execution status of an agent that ran to its end, so that its exit code is meaningful.
 pub(crate) const EXECUTION_DONE: i32 = 0;
@@ -92,8 +92,8 @@ pub fn iso_date(epoch: i64) -> String {
 }
 
 /// Returns `None` if `epoch` is outside the range of dates.
-fn local_time(epoch: i64) -> Option<Zoned> {
-    Some(Timestamp::from_second(epoch).ok()?.to_zoned(rhapsody_cib::time::zone()))
+fn local_time(epoch: i64) -> Option<ZonedDateTime> {
+    Some(Timestamp::from_second(epoch).ok()?.to_zoned_datetime(rhapsody_cib::time::local_zone()))
 }
 
 /// Formats a duration as `crm_mon` does: `30.160s`, `1m40s`, `1h`.

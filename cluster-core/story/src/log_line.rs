@@ -34,7 +34,7 @@ impl Line {
     /// Formats the line with its time and node: `Dec 17 12:20:53 n1 info: Resource web started on n3. (rc=0, 0.118 s)`
     pub fn logged(&self, wall_ms: u64, node: &str) -> String {
         let time = i64::try_from(wall_ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok());
-        let time = time.unwrap_or_default().to_zoned(rhapsody_cib::time::zone());
+        let time = time.unwrap_or_default().to_zoned_datetime(rhapsody_cib::time::local_zone());
         format!("{} {node} {}: {}", time.strftime("%b %e %H:%M:%S"), self.priority.as_str(), self.text)
     }
 }

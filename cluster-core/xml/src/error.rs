@@ -18,10 +18,7 @@ impl ParseError {
     /// An error at a byte offset of `source`. If the line has typographic characters, such as curly quotes, the
     /// message gets a hint about them.
     pub(crate) fn at(source: &str, offset: usize, message: impl Into<String>) -> Self {
-        let mut end = offset.min(source.len());
-        while !source.is_char_boundary(end) {
-            end -= 1;
-        }
+        let end = source.floor_char_boundary(offset);
         let (line, column) = rhapsody_text::position(&source[..end]);
         let hint = typography::hint(source.lines().nth(line - 1).unwrap_or_default());
         ParseError { line, column, message: message.into() + &hint }

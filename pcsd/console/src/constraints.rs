@@ -2,7 +2,7 @@
 
 use crate::Context;
 use crate::widgets::{self, button};
-use maud::{Markup, html};
+use maud::{Html, html};
 use rhapsody_cib::{Cib, Score};
 use rhapsody_ops::objects::{ConstraintSpec, ConstraintType, Kind};
 
@@ -99,7 +99,7 @@ impl Constraint<'_> {
         named.unwrap_or_else(|| format!("nodes where {}", spec.rule.as_deref().unwrap_or_default()))
     }
 
-    fn sentence(&self) -> Markup {
+    fn sentence(&self) -> Html {
         let spec = &self.spec;
         // The role or action of the object. `start` is the default action, so it is not shown.
         let qualifier =
@@ -115,7 +115,7 @@ impl Constraint<'_> {
 }
 
 /// Renders a table of these constraints, with buttons to edit and delete them.
-pub fn table(context: &Context, constraints: &[Constraint]) -> Markup {
+pub fn table(context: &Context, constraints: &[Constraint]) -> Html {
     let rows = html! {
         @for constraint in constraints {
             tr id={ "constraint-" (constraint.id) } data-filter {
@@ -136,7 +136,7 @@ pub fn table(context: &Context, constraints: &[Constraint]) -> Markup {
 }
 
 /// Renders a button for each kind of new constraint. `resource` is preselected in the forms.
-pub fn add_buttons(context: &Context, resource: &str) -> Markup {
+pub fn add_buttons(context: &Context, resource: &str) -> Html {
     // Each type of constraint, with the form field that holds its subject.
     const SUBJECT_FIELDS: [(&str, &str); 4] =
         [("location", "resource"), ("colocation", "resource"), ("order", "then"), ("ticket", "resource")];

@@ -1,7 +1,7 @@
 //! The document around every page, the login page, and the static files.
 
 use crate::Context;
-use maud::{DOCTYPE, Markup, html};
+use maud::{DOCTYPE, Html, html};
 
 /// An entry of the main navigation.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -38,7 +38,7 @@ pub fn asset(name: &str) -> Option<(&'static str, &'static str)> {
     })
 }
 
-fn document(title: &str, head: Markup, body: Markup) -> Markup {
+fn document(title: &str, head: Html, body: Html) -> Html {
     html! {
         (DOCTYPE)
         html lang="en" {
@@ -56,7 +56,7 @@ fn document(title: &str, head: Markup, body: Markup) -> Markup {
 }
 
 /// Renders a whole page around `content`. `section` is the navigation entry that the page belongs to, if any.
-pub fn frame(context: &Context, section: Option<Section>, title: &str, content: Markup) -> Markup {
+pub fn frame(context: &Context, section: Option<Section>, title: &str, content: Html) -> Html {
     let cluster_name = context
         .cluster()
         .ok()
@@ -85,7 +85,7 @@ pub fn frame(context: &Context, section: Option<Section>, title: &str, content: 
     document(&format!("{title} · {cluster_name}"), head, body)
 }
 
-fn navigation(context: &Context, current: Option<Section>) -> Markup {
+fn navigation(context: &Context, current: Option<Section>) -> Html {
     let mut sections = vec![
         Section::OVERVIEW,
         Section::RESOURCES,
@@ -106,7 +106,7 @@ fn navigation(context: &Context, current: Option<Section>) -> Markup {
     }
 }
 
-fn logout_form(context: &Context) -> Markup {
+fn logout_form(context: &Context) -> Html {
     let session = &context.session;
     html! {
         form.account method="post" action="/ui/logout" {

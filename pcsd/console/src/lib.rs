@@ -36,7 +36,7 @@ pub struct Reply {
 }
 
 impl Reply {
-    fn new(status: u16, markup: maud::Markup) -> Reply {
+    fn new(status: u16, markup: maud::Html) -> Reply {
         Reply { status, html: markup.into_string() }
     }
 }

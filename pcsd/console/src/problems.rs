@@ -4,7 +4,7 @@ use crate::input::encode;
 use crate::state::Tone;
 use crate::widgets::{button, node_url, resource_url};
 use crate::{Cluster, Context};
-use maud::{Markup, html};
+use maud::{Html, html};
 use rhapsody_api::conditions::{self, Command, Condition};
 use rhapsody_api::problems::Problem;
 use rhapsody_ops::objects::Kind;
@@ -20,7 +20,7 @@ pub fn tone(problem: &Condition) -> Tone {
 }
 
 /// The buttons come last, so that each follows the condition of its advice.
-pub fn render(context: &Context, cluster: Cluster, problem: &Condition) -> Markup {
+pub fn render(context: &Context, cluster: Cluster, problem: &Condition) -> Html {
     let mut reworded = problem.clone();
     rhapsody_status::overview::reword_for_a_person(&mut reworded);
     let problem_in_words = reworded.to_problem();
@@ -47,12 +47,12 @@ pub fn render(context: &Context, cluster: Cluster, problem: &Condition) -> Marku
     }
 }
 
-fn details(label: &str, lines: &[String]) -> Markup {
+fn details(label: &str, lines: &[String]) -> Html {
     html! { @for line in lines { p.detail { (label) (line.trim_end_matches('.')) "." } } }
 }
 
 /// The button for a problem whose next command is the diagnosis.
-fn diagnosis(context: &Context, problem: &Condition) -> Markup {
+fn diagnosis(context: &Context, problem: &Condition) -> Html {
     let next = problem.next_command();
     html! {
         @for command in &next.commands {
@@ -63,7 +63,7 @@ fn diagnosis(context: &Context, problem: &Condition) -> Markup {
     }
 }
 
-fn links(context: &Context, cluster: Cluster, problem: &Condition) -> Markup {
+fn links(context: &Context, cluster: Cluster, problem: &Condition) -> Html {
     match (problem.kind, problem.resources.first(), problem.nodes.first()) {
         (conditions::Kind::NotReady, ..) => html! { a href="#readiness" { "See why" } },
         (conditions::Kind::NoQuorum | conditions::Kind::PacketsLost, ..) => other_consoles(context, cluster),
@@ -74,7 +74,7 @@ fn links(context: &Context, cluster: Cluster, problem: &Condition) -> Markup {
 }
 
 /// A button for each command that the list advises and that has a dialog. So the list alone decides what is offered.
-fn remedies(context: &Context, cluster: Cluster, problem: &Condition) -> Markup {
+fn remedies(context: &Context, cluster: Cluster, problem: &Condition) -> Html {
     if matches!(problem.kind, conditions::Kind::NoFenceDevice | conditions::Kind::FencingOff)
         && Kind::FenceDevice.elements(cluster.cib).is_empty()
     {
@@ -104,13 +104,13 @@ fn remedies(context: &Context, cluster: Cluster, problem: &Condition) -> Markup 
         Some(button(context, label, dialog, field.as_slice()))
     };
     let commands = problem.advice.iter().flat_map(|advice| &advice.commands);
-    let mut buttons: Vec<Markup> = commands.filter_map(remedy).collect();
-    buttons.dedup_by(|one, other| one.0 == other.0);
+    let mut buttons: Vec<Html> = commands.filter_map(remedy).collect();
+    buttons.dedup_by(|one, other| one.clone().into_string() == other.clone().into_string());
     html! { @for button in buttons { (button) } }
 }
 
 /// Links to the consoles of the nodes that this one does not reach.
-fn other_consoles(context: &Context, cluster: Cluster) -> Markup {
+fn other_consoles(context: &Context, cluster: Cluster) -> Html {
     // If the known hosts cannot be read, the links use the nodes' names.
     let known_hosts = context.query(rhapsody_rest::HOST_LIST, &rhapsody_rest::Nothing {}).unwrap_or_default();
     html! {
@@ -131,7 +131,7 @@ fn console_url(node: &str, known_host: Option<&Known>) -> String {
     if is_ipv6 { format!("https://[{host}]:{port}/") } else { format!("https://{host}:{port}/") }
 }
 
-fn log_link() -> Markup {
+fn log_link() -> Html {
     html! { a href="/ui/log" { "Read the log" } }
 }
 

@@ -3,7 +3,7 @@
 use crate::state::Tone;
 use crate::widgets::{base_id, commas, node_link, resource_link, table};
 use crate::{Cluster, Context};
-use maud::{Markup, html};
+use maud::{Html, html};
 use rhapsody_readiness::tested::Checked;
 use rhapsody_readiness::{FailureKind, PredictedFailure, Verdict, text};
 use rhapsody_rest::readiness::{CHECK_WITH_FACTS, Check};
@@ -16,7 +16,7 @@ pub fn fetch(context: &Context) -> Option<Checked> {
 }
 
 /// Renders the predicted outcome of a failure. It is neutral if all losses are acknowledged, or if services are `down` now.
-fn outcome(failure: &PredictedFailure, down: Option<&str>) -> Markup {
+fn outcome(failure: &PredictedFailure, down: Option<&str>) -> Html {
     let tone = if !text::unacknowledged(failure).is_empty() {
         Tone::Bad
     } else if !failure.quorate {
@@ -37,7 +37,7 @@ fn outcome(failure: &PredictedFailure, down: Option<&str>) -> Markup {
 }
 
 /// Renders the overview's card. It omits resource failures that lose no service, and failures equivalent to another.
-pub fn card(readiness: &Checked) -> Markup {
+pub fn card(readiness: &Checked) -> Html {
     let (tested, down) = (readiness.tested.as_ref(), text::down_already(readiness));
     let is_shown = |failure: &&PredictedFailure| match failure.kind {
         FailureKind::Resource => !failure.lost.is_empty(),
@@ -80,7 +80,7 @@ pub fn card(readiness: &Checked) -> Markup {
 }
 
 /// Renders the predicted placement after the loss of the node `name`, or nothing if there is no such prediction.
-pub fn without_node(context: &Context, cluster: Cluster, name: &str) -> Markup {
+pub fn without_node(context: &Context, cluster: Cluster, name: &str) -> Html {
     let checked = fetch(context);
     let down = checked.as_ref().and_then(text::down_already);
     let mut failures = checked.into_iter().flat_map(|checked| checked.readiness.failures);

@@ -1,6 +1,6 @@
 //! The state of a node or resource as one word and a severity.
 
-use maud::{Markup, Render, html};
+use maud::{Output, ToHtml, html};
 use rhapsody_status::{Node, Resource};
 
 /// The labels of resources that other modules react to.
@@ -29,9 +29,9 @@ pub enum Tone {
     Idle,
 }
 
-impl Render for Tone {
-    fn render_to(&self, class: &mut String) {
-        class.push_str(match self {
+impl ToHtml for Tone {
+    fn append_html_to(&self, class: &mut Output) {
+        class.push(match self {
             Tone::Bad => "bad",
             Tone::Warn => "warn",
             Tone::Busy => "busy",
@@ -99,8 +99,8 @@ impl State {
     }
 }
 
-impl Render for State {
-    fn render(&self) -> Markup {
-        html! { span.badge.(self.tone) { (self.label) } }
+impl ToHtml for State {
+    fn append_html_to(&self, output: &mut Output) {
+        output.push(html! { span.badge.(self.tone) { (self.label) } });
     }
 }

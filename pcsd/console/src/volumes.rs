@@ -2,10 +2,10 @@
 
 use crate::state::{State, Tone};
 use crate::widgets::{node_link, resource_link};
-use maud::{Markup, html};
+use maud::{Html, html};
 use rhapsody_rest::volume::{Volume, VolumeState};
 
-pub fn card(volumes: &[Volume]) -> Markup {
+pub fn card(volumes: &[Volume]) -> Html {
     html! {
         section.card id="volumes" {
             div.heading { h2 { "Volumes" } }

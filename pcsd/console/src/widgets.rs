@@ -2,10 +2,10 @@
 
 use crate::input::encode;
 use crate::{Context, Error};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// A button that opens `dialog` with these initial `fields`. It is omitted for read-only users.
-pub fn button(context: &Context, label: &str, dialog: &str, fields: &[(&str, &str)]) -> Markup {
+pub fn button(context: &Context, label: &str, dialog: &str, fields: &[(&str, &str)]) -> Html {
     html! {
         @if context.session.may_write {
             button type="button" data-dialog=(dialog) data-fields=(encode(fields)) { (label) }
@@ -26,21 +26,21 @@ pub fn node_url(name: &str) -> String {
     format!("/ui/node?{}", encode(&[("id", name)]))
 }
 
-pub fn resource_link(id: &str) -> Markup {
+pub fn resource_link(id: &str) -> Html {
     html! { a href=(resource_url(id)) { (id) } }
 }
 
-pub fn node_link(name: &str) -> Markup {
+pub fn node_link(name: &str) -> Html {
     html! { a href=(node_url(name)) { (name) } }
 }
 
 /// Joins the items with commas.
-pub fn commas(items: impl IntoIterator<Item = Markup>) -> Markup {
+pub fn commas(items: impl IntoIterator<Item = Html>) -> Html {
     html! { @for (index, item) in items.into_iter().enumerate() { @if index > 0 { ", " } (item) } }
 }
 
 /// A timestamp, which the script converts to the browser's time zone.
-pub fn time(seconds: u64) -> Markup {
+pub fn time(seconds: u64) -> Html {
     html! { time data-seconds=(seconds) { (rhapsody_cib::time::format_local(seconds as i64)) } }
 }
 
@@ -59,28 +59,33 @@ pub fn count(number: usize, noun: &str) -> String {
 }
 
 /// A search field that hides the `data-filter` elements whose text does not contain its value.
-pub fn filter(label: &str) -> Markup {
+pub fn filter(label: &str) -> Html {
     html! { input id="filter" type="search" aria-label=(label) placeholder=(label); }
 }
 
+/// `None` if nothing was rendered.
+pub fn non_empty(html: Html) -> Option<Html> {
+    let text = html.into_string();
+    (!text.is_empty()).then(|| Html::from_already_escaped(text))
+}
+
 /// Renders a table, or `No LABEL.` if `rows` is empty. A column with an empty title gets no header cell.
-pub fn table(label: &str, columns: &[&str], rows: Markup) -> Markup {
+pub fn table(label: &str, columns: &[&str], rows: Html) -> Html {
+    let Some(rows) = non_empty(rows) else {
+        return html! { p.empty { "No " (label.to_lowercase()) "." } };
+    };
     html! {
-        @if rows.0.is_empty() {
-            p.empty { "No " (label.to_lowercase()) "." }
-        } @else {
-            table aria-label=(label) {
-                thead { tr {
-                    @for column in columns { @if column.is_empty() { td {} } @else { th { (column) } } }
-                } }
-                tbody { (rows) }
-            }
+        table aria-label=(label) {
+            thead { tr {
+                @for column in columns { @if column.is_empty() { td {} } @else { th { (column) } } }
+            } }
+            tbody { (rows) }
         }
     }
 }
 
 /// Renders the lines of a diff, marking those that are added or removed.
-pub fn diff(lines: &[String]) -> Markup {
+pub fn diff(lines: &[String]) -> Html {
     html! {
         pre.diff {
             @for line in lines {
@@ -93,7 +98,7 @@ pub fn diff(lines: &[String]) -> Markup {
 }
 
 /// Renders a notice for each error among the reports.
-pub fn error(error: &Error) -> Markup {
+pub fn error(error: &Error) -> Html {
     html! {
         @for report in error.reports.iter().filter(|report| report.is_error()) {
             p.notice.bad { (report.message.message) }

@@ -143,7 +143,7 @@ impl Stored {
     /// The records after a merge, if they are others.
     fn merged(&self, theirs: &Records) -> Option<Records> {
         let merged = match self.edited_at {
-            Some(version) => Some(theirs.clone()).filter(|_| history::data_version(theirs) > version)?,
+            Some(version) => (history::data_version(theirs) > version).then(|| theirs.clone())?,
             None => merge::merge([&self.records, theirs], granted_by_both),
         };
         (merged != self.records || self.edited_at.is_some()).then_some(merged)

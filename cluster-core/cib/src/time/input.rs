@@ -4,7 +4,7 @@
 //! A duration is `90`, `2h`, `1h30m`, `3d` or `P1D`. A time is `18:00`, `2030-01-31`, `2030-01-31 18:00` or
 //! `tomorrow 6:00`, with an optional `Z`, `+02:00` or `Europe/Berlin`. A text with two likely meanings is refused.
 
-use super::{add, format_utc, zone};
+use super::{add, format_utc, local_zone};
 use crate::duration::{self, DAY_S, Duration};
 use jiff::Timestamp;
 use jiff::civil::{Date, Time};
@@ -96,7 +96,7 @@ struct Reader {
 
 impl Reader {
     fn local(now: i64, is_past: bool) -> Self {
-        Self { now, zone: zone(), is_past, accepts_clock_change: false }
+        Self { now, zone: local_zone(), is_past, accepts_clock_change: false }
     }
 
     fn forced(self, text: &str) -> String {
@@ -162,7 +162,7 @@ impl Reader {
                 };
                 // A day has a beginning, even where the clocks change at midnight.
                 if !local.contains(':') && time_of_day == "0:0" {
-                    return Some(Ok(day.to_zoned(zone).ok()?.timestamp().as_second()));
+                    return Some(Ok(day.to_zoned_datetime(zone).ok()?.timestamp().as_second()));
                 }
                 day.to_datetime(time(time_of_day.trim())?)
             }

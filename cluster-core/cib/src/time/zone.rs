@@ -6,7 +6,7 @@ use std::path::Path;
 use std::sync::{LazyLock, Mutex, PoisonError};
 
 /// The local time zone, from `TZ` or else from `/etc/localtime`. The file is read again when it has changed.
-pub fn zone() -> TimeZone {
+pub fn local_zone() -> TimeZone {
     static HAS_VARIABLE: LazyLock<bool> = LazyLock::new(|| std::env::var_os("TZ").is_some());
     static FILE: Mutex<ZoneFile> = Mutex::new(ZoneFile(None));
     // `TimeZone::system` first lists all installed zones, which takes a quarter of the run time of the `status`
@@ -22,9 +22,13 @@ pub fn zone() -> TimeZone {
     of_file.unwrap_or_else(|| FALLBACK.clone())
 }
 
-/// A `TZ` such as `CET-1CEST` does not say when the clocks change. glibc then takes the days of the United States.
 pub(super) fn zone_without_rule(text: &str) -> Option<TimeZone> {
-    TimeZone::posix(&format!("{text},M3.2.0,M11.1.0")).ok()
+    TimeZone::posix(&with_default_rule(text)).ok()
+}
+
+/// A `TZ` such as `CET-1CEST` does not say when the clocks change. glibc then takes the days of the United States.
+pub(crate) fn with_default_rule(text: &str) -> String {
+    format!("{text},M3.2.0,M11.1.0")
 }
 
 /// The inode, the length and the time of the last change, which identify one version of a file.

@@ -2,7 +2,7 @@
 
 pub use rhapsody_host::addresses::{LocalAddress, locals};
 
-use netlink_sys::{Socket, SocketAddr, protocols::NETLINK_ROUTE};
+use netlink_sys::{Socket, SocketAddr};
 use std::collections::BTreeSet;
 use std::io;
 use std::net::IpAddr;
@@ -29,17 +29,16 @@ pub fn local_addresses() -> io::Result<BTreeSet<IpAddr>> {
 
 /// A socket that becomes readable when links or addresses change.
 pub fn watch() -> io::Result<Socket> {
-    let mut socket = Socket::new(NETLINK_ROUTE)?;
+    let socket = Socket::new(libc::NETLINK_ROUTE)?;
     socket.bind(&SocketAddr::new(0, RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR))?;
-    socket.set_non_blocking(true)?;
+    socket.set_nonblocking(true)?;
     Ok(socket)
 }
 
 /// Discards the pending notifications. Callers only need to know that something has changed.
 pub fn drain(socket: &Socket) {
-    let mut bytes = Vec::with_capacity(NOTIFICATION_BYTES_MAX);
+    let mut bytes = [0; NOTIFICATION_BYTES_MAX];
     for _ in 0..DRAIN_MAX {
-        bytes.clear();
         if socket.recv(&mut bytes, 0).is_err() {
             return;
         }

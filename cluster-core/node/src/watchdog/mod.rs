@@ -207,13 +207,12 @@ impl Watchdog {
             "an absent node could get the quorum device's vote, and would not wait for it"
         } else if has_lost_disks {
             "it cannot read all of its sbd disks"
-        } else if let Some(peer) = cx.other_members().find(|id| cx.needs_all_nodes(*id)) {
+        } else {
+            let peer = cx.other_members().find(|id| cx.needs_all_nodes(*id))?;
             return Some(format!(
                 "{} cannot read all of its sbd disks, and could be reset without this node",
                 cx.name(peer)
             ));
-        } else {
-            return None;
         };
         Some(format!("the watchdog could reset this node while the core is away, because {why}"))
     }

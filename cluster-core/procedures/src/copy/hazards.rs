@@ -126,7 +126,7 @@ impl Gate<'_> {
     fn of(version: &Version) -> Option<Gate<'_>> {
         let (group, others) = if version.content == Content::Directory { SEARCH } else { READ };
         let admitted = (version.group.as_str(), version.attributes.get(ACL));
-        let group = Some(admitted).filter(|_| version.mode & group != 0 && admitted != ("root", None));
+        let group = (version.mode & group != 0 && admitted != ("root", None)).then_some(admitted);
         (version.mode & others == 0).then_some(Gate { owner: &version.owner, group })
     }
 

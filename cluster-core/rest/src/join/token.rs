@@ -95,14 +95,14 @@ impl Token {
     pub fn find(input: &str) -> Option<(Token, String)> {
         let is_foreign = |c: char| !c.is_ascii_alphanumeric() && c != '-' && c != '_';
         let (mut joined, mut word_ends) = (String::new(), Vec::new());
-        for word in Some(input).filter(|_| input.len() <= INPUT_BYTES_MAX)?.split(is_foreign) {
+        for word in (input.len() <= INPUT_BYTES_MAX).then_some(input)?.split(is_foreign) {
             joined.push_str(word);
             word_ends.extend((!word.is_empty()).then_some(joined.len()));
         }
         let start = joined.find(PREFIX)?;
         let mut texts = word_ends.into_iter().filter_map(|end| joined.get(start..end));
         texts.find_map(|text| {
-            Some((Token::parse(Some(text).filter(|_| text.len() <= BYTES_MAX)?)?, text.to_owned()))
+            Some((Token::parse((text.len() <= BYTES_MAX).then_some(text)?)?, text.to_owned()))
         })
     }
 

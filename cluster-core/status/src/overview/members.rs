@@ -49,7 +49,7 @@ impl<'a> Members<'a> {
         let config = &self.cluster.config;
         let service = config[self.index(check).filter(|_| check.agent == SERVICE_CHECK)?].container?;
         // Checks that name each other would otherwise all vanish from the list.
-        Some(config[config.outermost(service)].name.as_str()).filter(|_| config[service].container.is_none())
+        config[service].container.is_none().then_some(config[config.outermost(service)].name.as_str())
     }
 
     pub fn is_banned_from(&self, id: &str, node: &str) -> bool {

@@ -2,7 +2,7 @@
 
 use super::errors::Errors;
 use crate::Input;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// The choices of a field for a boolean option.
 pub const BOOLEAN: &[&str] = &["true", "false"];
@@ -94,7 +94,7 @@ impl Field {
     }
 
     /// Renders the label, the control, and below them the field's errors and help.
-    pub fn render(&self, input: &Input, errors: &Errors) -> Markup {
+    pub fn render(&self, input: &Input, errors: &Errors) -> Html {
         let value = self.value(input);
         let errors = errors.for_field(&self.name);
         let aria_invalid = (!errors.is_empty()).then_some("true");
@@ -120,7 +120,7 @@ impl Field {
         }
     }
 
-    fn render_select(&self, options: &[String], value: &str, aria_invalid: Option<&str>) -> Markup {
+    fn render_select(&self, options: &[String], value: &str, aria_invalid: Option<&str>) -> Html {
         // A value that is not among the options is added, so that submitting the form keeps it.
         let is_unlisted = !value.is_empty() && options.iter().all(|option| option != value);
         html! {
@@ -133,7 +133,7 @@ impl Field {
         }
     }
 
-    fn render_text_area(&self, value: &str, aria_invalid: Option<&str>) -> Markup {
+    fn render_text_area(&self, value: &str, aria_invalid: Option<&str>) -> Html {
         const ROWS_MIN: usize = 3;
         const ROWS_MAX: usize = 10;
         let rows = value.lines().count().clamp(ROWS_MIN, ROWS_MAX);
@@ -146,7 +146,7 @@ impl Field {
         }
     }
 
-    fn render_input(&self, value: &str, aria_invalid: Option<&str>) -> Markup {
+    fn render_input(&self, value: &str, aria_invalid: Option<&str>) -> Html {
         let is_secret = self.control == Control::Password;
         let list_id = format!("list-{}", self.name);
         html! {

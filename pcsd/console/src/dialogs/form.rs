@@ -5,7 +5,7 @@ use super::errors::Errors;
 use super::field::Field;
 use super::{FORCE_FIELD, baseline};
 use crate::Input;
-use maud::Markup;
+use maud::Html;
 use rhapsody_api::Report;
 use rhapsody_ops::Call;
 use rhapsody_ops::work::ForceFlags;
@@ -25,7 +25,7 @@ pub struct Form {
     /// The label of the button that runs the command.
     pub verb: &'static str,
     /// Shown above the fields.
-    pub introduction: Markup,
+    pub introduction: Html,
     /// A consequence that the dry run does not show.
     pub note: &'static str,
     pub fields: Vec<Field>,

@@ -7,7 +7,7 @@ use super::form::Form;
 use super::objects::add_common_fields;
 use crate::widgets::{self, button};
 use crate::{Context, Error, Input};
-use maud::{Markup, html};
+use maud::{Html, html};
 use rhapsody_agents_catalog::{Metadata, Parameter};
 use rhapsody_cib::secrets;
 use rhapsody_ops::agents::{DescribeRequest, ListRequest, Listed};
@@ -173,7 +173,7 @@ fn choose_agent(
 }
 
 /// Renders a button for each common agent among `agents`, and one that narrows the choices to systemd units.
-fn shortcut_buttons(context: &Context, catalog: &Catalog, choices: Choices, agents: &[String]) -> Markup {
+fn shortcut_buttons(context: &Context, catalog: &Catalog, choices: Choices, agents: &[String]) -> Html {
     let offered = COMMON_AGENTS.iter().filter(|(_, common)| agents.iter().any(|agent| agent == common));
     html! {
         div.buttons {

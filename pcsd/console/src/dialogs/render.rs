@@ -6,7 +6,7 @@ use super::form::Form;
 use super::{CONFIRM_FIELD, FORCE_FIELD, STEP_FIELD, VERSION_FIELD, baseline};
 use crate::state::Tone;
 use crate::{Error, Input, Outcome, widgets};
-use maud::{Markup, html};
+use maud::{Html, html};
 use rhapsody_api::Report;
 use rhapsody_api::report::Level;
 use rhapsody_cib::secrets;
@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 /// The fields that each step sets for itself, so they are never passed on. The script adds `csrf`.
 const PER_STEP_FIELDS: [&str; 4] = [STEP_FIELD, VERSION_FIELD, CONFIRM_FIELD, "csrf"];
 
-pub fn frame(title: &str, body: Markup, buttons: Markup) -> Markup {
+pub fn frame(title: &str, body: Html, buttons: Html) -> Html {
     html! {
         form novalidate autocomplete="off" autocapitalize="none" spellcheck="false" {
             h2 id="dialog-title" { (title) }
@@ -25,21 +25,21 @@ pub fn frame(title: &str, body: Markup, buttons: Markup) -> Markup {
     }
 }
 
-pub fn close_button(label: &str) -> Markup {
+pub fn close_button(label: &str) -> Html {
     html! { button type="button" data-close { (label) } }
 }
 
 /// Passes the submitted values on to the next step, except those that have a control of their own in this step.
-fn hidden_fields(input: &Input, has_control: impl Fn(&str) -> bool) -> Markup {
+fn hidden_fields(input: &Input, has_control: impl Fn(&str) -> bool) -> Html {
     let carried = input.iter().filter(|(name, _)| !PER_STEP_FIELDS.contains(name) && !has_control(name));
     html! { @for (name, value) in carried { input type="hidden" name=(name) value=(value); } }
 }
 
-fn general_errors(errors: &Errors) -> Markup {
+fn general_errors(errors: &Errors) -> Html {
     html! { @for text in errors.for_field(Errors::GENERAL) { p.notice.bad role="alert" { (text) } } }
 }
 
-fn warnings(reports: &[Report]) -> Markup {
+fn warnings(reports: &[Report]) -> Html {
     // `AGENT_SELF_VALIDATION_AUTO_ON_WITH_WARNINGS` only advertises an option of the command line.
     let is_shown = |report: &&Report| {
         report.severity.level == Level::Warning
@@ -49,12 +49,12 @@ fn warnings(reports: &[Report]) -> Markup {
 }
 
 /// Renders the error that keeps a form from being built.
-pub fn failure(error: &Error) -> Markup {
+pub fn failure(error: &Error) -> Html {
     frame("This cannot be done", widgets::error(error), close_button("Close"))
 }
 
 /// Renders the first step: the fields, with their errors.
-pub fn edit(form: &Form, input: &Input, errors: &Errors) -> Markup {
+pub fn edit(form: &Form, input: &Input, errors: &Errors) -> Html {
     let has_control = |name: &str| {
         name == FORCE_FIELD || name == baseline::FIELD || form.fields.iter().any(|field| field.name == name)
     };
@@ -86,7 +86,7 @@ pub fn edit(form: &Form, input: &Input, errors: &Errors) -> Markup {
 
 /// Renders the fields that are in no section, and then each section. A section is open if one of its fields is edited
 /// or has an error.
-fn fields_by_section(fields: &[Field], input: &Input, errors: &Errors) -> Markup {
+fn fields_by_section(fields: &[Field], input: &Input, errors: &Errors) -> Html {
     let fields_in = |section| fields.iter().filter(move |field| field.section == section);
     let needs_attention = |field: &Field| field.is_edited(input) || !errors.for_field(&field.name).is_empty();
     let mut seen = BTreeSet::new();
@@ -103,13 +103,7 @@ fn fields_by_section(fields: &[Field], input: &Input, errors: &Errors) -> Markup
 }
 
 /// Renders the second step: the result of the dry run, or else the submitted values, and the button that applies them.
-pub fn review(
-    form: &Form,
-    input: &Input,
-    dry_run: Option<&Outcome>,
-    version: &str,
-    errors: &Errors,
-) -> Markup {
+pub fn review(form: &Form, input: &Input, dry_run: Option<&Outcome>, version: &str, errors: &Errors) -> Html {
     let submitted_fingerprint = input.get(baseline::FIELD);
     let has_changed_meanwhile =
         submitted_fingerprint.is_some() && submitted_fingerprint != form.fingerprint.as_deref();
@@ -142,7 +136,7 @@ pub fn review(
 }
 
 /// Renders the predicted actions and the diff, with passwords removed.
-fn preview(form: &Form, input: &Input, outcome: &Outcome) -> Markup {
+fn preview(form: &Form, input: &Input, outcome: &Outcome) -> Html {
     let passwords = passwords(form, input);
     let diff: Vec<String> =
         outcome.diff.iter().map(|line| secrets::scrub(line.clone(), &passwords)).collect();
@@ -173,7 +167,7 @@ fn passwords(form: &Form, input: &Input) -> BTreeSet<String> {
 }
 
 /// Renders an action of the transition. `Move vip ( n1 -> n2 )` becomes a badge `Move` and `vip (n1 → n2)`.
-fn action(line: &str) -> Markup {
+fn action(line: &str) -> Html {
     let (verb, details) = line.split_once(' ').unwrap_or((line, ""));
     let tone = match verb {
         "Stop" | "Fence" => Tone::Bad,
@@ -188,7 +182,7 @@ fn action(line: &str) -> Markup {
 
 /// Renders the last step. With nothing more to show, the result has `data-done`, on which the script closes the dialog
 /// and shows the text.
-pub fn done(form: &Form, outcome: &Outcome) -> Markup {
+pub fn done(form: &Form, outcome: &Outcome) -> Html {
     let body = html! {
         // If there was a dry run, the review has already shown the warnings.
         @if !form.has_dry_run { (warnings(&outcome.reports)) }
@@ -199,9 +193,8 @@ pub fn done(form: &Form, outcome: &Outcome) -> Markup {
         }
     };
     let title = format!("Done: {}", form.title);
-    if body.0.is_empty() {
-        html! { p data-done { (title) } }
-    } else {
-        frame(&title, body, close_button("Close"))
+    match widgets::non_empty(body) {
+        Some(body) => frame(&title, body, close_button("Close")),
+        None => html! { p data-done { (title) } },
     }
 }

@@ -4,7 +4,7 @@ use super::{node, service};
 use crate::state::{State, Tone, is_promoted, label};
 use crate::widgets::{base_id, node_link, resource_url, time};
 use crate::{Cluster, Context};
-use maud::{Markup, html};
+use maud::{Html, html};
 use rhapsody_api::core::FenceState;
 use rhapsody_status::{Entry, Node, Resource};
 use std::collections::{BTreeMap, HashMap};
@@ -29,7 +29,7 @@ struct Board<'a> {
     addresses: HashMap<&'a str, &'a str>,
 }
 
-pub fn render(context: &Context, cluster: Cluster, is_fencing_failing: bool) -> Markup {
+pub fn render(context: &Context, cluster: Cluster, is_fencing_failing: bool) -> Html {
     let nodes = &cluster.status.nodes;
     let tiles = tiles_by_node(&cluster.status.resources);
     let is_dense = nodes.len() > CARDS_MAX || tiles.values().any(|tiles| tiles.len() > TILES_ON_CARD_MAX);
@@ -88,7 +88,7 @@ fn instances_by_node(entry: &Entry) -> BTreeMap<Option<&str>, Vec<&Resource>> {
 
 impl Board<'_> {
     /// Renders the card of a node. `data-node` lets the user drop a resource on it.
-    fn card(&self, node: &Node, tiles: Option<&[Tile]>) -> Markup {
+    fn card(&self, node: &Node, tiles: Option<&[Tile]>) -> Html {
         let state = State::of_node(node);
         let accepts_resources = node.online && !(node.standby || node.maintenance || node.unclean);
         let drop_target = accepts_resources.then_some(&node.name);
@@ -108,12 +108,12 @@ impl Board<'_> {
         }
     }
 
-    fn tile_list(&self, tiles: &[Tile]) -> Markup {
+    fn tile_list(&self, tiles: &[Tile]) -> Html {
         html! { ul.tiles { @for tile in tiles { (self.tile(tile)) } } }
     }
 
     /// Renders a tile. `data-move` lets the user drag it to another node.
-    fn tile(&self, Tile { entry, instances }: &Tile) -> Markup {
+    fn tile(&self, Tile { entry, instances }: &Tile) -> Html {
         let id = entry.id();
         let movable_id = (self.context.session.may_write && is_movable(entry, instances)).then_some(id);
         let kind = match entry {
@@ -135,7 +135,7 @@ impl Board<'_> {
         }
     }
 
-    fn instance_link(&self, instance: &Resource, tag: Option<&str>) -> Markup {
+    fn instance_link(&self, instance: &Resource, tag: Option<&str>) -> Html {
         let mut state = State::of_resource(instance);
         // A device's monitor can succeed while its fencing fails, and the history does not say which device that is.
         if self.is_fencing_failing && state.tone == Tone::Good && instance.agent.starts_with("stonith:") {
@@ -161,7 +161,7 @@ impl Board<'_> {
 }
 
 /// Renders the text in place of a node's tiles. For an offline node it includes the time of the last fencing.
-fn empty_node(cluster: Cluster, node: &Node) -> Markup {
+fn empty_node(cluster: Cluster, node: &Node) -> Html {
     // The action `on` is unfencing.
     let last_fencing = cluster.status.fencing.iter().find(|event| {
         !node.online

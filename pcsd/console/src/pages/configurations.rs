@@ -3,7 +3,7 @@
 use super::{Page, history_page};
 use crate::widgets::{self, button, table, time};
 use crate::{Context, Error, Input, http_status};
-use maud::{Markup, html};
+use maud::{Html, html};
 use rhapsody_cib::{Cib, secrets};
 use rhapsody_ops::cib_diff;
 use rhapsody_rest::files::{Checkpoint, CheckpointOf};
@@ -43,7 +43,7 @@ pub fn page(context: &Context, query: &Input) -> Result<Page, Error> {
 }
 
 /// Renders a choice between the current configuration and the checkpoints.
-fn configuration_select(field: &str, checkpoint_names: &[String], chosen: &str) -> Markup {
+fn configuration_select(field: &str, checkpoint_names: &[String], chosen: &str) -> Html {
     let options = [CURRENT].into_iter().chain(checkpoint_names.iter().map(String::as_str));
     html! {
         select id=(field) name=(field) {
@@ -53,7 +53,7 @@ fn configuration_select(field: &str, checkpoint_names: &[String], chosen: &str) 
 }
 
 /// Renders the checkpoints, which must be sorted with the newest first.
-fn checkpoint_table(context: &Context, checkpoints: &[Checkpoint]) -> Markup {
+fn checkpoint_table(context: &Context, checkpoints: &[Checkpoint]) -> Html {
     let rows = html! {
         @for (index, checkpoint) in checkpoints.iter().enumerate() {
             @let name = checkpoint.number.to_string();
@@ -90,7 +90,7 @@ fn load(context: &Context, name: &str) -> Result<Cib, Error> {
     Ok(cib)
 }
 
-fn difference(context: &Context, from: &str, to: &str) -> Result<Markup, Error> {
+fn difference(context: &Context, from: &str, to: &str) -> Result<Html, Error> {
     let (old, new) = (load(context, from)?, load(context, to)?);
     let lines = cib_diff::lines(&old, &new);
     let attribute = |name| new.attr(new.root(), name);

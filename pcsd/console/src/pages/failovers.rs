@@ -4,7 +4,7 @@ use super::{Page, history_page};
 use crate::state::{State, Tone};
 use crate::widgets::{base_id, commas, duration, resource_link, time};
 use crate::{Cluster, Context, Error, Failover, Phase};
-use maud::{Markup, html};
+use maud::{Html, html};
 use rhapsody_ops::resource::tree;
 use rhapsody_story::failover::STAY_UP_MS;
 
@@ -57,7 +57,7 @@ pub fn page(context: &Context) -> Result<Page, Error> {
 }
 
 /// Renders one failover. `detected_by` is as in [`crate::Backend::failovers_with_detection`].
-pub fn timeline(context: &Context, failover: &Failover, detected_by: Option<&str>) -> Markup {
+pub fn timeline(context: &Context, failover: &Failover, detected_by: Option<&str>) -> Html {
     let detection = detected_by.and_then(Detection::parse);
     let outage_ms = context.backend.outage_ms(failover.started_ms);
     let (tone, result) = result(context, failover);
@@ -126,7 +126,7 @@ fn may_still_fail(context: &Context, failover: &Failover, duration_ms: u64) -> b
         && failover.recovered.keys().any(is_systemd_unit)
 }
 
-fn phase_bars(phases: &[Phase], is_recovered: bool) -> Markup {
+fn phase_bars(phases: &[Phase], is_recovered: bool) -> Html {
     let total_ms = phases.last().map_or(0, |phase| phase.start_ms + phase.duration_ms).max(1);
     let percent = |ms: u64| ms as f64 * TIMELINE_PERCENT / total_ms as f64;
     html! {
@@ -144,7 +144,7 @@ fn phase_bars(phases: &[Phase], is_recovered: bool) -> Markup {
     }
 }
 
-fn recovered_resources(failover: &Failover) -> Markup {
+fn recovered_resources(failover: &Failover) -> Html {
     let placements = failover.recovered.iter().map(|(id, node)| html! { (resource_link(id)) " on " (node) });
     let omitted = failover.recovered.len().saturating_sub(RECOVERED_SHOWN);
     html! {

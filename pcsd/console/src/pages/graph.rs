@@ -3,7 +3,7 @@
 
 use crate::constraints::Constraint;
 use crate::widgets::{node_url, resource_url};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 const BOX_WIDTH: usize = 160;
 const BOX_HEIGHT: usize = 36;
@@ -46,7 +46,7 @@ struct Neighbours {
 }
 
 /// Renders the graph around the resource `id`. `family` has the ids that count as that resource itself.
-pub fn render(id: &str, family: &[&str], constraints: &[Constraint]) -> Markup {
+pub fn render(id: &str, family: &[&str], constraints: &[Constraint]) -> Html {
     if constraints.is_empty() {
         return html! {};
     }
@@ -104,7 +104,7 @@ fn row_centre(row: usize, rows: usize, height: usize) -> usize {
 
 /// Renders a box of the left column at the height `y`, with its arrow to `target`. The arrow runs level under its
 /// verbs, curves to the height of `target`, and ends level again.
-fn dependent(neighbour: &Neighbour, y: usize, target: Point) -> Markup {
+fn dependent(neighbour: &Neighbour, y: usize, target: Point) -> Html {
     const CURVE_WIDTH: usize = 52;
     const TIP_LENGTH: usize = 12;
     const VERB_INDENT: usize = 10;
@@ -122,7 +122,7 @@ fn dependent(neighbour: &Neighbour, y: usize, target: Point) -> Markup {
 
 /// Renders a box of the right column at the height `y`, with the arrow from `source`. The arrow curves to that height,
 /// and then runs level under its verbs.
-fn dependency(neighbour: &Neighbour, y: usize, source: Point) -> Markup {
+fn dependency(neighbour: &Neighbour, y: usize, source: Point) -> Html {
     const CURVE_WIDTH: usize = 56;
     const VERB_INDENT: usize = 16;
     let curve_end = Point { x: source.x + CURVE_WIDTH, y };
@@ -143,14 +143,14 @@ fn s_curve(from: Point, to: Point) -> String {
     format!("C{middle_x} {} {middle_x} {} {} {}", from.y, to.y, to.x, to.y)
 }
 
-fn neighbour_box(neighbour: &Neighbour, left_edge: Point) -> Markup {
+fn neighbour_box(neighbour: &Neighbour, left_edge: Point) -> Html {
     let radius = if neighbour.is_resource { RESOURCE_RADIUS } else { OTHER_RADIUS };
     let shape = labelled_box(&neighbour.name, left_edge, radius);
     html! { @if let Some(url) = &neighbour.url { a href=(url) { (shape) } } @else { g { (shape) } } }
 }
 
 /// Renders a box, given the middle of its left edge.
-fn labelled_box(name: &str, Point { x, y }: Point, radius: usize) -> Markup {
+fn labelled_box(name: &str, Point { x, y }: Point, radius: usize) -> Html {
     let label: String = name.chars().take(NAME_CHARS_MAX).collect();
     html! {
         title { (name) }

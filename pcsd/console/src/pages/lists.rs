@@ -4,11 +4,11 @@ use super::Page;
 use crate::state::{State, is_promoted};
 use crate::widgets::{base_id, button, commas, filter, node_link, resource_link, table, time};
 use crate::{Context, Error, constraints};
-use maud::{Markup, html};
+use maud::{Html, html};
 use rhapsody_status::{Entry, Resource};
 use std::collections::BTreeSet;
 
-fn list_page(title: &str, buttons: Markup, table: Markup) -> Page {
+fn list_page(title: &str, buttons: Html, table: Html) -> Page {
     let content = html! {
         div.heading { h1 { (title) } div.buttons { (filter("Filter")) (buttons) } }
         div.card { (table) }
@@ -29,7 +29,7 @@ pub fn resources(context: &Context) -> Result<Page, Error> {
 }
 
 /// Renders links to the nodes that run these instances.
-pub fn nodes_of(instances: &[&Resource]) -> Markup {
+pub fn nodes_of(instances: &[&Resource]) -> Html {
     let nodes: BTreeSet<_> = instances
         .iter()
         .flat_map(|instance| instance.nodes.iter().map(|node| (&node.name, is_promoted(instance))))
@@ -40,7 +40,7 @@ pub fn nodes_of(instances: &[&Resource]) -> Markup {
 }
 
 /// Renders one row for a group, clone or bundle, and one for each of its primitives.
-fn resource_rows(entry: &Entry) -> Markup {
+fn resource_rows(entry: &Entry) -> Html {
     let row = |id: &str, kind: &str, description: &Option<String>, instances: &[&Resource]| {
         let is_member = id != entry.id();
         html! {

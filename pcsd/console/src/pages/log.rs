@@ -4,7 +4,7 @@ use super::{Page, history_page, service};
 use crate::state::Tone;
 use crate::widgets::{self, base_id, count, filter, time};
 use crate::{Context, Error};
-use maud::{Markup, html};
+use maud::{Html, html};
 use rhapsody_api::core::{Event, EventData, Topic};
 use rhapsody_rest::journal::{EVENTS_MAX, Log};
 use rhapsody_story::{Line, Priority, Story};
@@ -148,7 +148,7 @@ fn filtered_page(
 }
 
 /// The list of recent events on the overview, or on the page of a resource.
-pub fn recent(context: &Context, resource: Option<&str>) -> Markup {
+pub fn recent(context: &Context, resource: Option<&str>) -> Html {
     let ids = resource.map(|id| match context.cluster() {
         Ok(cluster) => service::ids_within(cluster.cib, id),
         Err(_) => vec![id.to_owned()],
@@ -163,7 +163,7 @@ pub fn recent(context: &Context, resource: Option<&str>) -> Markup {
     }
 }
 
-fn render_entries(entries: &[Entry], limit: usize) -> Markup {
+fn render_entries(entries: &[Entry], limit: usize) -> Html {
     let tone = |priority| match priority {
         Priority::Error => Tone::Bad,
         Priority::Warning => Tone::Warn,

@@ -18,12 +18,12 @@ mod vitals;
 use crate::layout::{self, Section};
 use crate::widgets::{self, button};
 use crate::{Context, Error, Input, Reply, http_status};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// A page without the frame that all pages share.
 struct Page {
     title: String,
-    content: Markup,
+    content: Html,
 }
 
 /// Renders the page at `path`, or an error page. `/ui/recent`, `/ui/unit-log` and `/ui/reason` are
@@ -76,7 +76,7 @@ fn error_page(context: &Context, error: &Error) -> Page {
 }
 
 /// Puts `content` under the tabs of the History section. `title` is the current tab.
-fn history_page(title: &str, content: Markup) -> Page {
+fn history_page(title: &str, content: Html) -> Page {
     let content = html! {
         h1 { "History" }
         nav.tabs aria-label="History" {

@@ -4,7 +4,7 @@ use super::Page;
 use crate::state::{State, Tone};
 use crate::widgets::{button, resource_link, table, time};
 use crate::{Cluster, Context, Error, readiness};
-use maud::{Markup, html};
+use maud::{Html, html};
 use rhapsody_status::{Entry, Node, Status};
 
 pub fn page(context: &Context, name: &str) -> Result<Page, Error> {
@@ -25,7 +25,7 @@ pub fn page(context: &Context, name: &str) -> Result<Page, Error> {
     Ok(Page { title: name.to_owned(), content })
 }
 
-fn resource_table(status: &Status, node: &str) -> Markup {
+fn resource_table(status: &Status, node: &str) -> Html {
     let instances = status.resources.iter().flat_map(Entry::primitives);
     let on_node = instances.filter(|instance| instance.nodes.iter().any(|location| location.name == node));
     let rows = html! {
@@ -40,7 +40,7 @@ fn resource_table(status: &Status, node: &str) -> Markup {
     table("Resources", &["Name", "State", "Agent"], rows)
 }
 
-fn attribute_table(status: &Status, node: &str) -> Markup {
+fn attribute_table(status: &Status, node: &str) -> Html {
     let sets = status.node_attributes.iter().filter(|set| set.node == node);
     let rows = html! {
         @for attribute in sets.flat_map(|set| &set.attributes) {
@@ -50,7 +50,7 @@ fn attribute_table(status: &Status, node: &str) -> Markup {
     table("Attributes", &["Name", "Value"], rows)
 }
 
-fn fencing_table(status: &Status, node: &str) -> Markup {
+fn fencing_table(status: &Status, node: &str) -> Html {
     let rows = html! {
         @for event in status.fencing.iter().filter(|event| event.target == node) {
             tr {
@@ -65,7 +65,7 @@ fn fencing_table(status: &Status, node: &str) -> Markup {
 }
 
 /// Renders a node's addresses, with the state of each link as seen from the node that serves the console.
-pub fn links(cluster: Cluster, node: &Node) -> Markup {
+pub fn links(cluster: Cluster, node: &Node) -> Html {
     let Some(member) = cluster.members.members.iter().find(|member| member.name == node.name) else {
         return html! {};
     };
@@ -85,7 +85,7 @@ pub fn links(cluster: Cluster, node: &Node) -> Markup {
 }
 
 /// Renders the buttons of the node's page, which has more than its card on the overview.
-fn page_buttons(context: &Context, node: &Node) -> Markup {
+fn page_buttons(context: &Context, node: &Node) -> Html {
     let action = |label, dialog| button(context, label, dialog, &[("id", &node.name)]);
     html! {
         @if !node.is_remote() {
@@ -98,7 +98,7 @@ fn page_buttons(context: &Context, node: &Node) -> Markup {
 }
 
 /// Renders the buttons that both the node's page and its card on the overview have.
-pub fn buttons(context: &Context, node: &Node) -> Markup {
+pub fn buttons(context: &Context, node: &Node) -> Html {
     let action = |label, dialog| button(context, label, dialog, &[("id", &node.name)]);
     html! {
         @if node.standby { (action("End standby", "end-standby")) } @else { (action("Standby", "standby")) }

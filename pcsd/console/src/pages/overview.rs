@@ -5,7 +5,7 @@ use crate::problems;
 use crate::state::Tone;
 use crate::widgets::{button, commas, count, filter, resource_link};
 use crate::{Cluster, Context, Error, readiness};
-use maud::{Markup, html};
+use maud::{Html, html};
 use rhapsody_api::conditions::{Condition, Kind};
 use rhapsody_readiness::problems::of_status;
 
@@ -65,7 +65,7 @@ pub fn page(context: &Context) -> Result<Page, Error> {
 }
 
 /// Qualifies "No problems": a service without a health check may run and still fail its clients.
-fn unchecked_services(cluster: Cluster) -> Markup {
+fn unchecked_services(cluster: Cluster) -> Html {
     let ids = super::service::without_checks(cluster);
     let (named, others) = ids.split_at(ids.len().min(UNCHECKED_SHOWN));
     html! {
@@ -79,7 +79,7 @@ fn unchecked_services(cluster: Cluster) -> Markup {
     }
 }
 
-fn problem_list(context: &Context, cluster: Cluster, problems: &[Condition]) -> Markup {
+fn problem_list(context: &Context, cluster: Cluster, problems: &[Condition]) -> Html {
     let item = |problem| problems::render(context, cluster, problem);
     let (shown, folded) = problems.split_at(problems.len().min(PROBLEMS_SHOWN));
     html! {
@@ -92,7 +92,7 @@ fn problem_list(context: &Context, cluster: Cluster, problems: &[Condition]) -> 
     }
 }
 
-fn board_heading(context: &Context, cluster: Cluster) -> Markup {
+fn board_heading(context: &Context, cluster: Cluster) -> Html {
     html! {
         div.heading id="board-heading" {
             h2 { "What runs where" }

@@ -1,13 +1,13 @@
 //! The scheduler's reasons for where a resource runs.
 
 use crate::widgets::{node_link, table};
-use maud::{Markup, html};
+use maud::{Html, html};
 use rhapsody_cib::Score;
 use rhapsody_scheduler::explain::{NodeReasons, Part, Reasons};
 use std::cmp::Reverse;
 
 /// Renders one explanation for each member or instance. All but the first are folded.
-pub fn render(explanations: &[Reasons]) -> Markup {
+pub fn render(explanations: &[Reasons]) -> Html {
     html! {
         @for (index, reasons) in explanations.iter().enumerate() {
             details open[index == 0] data-key=(reasons.id) {
@@ -57,13 +57,13 @@ fn verdict(reasons: &Reasons) -> String {
 }
 
 /// Renders the score of each node: the chosen node first, and unavailable nodes last.
-fn score_table(reasons: &Reasons) -> Markup {
+fn score_table(reasons: &Reasons) -> Html {
     let mut nodes: Vec<&NodeReasons> = reasons.nodes.iter().collect();
     nodes.sort_by_key(|node| Reverse((node.is_chosen, node.obstacles.is_empty(), node.score)));
     table("Scores", &["Node", "Score", "Because"], html! { @for node in nodes { (score_row(node)) } })
 }
 
-fn score_row(node: &NodeReasons) -> Markup {
+fn score_row(node: &NodeReasons) -> Html {
     let is_available = node.obstacles.is_empty();
     // On an unavailable node, the scores inherited from other resources only repeat that it is unavailable.
     let terms = node.parts.iter().filter(|term| is_available || term.other.is_none());
@@ -81,7 +81,7 @@ fn score_row(node: &NodeReasons) -> Markup {
 }
 
 /// Renders one term of a node's score, with its cause.
-fn score_term(term: &Part) -> Markup {
+fn score_term(term: &Part) -> Html {
     html! {
         p { code.tag { @if term.score >= 0 { "+" } (Score(term.score)) } " " (term.text) }
         @for origin in &term.origins { small { (origin.resource) " cannot run here: " (origin.part.text) } }

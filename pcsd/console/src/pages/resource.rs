@@ -5,9 +5,9 @@ use crate::constraints::{self, Constraint};
 use crate::input::encode;
 use crate::problems::failure_text;
 use crate::state::State;
-use crate::widgets::{base_id, button, commas, resource_link, time};
+use crate::widgets::{base_id, button, commas, non_empty, resource_link, time};
 use crate::{Cluster, Context, Error};
-use maud::{Markup, html};
+use maud::{Html, html};
 use rhapsody_cib::{Cib, Element, secrets};
 use rhapsody_ops::resource::tree;
 use rhapsody_scheduler::explain::{Reasons, explain};
@@ -115,7 +115,7 @@ fn related_constraints<'a>(cib: &'a Cib, family: &[&str], explanations: &[Reason
     related
 }
 
-fn buttons(context: &Context, cluster: Cluster, element: Element, instances: &[&Resource]) -> Markup {
+fn buttons(context: &Context, cluster: Cluster, element: Element, instances: &[&Resource]) -> Html {
     let Cluster { cib, status, .. } = cluster;
     let id = tree::id(cib, element);
     // A member is moved together with its whole group or clone.
@@ -145,7 +145,7 @@ fn buttons(context: &Context, cluster: Cluster, element: Element, instances: &[&
 }
 
 /// Renders the failed actions and failed probes of these instances, each with the agent's error output.
-fn failures(cluster: Cluster, instances: &[&Resource]) -> Markup {
+fn failures(cluster: Cluster, instances: &[&Resource]) -> Html {
     let is_on_page = |id: &str| instances.iter().any(|instance| base_id(&instance.id) == base_id(id));
     let outputs = AgentStderr::all(cluster.cib);
     let retried = retried::all(cluster.cib, cluster.status);
@@ -171,15 +171,17 @@ fn failures(cluster: Cluster, instances: &[&Resource]) -> Markup {
             }
         }
     };
-    html! { @if !items.0.is_empty() { section.card id="failures" { h2 { "Failures" } (items) } } }
+    html! {
+        @if let Some(items) = non_empty(items) { section.card id="failures" { h2 { "Failures" } (items) } }
+    }
 }
 
-fn stderr(output: &AgentStderr) -> Markup {
+fn stderr(output: &AgentStderr) -> Html {
     html! { @if !output.lines.is_empty() { pre { (output.lines.join("\n")) } } }
 }
 
 /// Renders the agent or the members, the parent, the attributes and the operations of a resource.
-fn settings(cib: &Cib, element: Element) -> Markup {
+fn settings(cib: &Cib, element: Element) -> Html {
     let link = |resource| resource_link(&tree::id(cib, resource));
     let grandchildren = |name| cib.children(element).flat_map(move |set| cib.children_named(set, name));
     html! {
@@ -194,13 +196,13 @@ fn settings(cib: &Cib, element: Element) -> Markup {
 }
 
 /// A password is hidden from every user, because the page may be on a screen that others can see.
-fn attribute_setting(cib: &Cib, nvpair: Element) -> Markup {
+fn attribute_setting(cib: &Cib, nvpair: Element) -> Html {
     let name = cib.attr(nvpair, "name").unwrap_or_default();
     let value = cib.attr(nvpair, "value").unwrap_or_default();
     html! { dt { (name) } dd { @if secrets::is_secret(name) { "(hidden)" } @else { code { (value) } } } }
 }
 
-fn operation_setting(cib: &Cib, op: Element) -> Markup {
+fn operation_setting(cib: &Cib, op: Element) -> Html {
     // `interval=0s` only marks an operation that does not recur.
     let options = cib.attrs(op).filter(|pair| !matches!(pair, ("id" | "name", _) | ("interval", "0s")));
     html! {

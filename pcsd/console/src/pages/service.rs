@@ -3,7 +3,7 @@
 use crate::state::{State, Tone};
 use crate::widgets::{self, node_link, resource_link, table};
 use crate::{Cluster, Context};
-use maud::{Markup, html};
+use maud::{Html, html};
 use rhapsody_cib::{Cib, Element, constraints, nvpair};
 use rhapsody_ops::cib_diff::masked;
 use rhapsody_ops::resource::{check, tree};
@@ -84,7 +84,7 @@ pub fn ids_within(cib: &Cib, id: &str) -> Vec<String> {
     parts.chain([element]).map(|part| tree::id(cib, part)).collect()
 }
 
-pub fn checks(cluster: Cluster, element: Element, family: &[&str]) -> Markup {
+pub fn checks(cluster: Cluster, element: Element, family: &[&str]) -> Html {
     let cib = cluster.cib;
     let rows = html! {
         @for check in checks_of(cib, element, family) {
@@ -106,13 +106,13 @@ pub fn checks(cluster: Cluster, element: Element, family: &[&str]) -> Markup {
     html! {
         section.card id="checks" {
             h2 { "Health checks" }
-            @if rows.0.is_empty() { p.empty { "No check tests whether it answers." } }
-            @else { (table("Checks", &["Check", "Tests", "Result"], rows)) }
+            @if let Some(rows) = widgets::non_empty(rows) { (table("Checks", &["Check", "Tests", "Result"], rows)) }
+            @else { p.empty { "No check tests whether it answers." } }
         }
     }
 }
 
-fn service_result(Cluster { cib, status, .. }: Cluster, id: &str) -> Markup {
+fn service_result(Cluster { cib, status, .. }: Cluster, id: &str) -> Html {
     let state = State::of_instances(&status.find(id));
     html! {
         @match failing(cib).into_iter().find(|check| check.id == id) {
@@ -123,7 +123,7 @@ fn service_result(Cluster { cib, status, .. }: Cluster, id: &str) -> Markup {
     }
 }
 
-fn node_results(Cluster { cib, status, .. }: Cluster, id: &str, follows_leader: bool) -> Markup {
+fn node_results(Cluster { cib, status, .. }: Cluster, id: &str, follows_leader: bool) -> Html {
     let result = |node: &str| {
         let attributes = cib.child(cib.node_state(node)?, "transient_attributes")?;
         nvpair::value(cib, attributes, "instance_attributes", &check::attribute(id))
@@ -148,7 +148,7 @@ pub fn has_unit(cib: &Cib, element: Element) -> bool {
 }
 
 /// The last lines of each running unit in the resource, which its page includes.
-pub fn unit_logs(context: &Context, id: &str) -> Markup {
+pub fn unit_logs(context: &Context, id: &str) -> Html {
     let logs = match context.query(rhapsody_rest::UNIT_LOG, &UnitLogOf::new(id)) {
         Ok(logs) => logs,
         Err(error) => return widgets::error(&error),

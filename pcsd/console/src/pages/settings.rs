@@ -3,7 +3,7 @@
 use super::Page;
 use crate::widgets::{button, commas, resource_link, table};
 use crate::{Context, Error, levels};
-use maud::{Markup, html};
+use maud::{Html, html};
 use rhapsody_cib::Cib;
 use rhapsody_ops::cib_diff::masked;
 use rhapsody_ops::objects::Kind;
@@ -25,7 +25,7 @@ pub fn page(context: &Context) -> Result<Page, Error> {
 }
 
 /// Renders the properties that are set, with their descriptions. Passwords are masked.
-fn property_table(cib: &Cib) -> Markup {
+fn property_table(cib: &Cib) -> Html {
     let rows = html! {
         @for (name, nvpair) in Kind::Property.elements(cib) {
             tr data-key=(name) {
@@ -40,7 +40,7 @@ fn property_table(cib: &Cib) -> Markup {
     table("Properties", &["Name", "Value"], rows)
 }
 
-fn level_table(context: &Context, cib: &Cib) -> Markup {
+fn level_table(context: &Context, cib: &Cib) -> Html {
     let rows = html! {
         @for level in levels::read(cib) {
             tr data-key=(level.id) {

@@ -1,14 +1,14 @@
 //! The failed systemd units of a resource, with their last log lines.
 
 use crate::{Cluster, Context};
-use maud::{Markup, html};
+use maud::{Html, html};
 use rhapsody_rest::services::UnitFailuresOf;
 use rhapsody_status::retried;
 
 /// Renders the failed units of the resource `id`. The query is skipped if the cluster has no failed action.
 ///
 /// If the query fails, the section is left out. It only adds details to the failed actions that the page already shows.
-pub fn failures(context: &Context, cluster: Cluster, id: &str) -> Markup {
+pub fn failures(context: &Context, cluster: Cluster, id: &str) -> Html {
     if cluster.status.failures.is_empty() && retried::records(cluster.cib).is_empty() {
         return html! {};
     }
@@ -29,7 +29,7 @@ pub fn failures(context: &Context, cluster: Cluster, id: &str) -> Markup {
 }
 
 /// The newest failure of the resource `id` with its log lines, which the card of its problem includes.
-pub fn reason(context: &Context, id: &str) -> Markup {
+pub fn reason(context: &Context, id: &str) -> Html {
     let failures = context.query(rhapsody_rest::UNIT_FAILURES, &UnitFailuresOf::new(Some(id)));
     html! {
         @if let Some(failure) = failures.unwrap_or_default().last() {

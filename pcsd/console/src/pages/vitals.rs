@@ -3,7 +3,7 @@
 use crate::Cluster;
 use crate::state::{State, Tone};
 use crate::widgets::count;
-use maud::{Markup, html};
+use maud::{Html, html};
 use rhapsody_api::conditions;
 use rhapsody_api::core::Quorum;
 use rhapsody_ops::objects::Kind;
@@ -35,7 +35,7 @@ impl Reading {
 }
 
 /// Renders the indicators. Those of the witness and the watchdogs appear only if `readiness` reports any.
-pub fn render(cluster: Cluster, readiness: Option<&Readiness>, is_fencing_failing: bool) -> Markup {
+pub fn render(cluster: Cluster, readiness: Option<&Readiness>, is_fencing_failing: bool) -> Html {
     let mut indicators = vec![
         ("Quorum", quorum(cluster.quorum)),
         ("Nodes", Reading::ratio(cluster.status.nodes.iter().map(|node| node.online), "online")),

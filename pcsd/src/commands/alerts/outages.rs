@@ -70,7 +70,7 @@ impl Outages {
                 have_worked.insert(id.clone());
             }
             if matches!(state, State::Doubtful | State::Down { .. }) {
-                let since_ms = Some(now_ms).filter(|_| !is_first);
+                let since_ms = (!is_first).then_some(now_ms);
                 self.outages.entry(id.clone()).or_insert(Outage { since_ms, ..Outage::default() });
             }
             let Some(outage) = self.outages.get_mut(id) else { continue };

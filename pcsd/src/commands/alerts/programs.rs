@@ -25,12 +25,12 @@ pub struct Message {
     /// The same facts for machines.
     pub details: Value,
     /// It is the same in every attempt, so that a receiver can recognise a duplicate.
-    time: jiff::Zoned,
+    time: jiff::ZonedDateTime,
 }
 
 impl Message {
     pub fn new(kind: &'static str, text: String, details: Value) -> Message {
-        Message { kind, text, details, time: jiff::Zoned::now() }
+        Message { kind, text, details, time: jiff::ZonedDateTime::now() }
     }
 }
 

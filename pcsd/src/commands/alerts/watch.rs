@@ -111,7 +111,7 @@ impl SendAlerts {
         if due.is_some() || has_news(summaries) || (has_changed && Some(began) >= self.observation_due) {
             let Some(services) = current_services(app).await else { return };
             // The results of fencing are not in the CIB, so they come without a new version.
-            self.observed = Some(version).filter(|_| !services.awaits_fencing);
+            self.observed = (!services.awaits_fencing).then_some(version);
             self.observation_due = Some(began + (began.elapsed() * REST_FACTOR).min(READINESS_INTERVAL));
             summaries.observe(services, now_ms());
         }

@@ -79,7 +79,7 @@ pub fn read_attributes(file: &File) -> io::Result<Attributes> {
 
 /// The lines are sorted, because the kernel's order follows the ids.
 fn acl_text(value: &[u8]) -> io::Result<String> {
-    let line = |entry: &[u8]| {
+    let line = |entry: &[u8; 8]| {
         let (tag, id) = (u16::from_le_bytes([entry[0], entry[1]]), [entry[4], entry[5], entry[6], entry[7]]);
         let name = match tag {
             ACL_USER => user_name(u32::from_le_bytes(id))?,
@@ -91,7 +91,9 @@ fn acl_text(value: &[u8]) -> io::Result<String> {
     let mut lines: Vec<String> = value
         .get(ACL_HEADER.len()..)
         .unwrap_or_default()
-        .chunks_exact(8)
+        .as_chunks()
+        .0
+        .iter()
         .map(line)
         .collect::<io::Result<_>>()?;
     lines.sort();

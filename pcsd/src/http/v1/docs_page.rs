@@ -6,7 +6,7 @@ use super::schema::{alternatives, fields, items, referenced};
 use axum::http::header;
 use axum::response::IntoResponse;
 use indexmap::IndexMap;
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{DOCTYPE, Html, html};
 use serde_json::Value;
 use std::sync::LazyLock;
 
@@ -35,7 +35,7 @@ fn text(value: &Value) -> &str {
 }
 
 /// Renders a description, in which backquotes mark code.
-fn prose(value: &Value) -> Markup {
+fn prose(value: &Value) -> Html {
     html! {
         @for (index, span) in text(value).split('`').enumerate() {
             @if index % 2 == 1 { code { (span) } } @else { (span) }
@@ -44,8 +44,8 @@ fn prose(value: &Value) -> Markup {
 }
 
 /// The rendered operations by their first tag, in the order of the document.
-fn operations_by_tag(document: &Value) -> IndexMap<&str, Vec<Markup>> {
-    let mut by_tag: IndexMap<&str, Vec<Markup>> = IndexMap::new();
+fn operations_by_tag(document: &Value) -> IndexMap<&str, Vec<Html>> {
+    let mut by_tag: IndexMap<&str, Vec<Html>> = IndexMap::new();
     for (path, methods) in fields(&document["paths"]) {
         for (method, operation) in fields(methods) {
             let rendered = render_operation(method, path, operation);
@@ -55,7 +55,7 @@ fn operations_by_tag(document: &Value) -> IndexMap<&str, Vec<Markup>> {
     by_tag
 }
 
-fn render_page(document: &Value) -> Markup {
+fn render_page(document: &Value) -> Html {
     let by_tag = operations_by_tag(document);
     html! {
         (DOCTYPE)
@@ -63,7 +63,7 @@ fn render_page(document: &Value) -> Markup {
             head {
                 title { "Rhapsody API" }
                 meta name="viewport" content="width=device-width, initial-scale=1";
-                style { (PreEscaped(STYLE)) }
+                style { (Html::from_already_escaped_const(STYLE)) }
             }
             body {
                 h1 { "Rhapsody API" }
@@ -88,7 +88,7 @@ fn render_page(document: &Value) -> Markup {
     }
 }
 
-fn render_operation(method: &str, path: &str, operation: &Value) -> Markup {
+fn render_operation(method: &str, path: &str, operation: &Value) -> Html {
     html! {
         details {
             summary { b { (method.to_uppercase()) } code { (path) } (prose(&operation["summary"])) }
@@ -109,7 +109,7 @@ fn render_operation(method: &str, path: &str, operation: &Value) -> Markup {
 }
 
 /// Renders each media type of a request body or a response. For an event stream, it shows the schema of the events.
-fn render_content(title: &str, message: &Value) -> Markup {
+fn render_content(title: &str, message: &Value) -> Html {
     html! {
         @for (media_type, content) in fields(&message["content"]) {
             h3 { (title) " (" (media_type) ")" }
@@ -122,7 +122,7 @@ fn render_content(title: &str, message: &Value) -> Markup {
 }
 
 /// Renders a schema: its type, alternatives and fields.
-fn render_schema(schema: &Value) -> Markup {
+fn render_schema(schema: &Value) -> Html {
     let values_or_types = ["const", "enum", "type"]
         .iter()
         .find_map(|keyword| schema.get(keyword))

@@ -18,8 +18,8 @@ pub(super) fn full_disks(plan: &mut Plan, rng: &mut Rng, name: &'static str) {
     plan.clients.clear();
     plan.inject(rng.between(8000, 10_000), name, |world| {
         let Some(dc) = world.dc() else { return };
-        for m in 0..3 {
-            world.machines[m].disk.room = Some(if m == dc { 1 } else { 0 });
+        for (m, machine) in world.machines[..3].iter_mut().enumerate() {
+            machine.disk.room = Some(if m == dc { 1 } else { 0 });
         }
         let marker = world.change(dc, |_| {});
         world.later(CRASH_MS, move |world| {

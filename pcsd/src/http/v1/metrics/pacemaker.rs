@@ -31,7 +31,7 @@ fn add_summary(scrape: &mut Scrape, status: &Status) {
         summary.maintenance_mode,
     );
     let written = jiff::civil::DateTime::strptime(LAST_WRITTEN_FORMAT, &summary.last_change.time);
-    if let Ok(time) = written.and_then(|time| time.to_zoned(rhapsody_cib::time::zone())) {
+    if let Ok(time) = written.and_then(|time| time.to_zoned_datetime(rhapsody_cib::time::local_zone())) {
         scrape.gauge(
             "ha_cluster_pacemaker_config_last_change",
             "When the configuration last changed",
