@@ -232,9 +232,14 @@ fn server_config(certificate: &[u8], key: &[u8]) -> anyhow::Result<rustls::Serve
     Ok(config)
 }
 
+/// A key for P-256. The default of rcgen is P-384, which makes each handshake slower.
+pub fn new_key() -> Result<rcgen::KeyPair, rcgen::Error> {
+    rcgen::KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)
+}
+
 /// Generates a self-signed pair.
 fn generate(host: &str, listening: &[IpAddr]) -> anyhow::Result<Pair> {
-    let key = rcgen::KeyPair::generate()?;
+    let key = new_key()?;
     let mut params = rcgen::CertificateParams::new(crate::host_names::all(host, listening))?;
     params.distinguished_name = rcgen::DistinguishedName::new();
     params.distinguished_name.push(rcgen::DnType::OrganizationName, "rhapsody");
@@ -250,6 +255,12 @@ mod tests {
 
     fn load_error(paths: &Paths) -> String {
         Tls::load(paths, "n1", &[]).err().map(|error| format!("{error:#}")).unwrap()
+    }
+
+    #[test]
+    fn a_generated_key_is_for_p256() {
+        let key = String::from_utf8(generate("n1", &[]).unwrap().key).unwrap();
+        assert_eq!(rcgen::KeyPair::from_pem(&key).unwrap().algorithm(), &rcgen::PKCS_ECDSA_P256_SHA256);
     }
 
     #[test]
