@@ -60,11 +60,35 @@ fn flatten_roxmltree(node: roxmltree::Node, out: &mut Vec<String>) {
     }
 }
 
+/// Adds the space that XML requires after the name of a processing instruction. Earlier releases have accepted
+/// documents without it, so we must go on reading them.
+fn with_spaces_in_instructions(text: &str) -> String {
+    let mut text = text.to_owned();
+    while let Err(roxmltree::Error::InvalidChar2("a whitespace", _, at)) = roxmltree::Document::parse(&text) {
+        let line: usize = text.split_inclusive('\n').take(at.row as usize - 1).map(str::len).sum();
+        let column: usize = text[line..].chars().take(at.col as usize - 1).map(char::len_utf8).sum();
+        let tag = text[..line + column].rsplit('<').next().unwrap();
+        if !tag.starts_with('?') || tag.contains(' ') {
+            break;
+        }
+        text.insert(line + column, ' ');
+    }
+    text
+}
+
+#[test]
+fn an_instruction_needs_no_space_after_its_name() {
+    let text = "<a>\né<?p-->?><?p'?></a>";
+    assert!(Document::parse(text).is_ok());
+    check(text);
+}
+
 fn check(text: &str) {
     let ours = Document::parse(text);
     // Skip inputs on which the two differ by design: roxmltree handles namespaces, and may accept DTDs.
     if !text.contains(':') && !text.contains("<!D") && !text.contains("<?xml") {
-        let theirs = roxmltree::Document::parse(text);
+        let spaced = with_spaces_in_instructions(text);
+        let theirs = roxmltree::Document::parse(&spaced);
         assert_eq!(ours.is_ok(), theirs.is_ok(), "{text:?}: {:?} / {:?}", ours.err(), theirs.err());
         if let (Ok(ours), Ok(theirs)) = (&ours, &theirs) {
             let (mut a, mut b) = (Vec::new(), Vec::new());
