@@ -11,8 +11,9 @@ all: $(PARTS)
 build:
 	$(TESTS) --no-run
 
+# Cargo warns when it is told of a job server that it cannot reach.
 format:
-	$(CARGO) fmt --all --check
+	MAKEFLAGS= $(CARGO) fmt --all --check
 
 lint-scripts:
 	@tests/tools/lint-scripts
