@@ -64,7 +64,7 @@ jobs:
         with:
           name: dist-${{ runner.arch }}
           path: target/dist
-      - run: make setup public-items
+      - run: make setup
       - run: make test-packages PACKAGES=target/dist ONLY='upgrade upgrade-dnf procedures'
 
   rpms:

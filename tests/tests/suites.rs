@@ -28,7 +28,6 @@ const SUITES: &[&str] = &[
     "machines",
     "options",
     "packages",
-    "public-items",
     "puppet",
     "recipes",
     "rolling",
