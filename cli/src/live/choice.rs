@@ -1,11 +1,10 @@
 //! The rule by which one host of a list gets a request. There is no I/O here.
 
-mod newest;
 #[cfg(test)]
 mod tests;
 
 use super::survey::{Answer, Survey};
-use rhapsody_rest::workstation::HostSummary;
+use rhapsody_rest::workstation::{HostSummary, newest};
 use std::cmp::Reverse;
 
 /// What a host must know to serve a command.

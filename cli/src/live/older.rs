@@ -32,7 +32,7 @@ pub fn complete(host: &Live, summary: &mut HostSummary) -> Result<(), LiveError>
 
 /// Only a backup shows the CIB of such a host while it is stopped. That gives the content, and no rank.
 pub fn stored_copy(host: &Live) -> anyhow::Result<StoredCopy> {
-    let task = host.run_for(rest::CONFIG_BACKUP, &Nothing {}, TIMEOUT)?;
+    let task = host.run_for(rest::CONFIG_BACKUP, &rest::files::Backup::default(), TIMEOUT)?;
     if let Some(error) = error_of(&task.reports) {
         anyhow::bail!("{}", error.message);
     }

@@ -3,6 +3,7 @@
 mod peers;
 
 pub use peers::pairs;
+pub use rhapsody_rest::workstation::Answer;
 
 use super::{Live, LiveError, error_of, older};
 use rhapsody_rest::workstation::{HostSummary, PeerInstances};
@@ -19,12 +20,6 @@ const GRACE: Duration = Duration::from_secs(1);
 const HURRIED_GRACE: Duration = Duration::from_millis(80);
 /// After an answer without quorum, the others get this many times as long as after one with quorum.
 const GRACE_WITHOUT_QUORUM: u32 = 4;
-
-#[derive(Debug, Clone)]
-pub struct Answer {
-    pub host: String,
-    pub summary: HostSummary,
-}
 
 #[derive(Default)]
 pub struct Survey {

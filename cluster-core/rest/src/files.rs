@@ -96,6 +96,23 @@ pub struct CheckpointOf {
     pub number: u64,
 }
 
+/// Makes a backup. A node without quorum returns that of the node with the newest configuration.
+// A pcsd of 0.8.0 rejects both fields, so they are sent only when they are set.
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Backup {
+    /// Pack this node's files, even if another node has newer ones.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub local: bool,
+    /// `SKIP_OFFLINE_NODES` leaves out the nodes whose configuration cannot be compared.
+    #[serde(default, skip_serializing_if = "has_no_flags")]
+    pub force_flags: ForceFlags,
+}
+
+fn has_no_flags(flags: &ForceFlags) -> bool {
+    flags.0.is_empty()
+}
+
 /// Restores the configuration files from a backup.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]

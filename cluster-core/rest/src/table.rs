@@ -316,7 +316,7 @@ commands! {
     CONFIG_PUT_FILE "rhapsody.config.put_file" Full:
         files::PutClusterFile => () { effect: Cib, replaces_cib, secret: &["text"] };
     CONFIG_WAIT "rhapsody.config.wait" Read: wait::Idle => () { effect: Read, waits: Idle };
-    CONFIG_BACKUP "rhapsody.config.backup" Full: Nothing => String { effect: Read, audited };
+    CONFIG_BACKUP "rhapsody.config.backup" Full: files::Backup => String { effect: Read, audited };
     CONFIG_RESTORE "rhapsody.config.restore" Full:
         files::Restore => ()
         { effect: Action, alone, secret: &["tarball"], claims: Claim::Restore,

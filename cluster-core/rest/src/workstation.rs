@@ -1,5 +1,7 @@
 //! The requests with which the command line works from another machine.
 
+pub mod newest;
+
 use rhapsody_api::core::Quorum;
 use rhapsody_host::known_hosts::Host;
 use schemars::JsonSchema;
@@ -43,7 +45,7 @@ pub struct HostSummary {
     /// The engine is not stopped, but does not answer or runs only in part.
     #[doc(hidden)]
     pub is_stalled: bool,
-    /// The CIB of a stopped node, or the reason why it cannot be read.
+    /// The stored CIB of a node without quorum (up to 0.8.0, only of a stopped one), or the reason why it cannot be read.
     #[doc(hidden)]
     pub stored: Option<Result<StoredCopy, String>>,
     /// When the caller's login ends, in seconds since 1970. 0 means never.
@@ -52,6 +54,30 @@ pub struct HostSummary {
     /// The random id of the pcsd process, which no copy of the machine's disk has. `None` up to 0.7.0.
     #[doc(hidden)]
     pub instance: Option<String>,
+    /// The version of the pcsd. `None` up to 0.8.0.
+    pub release: Option<String>,
+    /// The node is stopped, and its `cib.xml` has a change that a start would not use.
+    pub has_edited_file: bool,
+}
+
+/// A host with its summary.
+#[derive(Debug, Clone)]
+pub struct Answer {
+    pub host: String,
+    pub summary: HostSummary,
+}
+
+impl Answer {
+    /// The stored CIB of a host without quorum, or why it is unknown. A host outside any cluster may have none.
+    pub fn copy(&self) -> Result<Option<&StoredCopy>, String> {
+        let host = &self.host;
+        match &self.summary.stored {
+            Some(Ok(copy)) => Ok(Some(copy)),
+            Some(Err(reason)) => Err(format!("the configuration of {host} cannot be compared: {reason}")),
+            None if self.summary.cluster_name.is_none() => Ok(None),
+            None => Err(format!("{host} does not show you its configuration")),
+        }
+    }
 }
 
 /// For each node of corosync.conf, the [`HostSummary::instance`] that a host finds there, if any.

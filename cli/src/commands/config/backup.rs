@@ -1,13 +1,15 @@
-//! `config backup`: writes a tarball of this node's cluster configuration.
+//! `config backup`: writes a tarball of the cluster's configuration.
 
 use super::tarball::{self, EXTENSION};
 use crate::Done;
 use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
+use rhapsody_api::messages;
 use rhapsody_rest as rest;
-use rhapsody_rest::Nothing;
+use rhapsody_rest::files::Backup;
 use std::io::{self, IsTerminal, Write};
+use std::path::Path;
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     let path = match words {
@@ -24,12 +26,27 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         }
         None => {}
     }
-    let response = context.run(rest::CONFIG_BACKUP, &Nothing {})?;
-    let bytes = tarball::decode(&response)?;
+    // A nightly job has `--force` to replace its archive, and must not replace it with an outdated one.
+    let replaces = path.as_ref().is_some_and(|path| Path::new(path).exists());
+    let skips_nodes = context.options.has("--skip-offline") || (force && !replaces);
+    let bytes = tarball::decode(&fetch(context, skips_nodes)?)?;
     match path {
         Some(path) => tarball::write(&path, &bytes, force),
         None => io::stdout()
             .write_all(&bytes)
             .map_err(|error| Failure::Message(format!("unable to write the tarball: {error}"))),
     }
+}
+
+fn fetch(context: &mut Context, skips_nodes: bool) -> Result<String, Failure> {
+    if skips_nodes {
+        let request = Backup { force_flags: vec!["SKIP_OFFLINE_NODES"].into(), ..Backup::default() };
+        let response = context.run_raw(rest::CONFIG_BACKUP, &request)?;
+        // A pcsd of 0.8.0 rejects the flag, and compares no nodes.
+        let rejection = messages::command_invalid_payload("").code;
+        if response.reports.iter().all(|report| report.message.code != rejection) {
+            return context.decode_response(rest::CONFIG_BACKUP, response);
+        }
+    }
+    context.run(rest::CONFIG_BACKUP, &Backup::default())
 }

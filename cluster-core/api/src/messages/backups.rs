@@ -33,6 +33,29 @@ pub fn config_backup_failed(reason: impl Display) -> Message {
     prefixed_reason(code::CONFIG_BACKUP_FAILED, "unable to create tarball: ", reason)
 }
 
+pub fn config_backup_may_be_outdated(doubts: &[String]) -> Message {
+    let text = format!(
+        "The backup may lack the newest changes, because this node has no quorum, and {}. Make it on a node that \
+         has quorum, or when pcsd answers on all nodes",
+        doubts.join("; ")
+    );
+    Message::new(code::CONFIG_BACKUP_MAY_BE_OUTDATED, text).with("reasons", doubts)
+}
+
+pub fn config_backup_of_other_node(node: &str) -> Message {
+    let text = format!("This node has no quorum, so the backup is that of {node}");
+    Message::new(code::CONFIG_BACKUP_OF_OTHER_NODE, text).with("node", node)
+}
+
+/// `path` is the node's `cib.xml`.
+pub fn cib_file_edited(path: &str) -> Message {
+    let text = format!(
+        "{path} was changed, and the cluster would start without that change. To apply it, run 'rhapsody config \
+         restore {path}' on that node while all nodes are stopped. To discard it, force the start"
+    );
+    Message::new(code::CIB_FILE_EDITED, text).with("path", path)
+}
+
 pub fn config_restore_success() -> Message {
     Message::new(code::CONFIG_RESTORE_SUCCESS, "Succeeded")
 }

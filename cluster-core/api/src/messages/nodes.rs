@@ -128,6 +128,20 @@ pub fn nodes_to_remove_run_alone(nodes: &[impl AsRef<str>]) -> Message {
     Message::new(code::NODES_TO_REMOVE_RUN_ALONE, text).with("node_list", as_strs(nodes))
 }
 
+/// `doubt` says why the configurations could not be compared. Without one, the nodes certainly have the newest.
+pub fn nodes_to_remove_have_changes(nodes: &[impl AsRef<str>], doubt: Option<&str>) -> Message {
+    let harm = match doubt {
+        None => {
+            format!("The newest configuration is only on {}, and the removal would erase it", quoted(nodes))
+        }
+        Some(doubt) => {
+            format!("Removing {} may erase the newest configuration, because {doubt}", quoted(nodes))
+        }
+    };
+    let text = format!("{harm}. First run 'rhapsody cluster start --all --wait'");
+    Message::new(code::NODES_TO_REMOVE_HAVE_CHANGES, text).with("node_list", as_strs(nodes))
+}
+
 pub fn nodes_to_remove_unreachable(nodes: &[impl AsRef<str>]) -> Message {
     let text = format!(
         "No response from {}, so the cluster's files remain there. Run 'rhapsody cluster destroy' on each \

@@ -1,22 +1,40 @@
-//! `config backup`, which packs this node's files into a tarball, and `config restore`, which installs one on all
+//! `config backup`, which packs the newest files into a tarball, and `config restore`, which installs one on all
 //! nodes.
 
 use super::cib_file;
+use super::newest::{self, Copies, Newest};
 use crate::backup::{self, Backup};
-use crate::commands::{Ctx, Done, runner, unstored};
-use crate::peers;
+use crate::cluster_files;
+use crate::commands::{Ctx, Done, runner, stop_unless, unstored};
 use anyhow::anyhow;
 use base64::prelude::{BASE64_STANDARD, Engine};
-use rhapsody_api::messages;
+use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
 use rhapsody_conf::Conf;
 use rhapsody_ops::guards;
 use rhapsody_procedures::files::{Ledger, Plan};
-use rhapsody_rest::files::Restore;
-use rhapsody_rest::{Nothing, declared};
+use rhapsody_rest::declared;
+use rhapsody_rest::files::{self, Restore};
 
-/// Returns the tarball in base64.
-pub async fn backup(ctx: &Ctx, _: Nothing) -> Done<String> {
+/// Returns the tarball in base64. A node without quorum may have missed changes, so it asks the others.
+pub async fn backup(ctx: &Ctx, params: files::Backup) -> Done<String> {
+    if !params.local && cluster_files::node_names(&ctx.app).len() > 1 {
+        let mut copies = Copies::of(ctx, &cluster_files::other_names(&ctx.app)).await?;
+        let holder = copies.holder_of_files();
+        if !copies.doubts.is_empty() {
+            let skips = params.force_flags.skip_offline();
+            let report = Report::error(messages::config_backup_may_be_outdated(&copies.doubts));
+            ctx.report(runner::nodes::skippable(report, skips));
+            stop_unless(skips)?;
+        }
+        if let Some(holder) = holder.filter(|holder| holder.host != copies.here) {
+            let tarball = newest::tarball_of(ctx, &holder).await.map_err(|error| {
+                ctx.fail(Report::error(messages::config_backup_failed(error)).on_node(&*holder.host))
+            })?;
+            ctx.info(messages::config_backup_of_other_node(&holder.host));
+            return Ok(tarball);
+        }
+    }
     let bytes = backup::create(&ctx.app, unstored::configuration(ctx).await)
         .map_err(|error| ctx.stop(messages::config_backup_failed(error)))?;
     Ok(BASE64_STANDARD.encode(bytes))
@@ -52,15 +70,7 @@ pub async fn restore(ctx: &Ctx, params: Restore) -> Done {
 /// when DRBD's handler barred it, so its own configuration would not show that.
 async fn warn_of_drbd(ctx: &Ctx, backup: &Backup, nodes: &[String]) {
     let Ok(restored) = Cib::parse(&backup.cib()) else { return };
-    let mut stored = Vec::from_iter(ctx.app.engine().stored_cib().ok().flatten());
-    let timeout = ctx.request_timeout(peers::REQUEST_TIMEOUT);
-    let call = rhapsody_rest::CONFIG_BACKUP;
-    for (_, response) in peers::call_all(&ctx.app, nodes, call, &Nothing {}, &ctx.user, timeout).await {
-        // A new or damaged disk has no backup to give, and is what a restore is for.
-        let bytes = response.ok().and_then(|tarball| BASE64_STANDARD.decode(tarball).ok());
-        stored.extend(bytes.and_then(|bytes| Backup::parse(&bytes).ok()).map(|theirs| theirs.cib()));
-    }
-    let newest = stored.iter().filter_map(|xml| Cib::parse(xml).ok()).max_by_key(|cib| cib.version().base());
+    let Ok(Newest { cib: newest, .. }) = newest::configuration(ctx, nodes).await else { return };
     ctx.report_all(guards::mirror_warnings(&newest.unwrap_or_else(Cib::empty), &restored));
 }
 

@@ -1,15 +1,13 @@
 //! `config restore` with a CIB in place of a backup, which is how the configuration of a stopped cluster is changed.
 
-use crate::backup::{self, Backup};
+use super::newest::Copies;
 use crate::commands::Ctx;
-use crate::{cluster_files, peers};
+use crate::{backup, cluster_files};
 use anyhow::{Context, anyhow, bail, ensure};
-use base64::prelude::{BASE64_STANDARD, Engine};
 use rhapsody_api::messages;
 use rhapsody_cib::{Cib, secrets, unsupported};
-use rhapsody_conf::Conf;
 use rhapsody_engine::migration;
-use rhapsody_rest::{self as rest, Nothing};
+use rhapsody_rest::workstation::Answer;
 use rhapsody_text::input::{self, Kind};
 
 /// `None` for a tarball, or anything else that is not XML.
@@ -36,27 +34,24 @@ pub async fn to_tarball(ctx: &Ctx, xml: &str) -> anyhow::Result<Vec<u8>> {
     {
         bail!("{setting}");
     }
-    check_up_to_date(ctx, stored.version().base(), &conf).await?;
+    check_up_to_date(ctx).await?;
     backup::create_minimal(&cib, &conf)
 }
 
 /// A node that stopped early lacks the later changes, and an edited copy of its files would undo them.
-async fn check_up_to_date(ctx: &Ctx, version: (u64, u64), conf: &str) -> anyhow::Result<()> {
-    let (others, timeout) =
-        (cluster_files::other_names(&ctx.app), ctx.request_timeout(peers::REQUEST_TIMEOUT));
-    let responses =
-        peers::call_all(&ctx.app, &others, rest::CONFIG_BACKUP, &Nothing {}, &ctx.user, timeout).await;
-    let settings = |text: &str| Conf::parse(text).ok().map(|conf| conf.unversioned());
-    for (node, response) in responses {
-        // A new disk has no backup to give. A node that is unreachable fails the restore itself.
-        let Ok(tarball) = response else { continue };
-        let theirs = Backup::parse(&BASE64_STANDARD.decode(tarball)?)?;
+async fn check_up_to_date(ctx: &Ctx) -> anyhow::Result<()> {
+    // A node that is unreachable fails the restore itself, and a damaged one is what a restore is for.
+    let others = cluster_files::other_names(&ctx.app);
+    let Ok(mut copies) = Copies::of(ctx, &others).await else { return Ok(()) };
+    // The restore refuses a running cluster, and says so more clearly.
+    if let Some(Answer { host, .. }) = copies.holder_of_cib().filter(|it| it.summary.quorate.is_none()) {
         ensure!(
-            Cib::parse(&theirs.cib())?.version().base() <= version,
-            "{node} has a newer configuration than this node; make the change and run this command there"
+            host == copies.here,
+            "{host} has a newer configuration than this node; make the change and run this command there"
         );
-        ensure!(
-            settings(&theirs.corosync_conf()) == settings(conf),
+    }
+    if let Some(node) = copies.with_other_conf() {
+        bail!(
             "{node} has a different corosync.conf; first run 'rhapsody cluster sync corosync' on the node with the right one"
         );
     }

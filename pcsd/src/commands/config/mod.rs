@@ -4,3 +4,4 @@ pub mod apply;
 pub mod backup;
 pub mod checkpoint;
 mod cib_file;
+pub mod newest;

@@ -17,6 +17,7 @@ const QUORUM_TIMEOUT: Duration = Duration::from_secs(10);
 pub async fn summary(ctx: &Ctx, _: Nothing) -> Done<HostSummary> {
     let mut summary = HostSummary::default();
     summary.is_complete = true;
+    summary.release = Some(env!("CARGO_PKG_VERSION").to_owned());
     summary.login_expires = ctx.user.origin.login_expires;
     // Such a token gets only the name and the quorum, which the status shows too.
     summary.is_limited = ctx.user.limit().is_some();
@@ -47,14 +48,15 @@ pub async fn summary(ctx: &Ctx, _: Nothing) -> Done<HostSummary> {
     };
     match tokio::join!(timeout(QUORUM_TIMEOUT, engine.quorum()), lacks_manager) {
         (Ok(Ok(quorum)), false) => summary.set_quorum(&quorum),
-        _ if engine.is_running() => summary.is_stalled = true,
-        _ if summary.is_limited || !ctx.app.paths.corosync_conf().exists() => {}
-        _ => {
-            let app = ctx.app.clone();
-            let stored = tokio::task::spawn_blocking(move || stored_copy(&app)).await;
-            summary.stored =
-                Some(stored.unwrap_or_else(|error| Err(error.into())).map_err(|error| format!("{error:#}")));
-        }
+        _ => summary.is_stalled = engine.is_running(),
+    }
+    if summary.quorate != Some(true) && !summary.is_limited {
+        let app = ctx.app.clone();
+        let stored = tokio::task::spawn_blocking(move || stored_copy(&app)).await;
+        let stored = stored.unwrap_or_else(|error| Err(error.into())).map_err(|error| format!("{error:#}"));
+        // A node that has lost its corosync.conf can still have the newest CIB.
+        let has_cib = stored.as_ref().is_ok_and(|copy| !copy.digest.is_empty());
+        summary.stored = (has_cib || ctx.app.paths.corosync_conf().exists()).then_some(stored);
     }
     Ok(summary)
 }

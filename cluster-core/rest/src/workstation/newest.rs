@@ -1,44 +1,49 @@
-//! Finds the stopped host whose configuration a start of all of them would use.
+//! Finds, among hosts without quorum, the one whose configuration a start of all of them would use.
 
-use crate::live::survey::Answer;
+use super::{Answer, StoredCopy};
 use rhapsody_node::replica::config::Meta;
 use rhapsody_node::replica::merge::{self, Rule};
 use rhapsody_node::wire::FlushState;
-use rhapsody_rest::workstation::StoredCopy;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 type Holder<'a> = (&'a Answer, &'a StoredCopy);
 
+/// The copies that the hosts have. A host outside any cluster may have none.
+fn holders(answers: &[Answer]) -> Result<Vec<Holder<'_>>, String> {
+    let mut holders = Vec::new();
+    for answer in answers {
+        holders.extend(answer.copy()?.map(|copy| (answer, copy)));
+    }
+    Ok(holders)
+}
+
+fn differ(holders: &[Holder]) -> String {
+    let hosts: Vec<&str> = holders.iter().map(|(it, _)| it.host.as_str()).collect();
+    format!("the configurations of {} differ, with nothing to show which is the newest", hosts.join(", "))
+}
+
+/// The newest CIB, whatever corosync.conf its hosts have. `None` if no host has a copy.
+pub fn cib(answers: &[Answer]) -> Result<Option<&StoredCopy>, String> {
+    let holders = holders(answers)?;
+    let Some((_, first)) = holders.first() else { return Ok(None) };
+    let agreed = Some(*first).filter(|first| holders.iter().all(|(_, copy)| copy.digest == first.digest));
+    ranked(&holders).or(agreed).map(Some).ok_or_else(|| differ(&holders))
+}
+
 /// The host must have both the newest CIB and the newest corosync.conf, because a backup holds both.
 pub fn of(answers: &[Answer]) -> Result<&Answer, String> {
-    let mut holders: Vec<Holder> = Vec::new();
-    for answer in answers {
-        match &answer.summary.stored {
-            Some(Ok(copy)) => holders.push((answer, copy)),
-            Some(Err(reason)) => {
-                return Err(format!("the configuration of {} cannot be compared: {reason}", answer.host));
-            }
-            None if answer.summary.cluster_name.is_none() => {}
-            None => return Err(format!("{} does not show you its configuration", answer.host)),
-        }
-    }
-    let Some((_, first)) = holders.first() else {
+    let Some(winner) = cib(answers)? else {
         return answers.first().ok_or_else(|| "no host answers".to_owned());
     };
-    let differ = || {
-        let hosts: Vec<&str> = holders.iter().map(|(it, _)| it.host.as_str()).collect();
-        format!("the configurations of {} differ, with nothing to show which is the newest", hosts.join(", "))
-    };
-    let agreed = Some(*first).filter(|first| holders.iter().all(|(_, copy)| copy.digest == first.digest));
-    let winner = ranked(&holders).or(agreed).ok_or_else(differ)?;
+    let holders = holders(answers)?;
     let rank = |(answer, copy): &Holder| (answer.summary.conf_version, copy.digest == winner.digest);
     let with_winner = holders.iter().filter(|(_, copy)| copy.digest == winner.digest);
     let best = with_winner
         .min_by_key(|it| {
             Reverse((rank(it), it.0.summary.cluster_name.is_some(), it.1.version == winner.version))
         })
-        .ok_or_else(differ)?;
+        .ok_or_else(|| differ(&holders))?;
     let has_other_conf = |it: &Answer| {
         it.summary.cluster_name.is_some() && it.summary.conf_digest != best.0.summary.conf_digest
     };
