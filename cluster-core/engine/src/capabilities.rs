@@ -62,6 +62,8 @@ pub struct Capabilities {
     pub token_ring: bool,
     /// Tabs and line breaks in values are stored unchanged.
     pub keeps_whitespace: bool,
+    /// The stop of an uncloned unit ends what remains in its cgroup.
+    pub kills_leftovers: bool,
     /// Whether commands need a running pcsd. If not, the cluster may run without it, and root's commands start a
     /// private one.
     pub needs_pcsd: bool,
@@ -76,6 +78,7 @@ const EMBEDDED: Capabilities = Capabilities {
     all_settings: false,
     token_ring: false,
     keeps_whitespace: true,
+    kills_leftovers: true,
     needs_pcsd: true,
     nodes_max: Some(32),
 };
@@ -94,6 +97,7 @@ const PACEMAKER: Capabilities = Capabilities {
     all_settings: true,
     token_ring: true,
     keeps_whitespace: false,
+    kills_leftovers: false,
     needs_pcsd: false,
     nodes_max: None,
 };

@@ -2,6 +2,7 @@
 //!
 //! Such a name is a primitive's id, with an instance number for a unique clone (`web:3`).
 
+pub(crate) mod leftovers;
 pub(crate) mod relations;
 mod selection;
 pub(crate) mod settings;

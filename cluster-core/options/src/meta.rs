@@ -62,6 +62,13 @@ pub const PRIMITIVE_META: &[Setting] = &[
          other resources are ordered after it, `true` restarts it even then, and `false` ignores it (embedded engine only)",
     ),
     Setting::new(
+        "kill-leftovers",
+        "boolean",
+        "true",
+        "Whether the stop of an uncloned systemd unit also ends the processes that remain in its cgroup (embedded \
+         engine only)",
+    ),
+    Setting::new(
         "multiple-active",
         "select:block,stop_only,stop_start,stop_unexpected",
         "stop_start",

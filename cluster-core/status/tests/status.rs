@@ -173,6 +173,7 @@ fn the_cores_node_attributes_become_warnings() {
         ("#other-corosync-conf", "1", "corosync.conf on n2 differs from the one in force"),
         ("#missed-configuration", "0.7", "The configuration 0.7 was damaged on n2"),
         ("#disk-refuses", "true", "n2 cannot store the configuration"),
+        ("#leftovers", "web.service/71", "web.service was stopped on n2, but its process 71 cannot be ended"),
         ("#units-without-drop-in", "web.service", "web.service runs on n2 without the cluster's drop-in"),
         ("#away", "true", "The core of n2 is detached"),
         ("#program", "0.1.1-rhapsody", "Nodes run different versions: 0.1.0 on n1; 0.1.1 on n2"),

@@ -190,6 +190,8 @@ table! {
     ContainerRestarts "" "container-restarts@RESOURCE" "" NotProven ForbidsTest;
     ContainerUnseen "" "container-unseen@RESOURCE" "" NotProven;
     DropInMissing "DROP_IN_MISSING" "" "";
+    LeavesProcesses "" "leaves-processes@RESOURCE@NODE" "";
+    LeftoverProcess "LEFTOVER_PROCESS" "" "" Present;
 
     // Replicas and data
     NoReplication "" "no-replication@RESOURCE" "" Error;

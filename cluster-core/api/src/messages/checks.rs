@@ -63,6 +63,20 @@ pub fn resource_check_is_in_maintenance(id: &str, check: &str) -> Message {
     Message::new(code::RESOURCE_PART_IS_IDLE, text).with("resource_id", id).with("part_id", check)
 }
 
+/// A finding about the container of a new resource's unit, which `nodes` have reported.
+pub fn unit_container_unsafe(finding: &Condition, nodes: &[String]) -> Message {
+    let fix = finding.fix.as_ref().map(|fix| format!("; {fix}")).unwrap_or_default();
+    let text = format!("{} (seen on {}){fix} [{}]", finding.text, nodes.join(", "), finding.id());
+    Message::new(code::UNIT_CONTAINER_UNSAFE, text)
+        .with("resource_id", finding.resource())
+        .with("finding", finding.id())
+}
+
+pub fn unit_container_not_examined(node: &str, reason: &str) -> Message {
+    let text = format!("Unable to tell whether a new unit runs an unsafe container on {node}: {reason}");
+    Message::new(code::UNIT_CONTAINER_NOT_EXAMINED, text).with("node", node).with("reason", reason)
+}
+
 /// A finding of `cluster check` about the unit of a new service.
 #[doc(hidden)]
 pub fn unit_has_finding(finding: &Condition) -> Message {

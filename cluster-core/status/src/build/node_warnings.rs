@@ -35,6 +35,7 @@ const DISK_REFUSES: &str = "#disk-refuses";
 /// The node holds agents' records that are in force, but not stored.
 const UNSTORED_RECORDS: &str = "#unstored-records";
 /// The units that run on the node without the cluster's drop-in.
+const LEFTOVERS: &str = "#leftovers";
 const UNITS_WITHOUT_DROP_IN: &str = "#units-without-drop-in";
 /// The node's core is detached, and its resources are unmanaged.
 const DETACHED: &str = "#away";
@@ -44,7 +45,7 @@ pub fn node_warnings(cluster: &Cluster) -> Vec<Condition> {
         [stored_configurations(cluster), unused_cib_files(cluster), corosync_conf(cluster), links(cluster)]
             .concat();
     found.extend(unresolved_peers(cluster).chain(differing_addresses(cluster)).chain(disks(cluster)));
-    found.extend(missing_drop_ins(cluster));
+    found.extend(missing_drop_ins(cluster).chain(leftovers(cluster)));
     found.extend(detached_cores(cluster).into_iter().chain(differing_versions(cluster)));
     found
 }
@@ -232,6 +233,16 @@ fn missing_drop_ins(cluster: &Cluster) -> impl Iterator<Item = Condition> {
              at a shutdown"
         );
         Kind::DropInMissing.says(text).item(unit).on(node).advice("Check the free space and inodes in /run there")
+    })
+}
+
+/// Each word of the attribute is `UNIT/PID`.
+fn leftovers(cluster: &Cluster) -> impl Iterator<Item = Condition> {
+    words_of_members(cluster, LEFTOVERS).filter_map(|(node, word)| {
+        let (unit, pid) = word.split_once('/')?;
+        let text = format!("{unit} was stopped on {node}, but its process {pid} cannot be ended");
+        let advice = "Repair the storage for which it waits, or reboot that node";
+        Some(Kind::LeftoverProcess.says(text).item(word).on(node).advice(advice))
     })
 }
 
