@@ -118,7 +118,7 @@ pub fn mirrored(doc: &Document) -> Vec<Element> {
 }
 
 /// Without a promotable clone, DRBD promotes a copy by itself when it is mounted.
-fn is_promotable(doc: &Document, mirror: Element) -> bool {
+pub(crate) fn is_promotable(doc: &Document, mirror: Element) -> bool {
     ties::lineage(doc, mirror).any(|resource| {
         doc.name(resource) == "master"
             || nvpair::value(doc, resource, "meta_attributes", "promotable").is_some_and(boolean::is_true)

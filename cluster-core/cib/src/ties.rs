@@ -25,7 +25,7 @@ type Named<'a> = (&'a str, bool);
 /// The ties of one kind.
 pub struct Ties<'a> {
     doc: &'a Document,
-    tie: Tie,
+    groups: HashSet<Element>,
     /// For each state of a primitive, those that need it directly.
     direct: HashMap<State, Vec<State>>,
 }
@@ -48,39 +48,61 @@ impl<'a> Ties<'a> {
         for (needed, dependent) in pairs {
             states(needed).for_each(|state| direct.entry(state).or_default().extend(states(dependent)));
         }
-        Ties { doc, tie, direct }
+        Ties { doc, groups: groups(doc, tie), direct }
     }
 
     /// The states that need `start`, directly or through primitives that `pass` the tie on.
     pub fn dependents(&self, start: State, passes: impl Fn(Element) -> bool) -> HashSet<State> {
-        let (mut found, mut open) = (HashSet::new(), vec![start]);
+        let mut found = self.search(vec![start], passes);
+        found.retain(|(primitive, _)| *primitive != start.0);
+        found
+    }
+
+    /// The states that need one of the `starts`, directly or through others.
+    pub fn dependents_of_any(&self, starts: impl IntoIterator<Item = State>) -> HashSet<State> {
+        self.search(Vec::from_iter(starts), |_| true)
+    }
+
+    fn search(&self, mut open: Vec<State>, passes: impl Fn(Element) -> bool) -> HashSet<State> {
+        let mut found = HashSet::new();
         while let Some(state @ (primitive, is_promoted)) = open.pop() {
             let mut next = self.direct.get(&state).cloned().unwrap_or_default();
             if !is_promoted {
                 next.push((primitive, true));
-                next.extend(self.later_in_group(primitive).map(|member| (member, false)));
+                // The first member that passes the tie on leads to the rest of its group.
+                for member in self.later_in_group(primitive) {
+                    next.push((member, false));
+                    if passes(member) {
+                        break;
+                    }
+                }
             }
             open.extend(next.into_iter().filter(|next| found.insert(*next) && passes(next.0)));
         }
-        found.retain(|(primitive, _)| *primitive != start.0);
         found
     }
 
     fn later_in_group(&self, member: Element) -> impl Iterator<Item = Element> {
         let doc = self.doc;
-        let is_off = |group, name| {
-            nvpair::value(doc, group, "meta_attributes", name).and_then(boolean::parse) == Some(false)
-        };
-        let group = doc.parent(member).filter(|&parent| doc.name(parent) == "group").filter(|&group| {
-            match self.tie {
-                Tie::With => !is_off(group, "collocated"),
-                Tie::After => !is_off(group, "ordered"),
-                Tie::Loose => true,
-            }
-        });
-        let members = group.into_iter().flat_map(move |group| doc.children_named(group, "primitive"));
-        members.skip_while(move |&other| other != member).skip(1)
+        let is_tied = doc.parent(member).is_some_and(|parent| self.groups.contains(&parent));
+        let next = move |&it: &Element| doc.next_sibling(it).filter(|_| is_tied);
+        std::iter::successors(next(&member), next).filter(move |&it| doc.name(it) == "primitive")
     }
+}
+
+/// The groups whose members have this tie to the one before them.
+fn groups(doc: &Document, tie: Tie) -> HashSet<Element> {
+    let is_off = |group, name| {
+        nvpair::value(doc, group, "meta_attributes", name).and_then(boolean::parse) == Some(false)
+    };
+    let parents = primitives(doc).filter_map(|it| doc.parent(it));
+    let mut groups: HashSet<Element> = parents.filter(|&it| doc.name(it) == "group").collect();
+    groups.retain(|&group| match tie {
+        Tie::With => !is_off(group, "collocated"),
+        Tie::After => !is_off(group, "ordered"),
+        Tie::Loose => true,
+    });
+    groups
 }
 
 pub(crate) fn section(doc: &Document, name: &str) -> Option<Element> {
@@ -97,6 +119,11 @@ pub fn primitives(doc: &Document) -> impl Iterator<Item = Element> {
 pub fn lineage(doc: &Document, resource: Element) -> impl Iterator<Item = Element> {
     let outer = move |&inner: &Element| doc.parent(inner).filter(|&parent| doc.name(parent) != "resources");
     std::iter::successors(Some(resource), outer)
+}
+
+/// Whether a clone or a bundle contains the resource.
+pub fn is_cloned(doc: &Document, resource: Element) -> bool {
+    lineage(doc, resource).any(|it| matches!(doc.name(it), "clone" | "master" | "bundle"))
 }
 
 /// The primitives that the id of each resource, template and tag stands for.
