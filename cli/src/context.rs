@@ -193,8 +193,11 @@ impl Context {
         if let Some(response) = self.forward_to_cluster(name, &params) {
             return response;
         }
-        if self.target()?.is_file() && crate::target::accepts_missing_mount(&self.options) {
-            crate::target::accept_missing_mount(&mut params);
+        let is_forced = self.options.force();
+        if let Target::File(file) = self.target()?
+            && (is_forced || file.only_warns())
+        {
+            rhapsody_ops::guards::Consent::All.give(&mut params);
         }
         let response = self.target()?.run_command(name, params)?;
         let is_change =

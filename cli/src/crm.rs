@@ -33,11 +33,14 @@ use std::time::Duration;
 /// The limit for stopping resources. pcsd's own timeout is shorter.
 const STOP_TIMEOUT: Duration = Duration::from_secs(2 * 60 * 60);
 
+const OVERRIDE: &str = "'crm --force'";
+
 /// Runs crm's command line. If `file` is given, it replaces the live cluster, as `CIB_file` does.
 pub fn run(file: Option<&str>, words: &[String]) -> u8 {
     let file = file.map(PathBuf::from).or_else(cib_file);
     let (agents, is_reviewed) = (target_file::agents(), Cell::new(false));
-    let mut host = LocalHost { file: file.clone(), base_file: file, agents, is_reviewed };
+    let mut host =
+        LocalHost { file: file.clone(), base_file: file, agents, is_reviewed, accepts_harm: false };
     rhapsody_crm::run(words, &mut host)
 }
 
@@ -62,6 +65,8 @@ struct LocalHost {
     agents: Box<dyn Agents>,
     /// The objections to the next change have been shown, so its health checks need no second trial.
     is_reviewed: Cell<bool>,
+    /// The whole session is forced, and not only one commit.
+    accepts_harm: bool,
 }
 
 impl LocalHost {
@@ -152,7 +157,15 @@ impl rhapsody_crm::Host for LocalHost {
             return Vec::new();
         }
         self.is_reviewed.set(true);
-        guards::objections(before, after).into_iter().map(|objection| objection.message).collect()
+        let describe = |objection: rhapsody_api::Message| match rhapsody_ops::guards::is_harm(&objection) {
+            true => format!("{}, use {OVERRIDE} to override", objection.message),
+            false => objection.message,
+        };
+        guards::objections(before, after).into_iter().map(describe).collect()
+    }
+
+    fn accept_harm(&mut self) {
+        self.accepts_harm = true;
     }
 
     fn force(&mut self) {
@@ -172,6 +185,7 @@ impl rhapsody_crm::Host for LocalHost {
             let replaced = change(cib).and_then(|after| self.replace_cib(cib, after));
             replaced.map_err(|text| Problem::new(Exit::Error, text))
         };
+        guards::Override { is_given: self.accepts_harm, usage: OVERRIDE }.set();
         let changed = self.store()?.change_reviewed(self.is_reviewed.take(), apply);
         for secret in changed.map_err(|problem| problem.text)? {
             self.delete_secret(secret);

@@ -157,7 +157,8 @@ impl Context {
         let Some(mut live) = self.origin.take() else {
             return self.write_file(&after).map(|()| true);
         };
-        live.accepts_missing_mount |= findings.iter().any(rhapsody_ops::guards::is_missing_mount);
+        // A harm that has passed the review was accepted by one of the commands.
+        live.accepts_harm |= findings.iter().any(|it| rhapsody_ops::guards::is_harm(&it.message));
         // Only the difference is pushed, so concurrent changes are preserved.
         let force_flags = self.force_flags();
         let request = cib_push::Request { cib: after, scope: None, diff_against: Some(before), force_flags };

@@ -53,15 +53,3 @@ impl Target {
         matches!(self, Target::File(_))
     }
 }
-
-/// Whether a service that could run without its mount is only a warning.
-pub fn accepts_missing_mount(options: &Options) -> bool {
-    options.force() || crate::version::is_called_as_original()
-}
-
-/// Adds that consent to the parameters of an operation.
-pub fn accept_missing_mount(params: &mut Value) {
-    if let Some(params) = params.as_object_mut() {
-        params.insert(rhapsody_ops::guards::ACCEPT_MISSING_MOUNT.to_owned(), true.into());
-    }
-}

@@ -130,7 +130,8 @@ impl FileTarget {
 
     /// Holds all later changes in memory.
     pub fn hold(&mut self) {
-        self.batch.get_or_insert_with(|| new_batch(&self.cib));
+        let only_warns = self.only_warns();
+        self.batch.get_or_insert_with(|| new_batch(&self.cib, only_warns));
     }
 
     /// Validates the changes that are held in memory.
@@ -146,8 +147,8 @@ impl FileTarget {
     /// Makes the CIB match `wanted`, in memory.
     pub fn plan(&mut self, wanted: &Wanted, options: &plan::Options<'_>) -> Plan {
         self.is_change_requested = true;
-        let env = self.env_source.env();
-        let batch = self.batch.get_or_insert_with(|| new_batch(&self.cib));
+        let (env, only_warns) = (self.env_source.env(), self.only_warns());
+        let batch = self.batch.get_or_insert_with(|| new_batch(&self.cib, only_warns));
         plan::run(wanted, batch, &mut self.cib, &env, options)
     }
 
@@ -162,6 +163,11 @@ impl FileTarget {
 
     pub fn is_copy_of_live(&self) -> bool {
         self.env_source.is_copy_of_live
+    }
+
+    /// Whether the guards refuse no more than pcs and crmsh do. A file harms nothing, and its push is judged.
+    pub fn only_warns(&self) -> bool {
+        crate::version::is_called_as_original() && !self.is_copy_of_live()
     }
 
     /// Runs an operation, and writes the file if the CIB has changed and the changes are not held in memory.
@@ -220,10 +226,10 @@ impl FileTarget {
     }
 }
 
-fn new_batch(base: &Cib) -> Batch {
+fn new_batch(base: &Cib, only_warns: bool) -> Batch {
     let mut batch = Batch::new(base);
-    if crate::version::is_called_as_original() {
-        batch.accept_missing_mounts();
+    if only_warns {
+        batch.accept_harms();
     }
     batch
 }

@@ -4,9 +4,10 @@ use crate::failure::Failure;
 use crate::live::{Live, Remote, selection};
 use crate::options::Options;
 use crate::progress;
-use crate::target::{self, Response};
+use crate::target::Response;
 use rhapsody_api::task::{CommandOptions, TaskFinish};
-use rhapsody_ops::{Call, guards};
+use rhapsody_ops::Call;
+use rhapsody_ops::guards::{self, Consent};
 use serde::Serialize;
 use serde_json::Value;
 use std::time::Duration;
@@ -25,8 +26,8 @@ pub struct LiveTarget {
     timeout: Duration,
     /// The value of `--request-timeout`, which applies to the requests that pcsd makes.
     request_timeout: Option<u64>,
-    /// See [`target::accepts_missing_mount`].
-    pub(crate) accepts_missing_mount: bool,
+    /// Whether what the guards refuse is only a warning.
+    pub(crate) accepts_harm: bool,
 }
 
 impl LiveTarget {
@@ -36,8 +37,7 @@ impl LiveTarget {
         let wait_s = options.wait_seconds().map_err(Failure::Message)?.unwrap_or(0);
         let timeout = TIMEOUT + Duration::from_secs(wait_s.min(WAIT_MAX_S));
         let request_timeout = options.request_timeout().map_err(Failure::Message)?;
-        let accepts_missing_mount = target::accepts_missing_mount(options);
-        Ok(LiveTarget { remote, timeout, request_timeout, accepts_missing_mount })
+        Ok(LiveTarget { remote, timeout, request_timeout, accepts_harm: options.force() })
     }
 
     /// Like [`LiveTarget::run_command`], with a typed request.
@@ -46,15 +46,19 @@ impl LiveTarget {
     }
 
     /// Runs a command in pcsd, and shows its progress while it waits.
-    pub fn run_command(&mut self, name: &str, params: Value) -> Result<Response, Failure> {
-        // The consent is sent only after a refusal, because an older pcsd rejects it.
-        let again =
-            (self.accepts_missing_mount && rhapsody_ops::declaration(name).is_some()).then(|| params.clone());
-        let response = self.run_once(name, params)?;
-        let is_refused = response.reports.iter().any(|it| it.is_error() && guards::is_missing_mount(it));
-        let Some(mut params) = again.filter(|_| is_refused) else { return Ok(response) };
-        target::accept_missing_mount(&mut params);
-        self.run_once(name, params)
+    pub fn run_command(&mut self, name: &str, mut params: Value) -> Result<Response, Failure> {
+        if !self.accepts_harm || rhapsody_ops::declaration(name).is_none() {
+            return self.run_once(name, params);
+        }
+        // A consent is sent only after a refusal that needs it, because the pcsd of 0.8.0 rejects the wider one.
+        let mut response = self.run_once(name, params.clone())?;
+        for consent in [Consent::MissingMount, Consent::All] {
+            if response.reports.iter().any(|it| guards::is_refusal(it) && consent.covers(&it.message)) {
+                consent.give(&mut params);
+                response = self.run_once(name, params.clone())?;
+            }
+        }
+        Ok(response)
     }
 
     fn run_once(&mut self, name: &str, params: Value) -> Result<Response, Failure> {

@@ -50,6 +50,8 @@ pub trait Host {
     fn objections(&self, _before: &Cib, _after: &Cib) -> Vec<String> {
         Vec::new()
     }
+    /// Records that the session may make changes which the guards refuse.
+    fn accept_harm(&mut self) {}
     /// Records that the user forces the changes of this session.
     #[doc(hidden)]
     fn force(&mut self) {}

@@ -69,6 +69,7 @@ pub fn run(words: &[String], host: &mut dyn Host) -> u8 {
             settings.wait |= settings.is_on("wait");
             if settings.force {
                 host.force();
+                host.accept_harm();
             }
             run_shell(Shell::new(host, settings), &arguments)
         }

@@ -66,6 +66,12 @@ impl Verb {
         self.options.contains(&"-f") && !self.judges_files()
     }
 
+    /// Whether a guard can refuse the command, which `--force` overrides. On a file, pcs's commands are not refused.
+    fn can_be_refused(&self, options: &crate::options::Options) -> bool {
+        let is_change = self.works_on_cib() && self.options.contains(&"--dry-run");
+        is_change && !(options.has("-f") && crate::version::is_called_as_original())
+    }
+
     /// Whether `-f` does not name the command's target, but turns its dry run into a verdict on a saved cluster.
     fn judges_files(&self) -> bool {
         self.words == cluster::ENGINE_SWITCH
@@ -174,8 +180,9 @@ pub fn dispatch(context: &mut Context, words: &[String]) -> Done {
     if forces_own_copy {
         crate::cib_writer::force();
     }
+    let takes_force = forces_own_copy || verb.can_be_refused(&context.options);
     refuse_options(
-        context.options.unsupported(&verb.accepted()).filter(|name| !(forces_own_copy && *name == "--force")),
+        context.options.unsupported(&verb.accepted()).filter(|name| !(takes_force && *name == "--force")),
     )?;
     verb.check_format(context)?;
     if context.options.has("-f") && context.options.has("--context") {

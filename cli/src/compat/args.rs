@@ -2,6 +2,7 @@
 //! and unambiguous prefixes of long names. A required value may begin with a dash (`-v -INFINITY`).
 
 use super::exit::Problem;
+use super::store::guards::Override;
 use crate::cib_writer;
 use crate::suggest::hint;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
@@ -49,8 +50,17 @@ pub struct Args {
 
 impl Args {
     pub fn parse(table: &[Opt], words: &[String]) -> Result<Args, Problem> {
+        Args::parse_with(table, words, forces_own_copy(words))
+    }
+
+    /// For a tool whose changes a guard can refuse, although its original has no `--force`.
+    pub fn parse_forceable(table: &[Opt], words: &[String]) -> Result<Args, Problem> {
+        Args::parse_with(table, words, words.iter().any(|word| word == "--force"))
+    }
+
+    fn parse_with(table: &[Opt], words: &[String], adds_force: bool) -> Result<Args, Problem> {
         let mut table = with_text_fancy(table);
-        if forces_own_copy(words) && !table.iter().any(|(_, name, _)| *name == "force") {
+        if adds_force && !table.iter().any(|(_, name, _)| *name == "force") {
             table.push((NO_LETTER, "force", Arg::No));
         }
         let matches =
@@ -65,6 +75,7 @@ impl Args {
         if args.has("force") {
             cib_writer::force();
         }
+        Override::of_force(args.count("force")).set();
         Ok(args)
     }
 
@@ -87,6 +98,10 @@ impl Args {
 
     pub fn has(&self, name: &str) -> bool {
         self.in_order.iter().any(|(option, _)| *option == name)
+    }
+
+    pub fn count(&self, name: &str) -> usize {
+        self.in_order.iter().filter(|(option, _)| *option == name).count()
     }
 
     pub fn has_any(&self, names: &[&str]) -> bool {

@@ -250,6 +250,7 @@ impl Call<'_> {
             }
         };
         let (mut store, _) = open_real_cib()?;
+        super::store::guards::Override::of_second_force(self.args.count("force")).set();
         store.change(|cib| {
             replace_section(cib, &shadow, Cib::configuration);
             Ok(())

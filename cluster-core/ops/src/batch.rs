@@ -5,21 +5,21 @@
 //! It records the changes, so that it can rebuild the CIB after an
 //! operation that failed halfway, and find the change that made the CIB invalid.
 
-use crate::guards::{self, Harm, Refusals, mounts};
+use crate::guards::{self, Consent, Refusals};
 use crate::work::{Env, Work};
 use crate::{Outcome, execute, outcome, table};
 use rhapsody_api::Report;
 use rhapsody_cib::{Cib, secrets};
 use serde_json::Value;
-use std::sync::OnceLock;
+use std::cell::LazyCell;
+use std::collections::HashSet;
 
 /// A sequence of operations on one CIB, which is validated once at the end.
 pub struct Batch {
     base: Cib,
     changes: Vec<Change>,
     shared: Shared,
-    /// Whether the base has a file system on a mirror.
-    has_mounts: OnceLock<bool>,
+    accepts_all: bool,
 }
 
 /// What each operation of a batch takes over from the one before it.
@@ -35,6 +35,7 @@ struct Change {
     name: String,
     /// The parameters as JSON text, which takes a tenth of the memory of a [`Value`].
     params_json: String,
+    consent: Consent,
 }
 
 /// Why the result of a batch must not be written.
@@ -48,21 +49,12 @@ pub struct Invalid {
 impl Batch {
     /// Starts a batch without changes.
     pub fn new(base: &Cib) -> Batch {
-        let mut shared = Shared::default();
-        shared.refusals.add(Harm::MissingMount, false);
-        Batch { base: base.clone(), changes: Vec::new(), shared, has_mounts: OnceLock::new() }
+        Batch { base: base.clone(), changes: Vec::new(), shared: Shared::default(), accepts_all: false }
     }
 
-    /// Makes a service without its mount a warning.
-    #[doc(hidden)]
-    pub fn accept_missing_mounts(&mut self) {
-        self.shared.refusals.add(Harm::MissingMount, true);
-    }
-
-    fn count_missing_mounts(&self, cib: &Cib) -> usize {
-        let has_mounts =
-            *self.has_mounts.get_or_init(|| !rhapsody_cib::mounts::mirrored(&self.base).is_empty());
-        if has_mounts { mounts::losses(&self.base, cib).values().map(|it| it.len()).sum() } else { 0 }
+    /// Makes every harm that all front ends refuse a warning.
+    pub fn accept_harms(&mut self) {
+        self.accepts_all = true;
     }
 
     /// The CIB before the first operation.
@@ -77,16 +69,12 @@ impl Batch {
 
     /// As [`crate::run`] on `cib`, which is the base with this batch's changes, but not validated.
     pub fn run(&mut self, name: &str, mut params: Value, cib: &mut Cib, env: &Env<'_>) -> Outcome {
-        // A command that is forced for another reason must not allow what a later one does.
-        let missing = mounts::take_consent(&mut params).then(|| self.count_missing_mounts(cib));
+        let consent = Consent::take(&mut params);
         let params_json = params.to_string();
         let revision = cib.revision();
         let outcome = run_in_place(name, params, &params_json, cib, env, &mut self.shared);
         if outcome.changed {
-            self.changes.push(Change { name: name.to_owned(), params_json });
-            if missing.is_some_and(|before| self.count_missing_mounts(cib) > before) {
-                self.accept_missing_mounts();
-            }
+            self.changes.push(Change { name: name.to_owned(), params_json, consent });
         } else if cib.revision() != revision {
             // Undo the edits of an operation that failed halfway.
             *cib = self.replay(self.changes.len(), env);
@@ -110,22 +98,52 @@ impl Batch {
 
     /// The findings of the guards about the result. It must not be written if one is an error, which `force` prevents.
     pub fn review(&self, cib: &Cib, env: &Env<'_>, force: bool) -> Vec<Report> {
+        let change = guards::Change::new(&self.base, cib, env.now);
         if force {
-            return guards::warnings(&self.base, cib, env.now);
+            return change.warnings();
         }
-        guards::review(&self.base, cib, env.now, &self.shared.refusals)
+        let accepted = LazyCell::new(|| self.accepted_harms(env));
+        change
+            .review(&self.shared.refusals, |finding| self.accepts_all || accepted.contains(&finding.message))
+    }
+
+    /// The texts of the harms that a forced operation has added. One that is forced for another reason must not allow
+    /// what the others do. This repeats the batch, so it runs only once a guard has found a harm.
+    fn accepted_harms(&self, env: &Env<'_>) -> HashSet<String> {
+        let mut accepted = HashSet::new();
+        let Some(last) = self.changes.iter().rposition(|change| change.consent != Consent::None) else {
+            return accepted;
+        };
+        let (mut cib, mut shared) = (self.base.clone(), Shared::default());
+        for changes in self.changes[..=last].chunk_by(|a, b| a.consent == b.consent) {
+            let consent = changes[0].consent;
+            let harms = |cib: &Cib| -> HashSet<String> {
+                if consent == Consent::None {
+                    return HashSet::new();
+                }
+                let harms = guards::Change::new(&self.base, cib, env.now).harms().into_iter();
+                harms.filter(|harm| consent.covers(harm)).map(|harm| harm.message).collect()
+            };
+            let before = harms(&cib);
+            changes.iter().for_each(|change| change.repeat(&mut cib, env, &mut shared));
+            accepted.extend(&harms(&cib) - &before);
+        }
+        accepted
     }
 
     /// Rebuilds the CIB from the base and the first `count` changes.
     fn replay(&self, count: usize, env: &Env<'_>) -> Cib {
-        let mut cib = self.base.clone();
-        let mut shared = Shared::default();
-        for Change { name, params_json } in self.changes.iter().take(count) {
-            // The text was serialized from a `Value`, so it parses.
-            let params = serde_json::from_str(params_json).unwrap_or_default();
-            run_in_place(name, params, params_json, &mut cib, env, &mut shared);
-        }
+        let (mut cib, mut shared) = (self.base.clone(), Shared::default());
+        self.changes.iter().take(count).for_each(|change| change.repeat(&mut cib, env, &mut shared));
         cib
+    }
+}
+
+impl Change {
+    fn repeat(&self, cib: &mut Cib, env: &Env<'_>, shared: &mut Shared) {
+        // The text was serialized from a `Value`, so it parses.
+        let params = serde_json::from_str(&self.params_json).unwrap_or_default();
+        run_in_place(&self.name, params, &self.params_json, cib, env, shared);
     }
 }
 

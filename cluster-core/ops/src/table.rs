@@ -574,7 +574,7 @@ pub(crate) fn find(name: &str) -> Option<&'static Row> {
 /// The resources that a wait checks after an operation. `cib` is the operation's result. The list is empty for an
 /// unknown operation or malformed `params`, which running the operation has already refused.
 pub fn awaited(name: &str, mut params: Value, cib: &Cib) -> Vec<Awaited> {
-    crate::guards::mounts::take_consent(&mut params);
+    crate::guards::Consent::take(&mut params);
     find(name).map_or_else(Vec::new, |operation| (operation.awaits)(params, cib))
 }
 

@@ -4,7 +4,7 @@
 //! from a fresh copy of the CIB each time.
 
 use super::resource::awaited::Expectation;
-use super::{Ctx, Done, access, addresses, checks, cluster, rolling};
+use super::{Ctx, Done, cluster};
 use rhapsody_api::core::{ConfigVersion, CoreError};
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::{Cib, acl};
@@ -34,18 +34,6 @@ impl Attempt {
 /// The attempts at a change that is not forced. The last one may not be retried, so it either succeeds or fails.
 pub fn attempts() -> [Attempt; ATTEMPTS_MAX] {
     std::array::from_fn(|index| Attempt::unforced(index + 1 < ATTEMPTS_MAX))
-}
-
-/// Runs the guards that need the running cluster and that `--force` overrides, for a change that a user asks for. Those
-/// that need only the configuration have run with its operations; see [`rhapsody_ops::guards`].
-pub async fn review(ctx: &Ctx, old: &Cib, new: &Cib, forced: bool, tries_checks: bool) -> Done {
-    rolling::drains::check_put(ctx, old, new, forced)?;
-    addresses::check(ctx, new, old, forced).await?;
-    if tries_checks {
-        checks::before_change(ctx, old, new, forced).await?;
-    }
-    access::warn_of_change(ctx, old, new).await;
-    Ok(())
 }
 
 /// Applies the change from `old` to `new`. Returns true once it is applied, and false if another change came first and

@@ -6,7 +6,7 @@ use super::commit::{self, Attempt};
 use super::preview::Scenario;
 use super::resource::awaited::Expectation;
 use super::resource::{Step, check_change};
-use super::{Ctx, Done, Stop, cluster, conf, stop_unless};
+use super::{Ctx, Done, Stop, cluster, conf, guards, stop_unless};
 use crate::corosync;
 use rhapsody_agents_catalog::{Agents, NoAgents};
 use rhapsody_agents_run::installed::Installed;
@@ -14,6 +14,7 @@ use rhapsody_api::messages;
 use rhapsody_cib::Cib;
 use rhapsody_engine::node_state;
 use rhapsody_host::unix_seconds;
+use rhapsody_ops::guards::Consent;
 use rhapsody_ops::work::NodeNames;
 use rhapsody_ops::{Effect, Env, Outcome};
 use rhapsody_rest::wait::Wait;
@@ -98,7 +99,7 @@ impl Request {
     async fn check_and_apply(&self, ctx: &Ctx, old: &Cib, new: Cib, attempt: Attempt) -> Done<bool> {
         let params = &self.step.params;
         let force = conf::has_flag(params, "FORCE");
-        commit::review(ctx, old, &new, accepts_values(params), self.tries_checks).await?;
+        guards::review(ctx, old, &new, accepts_values(params), self.tries_checks).await?;
         if self.dry_run {
             check_change(ctx, old, &new).await?;
             return Ok(true);
@@ -109,9 +110,7 @@ impl Request {
 
 /// Whether the request is forced. The commands that create and update resources have fields of their own for that.
 fn accepts_values(params: &Value) -> bool {
-    conf::has_flag(params, "FORCE")
-        || params["force"] == true
-        || params["allow_invalid_instance_attributes"] == true
+    Consent::of(params) == Consent::All || params["allow_invalid_instance_attributes"] == true
 }
 
 /// The handler of every operation that needs nothing but its change of the CIB.
@@ -133,7 +132,7 @@ pub async fn preview(ctx: &Ctx, name: &str, old: &Cib, params: Value) -> Done<Sc
     let (new, outcome) = operate(ctx, name, params, old.clone()).await?;
     ctx.report_all(outcome.reports);
     stop_unless(outcome.done)?;
-    commit::review(ctx, old, &new, forced, tries_checks).await?;
+    guards::review(ctx, old, &new, forced, tries_checks).await?;
     Ok(Scenario { result: outcome.result, ..Scenario::new(new) })
 }
 

@@ -24,6 +24,7 @@ mod dr;
 pub mod engine;
 mod fence_history;
 pub mod fence_test;
+mod guards;
 mod handlers;
 pub mod hosts;
 pub mod join;

@@ -112,9 +112,12 @@ pub fn run(words: &[String]) -> Outcome {
     if args.has("md5-sum") || args.has("md5-sum-versioned") {
         return print_digest(&args, words);
     }
-    if args.has_any(DESTRUCTIVE_OPTIONS) && !args.has("force") {
-        let text = "This can destroy the cluster's configuration. Add --force to do it anyway.";
-        return Err(Problem::new(Exit::Unsafe, text));
+    if args.has_any(DESTRUCTIVE_OPTIONS) {
+        if !args.has("force") {
+            let text = "This can destroy the cluster's configuration. Add --force to do it anyway.";
+            return Err(Problem::new(Exit::Unsafe, text));
+        }
+        super::store::guards::Override::of_second_force(args.count("force")).set();
     }
     if let Some(user) = args.value("user") {
         super::store::act_as(user);

@@ -70,7 +70,7 @@ enum Format {
 }
 
 pub fn run(words: &[String]) -> Outcome {
-    let args = Args::parse(OPTIONS, words)?.last_of_each(ALTERNATIVES);
+    let args = Args::parse_forceable(OPTIONS, words)?.last_of_each(ALTERNATIVES);
     if args.has("help") || args.has("help-all") {
         say!("{HELP}");
         return Ok(Exit::Ok);

@@ -70,7 +70,6 @@ impl Store {
     }
 
     /// As [`Store::change`]. If the change `is_reviewed`, the caller has shown the [`guards::objections`] to it.
-    /// Otherwise they become warnings, because Pacemaker's tools refuse none of these changes.
     pub fn change_reviewed<T>(
         &mut self,
         is_reviewed: bool,
@@ -96,9 +95,7 @@ impl Store {
             // A trial runs the command of a health check, so the user must be allowed to make the change.
             if needs_review && author.check_acls(&old, &new).is_ok() {
                 needs_review = false;
-                for objection in guards::objections(&old, &new) {
-                    eprintln!("Warning: {}", objection.message);
-                }
+                guards::review(&old, &new)?;
             }
             if !is_called_by_agent() && author.check_acls(&old, &new).is_ok() {
                 guards::send_secrets(&old, &new);

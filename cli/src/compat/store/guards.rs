@@ -1,5 +1,6 @@
 //! Runs the guards for the changes of the low-level tools and of crm, which do not pass through pcsd.
 
+use crate::compat::exit::{Exit, Problem};
 use crate::compat::now;
 use crate::live::Live;
 use crate::output::reports;
@@ -9,34 +10,76 @@ use rhapsody_engine::link_addresses::ServiceAddresses;
 use rhapsody_engine::{Capabilities, migration};
 use rhapsody_host::Paths;
 use rhapsody_ops::cluster::cib_push;
-use rhapsody_ops::resource::check::{NODE_CHECK, SERVICE_CHECK};
-use rhapsody_ops::resource::tree;
-use rhapsody_ops::{guards, table};
+use rhapsody_ops::guards::{self, Change};
+use rhapsody_ops::table;
+use std::cell::Cell;
 use std::time::Duration;
 
 /// Longer than pcsd's trial of a health check can take.
 const TRIAL_TIMEOUT: Duration = Duration::from_secs(90);
 
-/// The findings that only pcsd can make.
-const PCSD_CODES: [&str; 4] = [
-    "CHECK_AGENT_MISSING",
-    "CHECK_FAILS_NOW",
-    "STONITH_WATCHDOG_TIMEOUT_CANNOT_BE_SET",
-    "STONITH_WATCHDOG_TIMEOUT_TOO_SMALL",
-];
+/// How the user of the running tool accepts what the guards refuse.
+#[derive(Clone, Copy)]
+pub struct Override {
+    pub is_given: bool,
+    /// Completes "use ... to override".
+    pub usage: &'static str,
+}
+
+thread_local! {
+    static OVERRIDE: Cell<Override> = const { Cell::new(Override { is_given: false, usage: "--force" }) };
+}
+
+impl Override {
+    /// `--force`, which the command line has this many times.
+    pub fn of_force(count: usize) -> Override {
+        Override { is_given: count > 0, usage: "--force" }
+    }
+
+    /// For a command that does nothing without `--force`, so that the option says nothing about a harm.
+    pub fn of_second_force(count: usize) -> Override {
+        Override { is_given: count > 1, usage: "--force twice" }
+    }
+
+    /// Applies to all changes until the next call, which every tool makes when it has parsed its options.
+    pub fn set(self) {
+        OVERRIDE.set(self);
+    }
+}
+
+/// Refuses a change of the live cluster that adds a harm, and prints the other objections as warnings.
+pub(super) fn review(old: &Cib, new: &Cib) -> Result<(), Problem> {
+    let Override { is_given, usage } = OVERRIDE.get();
+    // A refusal of DRBD's handlers would let a stale copy be promoted, or suspend the writes.
+    let is_accepted = is_given || is_called_by_drbd();
+    let mut harms = Vec::new();
+    for objection in objections(old, new) {
+        if guards::is_harm(&objection) && !is_accepted {
+            harms.push(objection.message);
+        } else if !guards::is_finding(&objection) {
+            eprintln!("Warning: {}", objection.message);
+        }
+    }
+    if harms.is_empty() {
+        return Ok(());
+    }
+    Err(Problem::new(Exit::Unsafe, format!("{}, use {usage} to override", harms.join("\n"))))
+}
+
+/// DRBD names its resource to its handlers.
+fn is_called_by_drbd() -> bool {
+    std::env::var_os("DRBD_RESOURCE").is_some()
+}
 
 /// Prints the warnings about a stored change. Each is printed every time, because one crm session may make many
 /// changes.
 pub(super) fn warn(old: &Cib, new: &Cib, is_live: bool) {
     let is_empty = |section: Option<_>| section.is_none_or(|section| new.children(section).next().is_none());
     // A configuration without nodes and resources has nothing to lose, and scripts expect Pacemaker's silence there.
-    let mut warnings = if is_empty(new.nodes()) && is_empty(new.resources()) {
-        rhapsody_ops::misread_since(old, new)
-    } else {
-        guards::warnings(old, new, now())
-    };
-    // DRBD names its resource to the handlers, whose job these changes are.
-    if std::env::var_os("DRBD_RESOURCE").is_some() {
+    let change = Change::new(old, new, now());
+    let mut warnings =
+        if is_empty(new.nodes()) && is_empty(new.resources()) { change.misread() } else { change.warnings() };
+    if is_called_by_drbd() {
         warnings.retain(|warning| warning.message.code != "DRBD_CONSTRAINT_CHANGED");
     }
     if is_live {
@@ -48,9 +91,16 @@ pub(super) fn warn(old: &Cib, new: &Cib, is_live: bool) {
 
 /// The reasons for which pcsd would refuse this change of the live cluster. It must not have been stored yet.
 pub fn objections(old: &Cib, new: &Cib) -> Vec<Message> {
-    let mut objections = ServiceAddresses::only_in(new, old).conflicts(&Paths::from_env());
-    if needs_pcsd(old, new) {
-        objections.extend(ask_pcsd(old, new).into_iter().flatten());
+    let change = Change::new(old, new, now());
+    let mut objections = change.harms();
+    objections.extend(ServiceAddresses::only_in(new, old).conflicts(&Paths::from_env()));
+    if change.needs_live_review() {
+        match ask_pcsd(old, new) {
+            Some(findings) => objections.extend(findings),
+            None => eprintln!(
+                "Warning: this change is not tried on the nodes, because rhapsody-pcsd does not answer"
+            ),
+        }
     }
     objections
 }
@@ -76,24 +126,6 @@ pub(super) fn send_secrets(old: &Cib, new: &Cib) {
     }
 }
 
-/// Whether the change sets the watchdog's timeout, or adds or alters a health check. Most do not, and need no pcsd.
-fn needs_pcsd(old: &Cib, new: &Cib) -> bool {
-    let is_set = |name| new.property(name).is_some_and(|value| old.property(name) != Some(value));
-    let checks = |cib: &Cib| -> Vec<String> {
-        let is_check = |e| [SERVICE_CHECK, NODE_CHECK].contains(&tree::agent_of(cib, e).as_str());
-        let checks =
-            cib.resources().into_iter().flat_map(|all| cib.with_attr(all, "provider", "rhapsody", is_check));
-        checks
-            .flat_map(|check| cib.children_named(check, "instance_attributes"))
-            .map(|set| cib.compact(set))
-            .collect()
-    };
-    let after = checks(new);
-    let before = if after.is_empty() { Vec::new() } else { checks(old) };
-    ["stonith-watchdog-timeout", "fencing-watchdog-timeout"].into_iter().any(is_set)
-        || after.iter().any(|check| !before.contains(check))
-}
-
 /// Lets pcsd try the change. `None` if it cannot, which must not keep a tool from working.
 fn ask_pcsd(old: &Cib, new: &Cib) -> Option<Vec<Message>> {
     let push = table::CLUSTER_CIB_PUSH;
@@ -104,6 +136,5 @@ fn ask_pcsd(old: &Cib, new: &Cib) -> Option<Vec<Message>> {
     params["dry_run"] = true.into();
     params["try_checks"] = true.into();
     let task = Live::local().ok()?.run_named(push.name, params, Default::default(), TRIAL_TIMEOUT).ok()?;
-    let messages = task.reports.into_iter().map(|report| report.message);
-    Some(messages.filter(|message| PCSD_CODES.contains(&message.code.as_str())).collect())
+    Some(task.reports.into_iter().map(|report| report.message).filter(guards::is_live_finding).collect())
 }

@@ -1,50 +1,54 @@
 //! The guards of fencing.
 
-use super::{Findings, Harm, added};
-use rhapsody_api::messages;
+use super::Change;
+use rhapsody_api::{Message, messages};
 use rhapsody_cib::{Cib, ClusterOptions, levels, sbd};
 use rhapsody_fencing::coverage::Coverage;
 use rhapsody_fencing::devices;
 use std::collections::{BTreeSet, HashSet};
 
-pub(super) fn check(old: &Cib, new: &Cib, now: i64, findings: &mut Findings) {
-    let missing = added(old, new, missing_devices);
-    if !missing.is_empty() {
-        findings.warn([messages::levels_name_missing_devices(&missing)]);
-    }
-    let (was_enabled, options) =
-        (ClusterOptions::at(old, now).fencing_enabled(), ClusterOptions::at(new, now));
-    if options.fencing_enabled() {
-        check_coverage(was_enabled.then_some(old), new, now, findings);
-    } else if was_enabled && let Some(off) = options.origin("fencing-enabled") {
-        findings.warn([messages::no_stonith_means_would_be_left_due_to_properties(off.name, off.value)]);
-    }
+pub(super) fn levels_without_device(change: &Change<'_>) -> Vec<Message> {
+    let missing = change.added(missing_devices);
+    Vec::from_iter((!missing.is_empty()).then(|| messages::levels_name_missing_devices(&missing)))
 }
 
-/// Finds the nodes that lose their fencing. `old` is `None` if the change turns fencing on, so that the cluster now
-/// depends on the fencing of every node.
-fn check_coverage(old: Option<&Cib>, new: &Cib, now: i64, findings: &mut Findings) {
-    let before = || old.map(|old| Coverage::new(old, now));
-    let after = Coverage::new(new, now);
-    if !after.has_device() {
-        match before() {
-            None => findings.warn([messages::fencing_enabled_without_device()]),
-            Some(before) if before.has_device() => {
-                findings.harm(Harm::NoFenceDevice, [messages::no_stonith_means_would_be_left()]);
-            }
-            Some(_) => {}
-        }
-        return;
+pub(super) fn turned_off(change: &Change<'_>) -> Vec<Message> {
+    if change.has_fencing() != [true, false] {
+        return Vec::new();
     }
+    let options = ClusterOptions::at(change.new, change.now);
+    let off = options.origin("fencing-enabled");
+    Vec::from_iter(
+        off.map(|off| messages::no_stonith_means_would_be_left_due_to_properties(off.name, off.value)),
+    )
+}
+
+pub(super) fn turned_on_without_device(change: &Change<'_>) -> Vec<Message> {
+    let is_found = change.has_fencing() == [false, true] && !change.new_coverage().has_device();
+    Vec::from_iter(is_found.then(messages::fencing_enabled_without_device))
+}
+
+pub(super) fn last_device_lost(change: &Change<'_>) -> Vec<Message> {
+    let is_found = change.has_fencing() == [true, true]
+        && !change.new_coverage().has_device()
+        && Coverage::new(change.old, change.now).has_device();
+    Vec::from_iter(is_found.then(messages::no_stonith_means_would_be_left))
+}
+
+/// Finds the nodes that lose their fencing. If the change turns fencing on, the cluster now depends on the fencing of
+/// every node.
+pub(super) fn nodes_uncovered(change: &Change<'_>) -> Vec<Message> {
+    let [was_on, is_on] = change.has_fencing();
+    if !is_on || !change.new_coverage().has_device() {
+        return Vec::new();
+    }
+    let after = change.new_coverage();
     let mut lost: Vec<&str> = after.targets().filter(|node| !after.can_fence(node)).collect();
-    if !lost.is_empty()
-        && let Some(before) = before()
-    {
+    if !lost.is_empty() && was_on {
+        let before = Coverage::new(change.old, change.now);
         lost.retain(|node| before.can_fence(node));
     }
-    if !lost.is_empty() {
-        findings.warn([messages::nodes_cannot_be_fenced(&lost)]);
-    }
+    Vec::from_iter((!lost.is_empty()).then(|| messages::nodes_cannot_be_fenced(&lost)))
 }
 
 /// The ids in fencing levels that no fence device has.

@@ -1,146 +1,162 @@
 //! The guards: compare the configuration before and after a change, and report what the change makes worse.
 //!
 //! Every front end passes here, so a guard does not depend on the command that led to a result. A defect that the
-//! configuration already had is not reported, and therefore blocks neither other changes nor its own repair. Findings
-//! are warnings, unless an operation has asked to refuse their harm. Every operation refuses a service without its mount.
+//! configuration already had is not reported, and therefore blocks neither other changes nor its own repair.
+//! `table.rs` lists the guards, and says which of them refuse.
 //!
 //! A guard runs for every change of any size, so it reads the new configuration once, and the old one only if it has
-//! found something. The guards that need the running cluster are in pcsd's `commit`.
+//! found something.
 
+mod consent;
 mod drbd;
 mod fencing;
-pub(crate) mod mounts;
+mod mounts;
 mod properties;
 mod relations;
+mod table;
+mod values;
 
-#[doc(hidden)]
+pub(crate) use consent::Refusals;
+pub use consent::{ACCEPT_HARM, Consent};
 pub use drbd::changes as drbd_changes;
-#[doc(hidden)]
-pub use mounts::ACCEPT_MISSING_MOUNT;
+pub(crate) use table::Harm;
+pub use table::LiveGuard;
 
-use rhapsody_api::{Message, Report, messages};
-use rhapsody_cib::{Cib, misread};
+use rhapsody_api::{Message, Report};
+use rhapsody_cib::{Cib, ClusterOptions};
+use rhapsody_fencing::coverage::Coverage;
+use std::cell::OnceCell;
 use std::collections::HashSet;
 use std::hash::Hash;
+use table::{GUARDS, Guard, Judge, Policy};
 
 /// Limits the findings of one guard, because a generated configuration can repeat one mistake thousands of times.
 const FINDINGS_MAX: usize = 20;
 
-/// The codes of all findings.
-const CODES: &[&str] = &[
-    "CHECK_NOT_AWAITED",
-    "CLONE_WITHOUT_NOTIFY",
-    "COLOCATION_WITH_UNPROMOTABLE_CLONE",
-    "DRBD_CONSTRAINT_CHANGED",
-    "MOUNT_NOT_TIED",
-    "NODES_CANNOT_BE_FENCED",
-    "NO_STONITH_MEANS_WOULD_BE_LEFT",
-    "NO_STONITH_MEANS_WOULD_BE_LEFT_DUE_TO_PROPERTIES",
-    "ORDER_DOES_NOT_AWAIT_CLONE",
-    "ORDER_DOES_NOT_DEMOTE",
-    "PROPERTY_WITHOUT_EFFECT",
-    "QUORUM_IGNORED",
-    "SERVICE_WITHOUT_MOUNT",
-    "SETTING_MISREAD",
-    "SETTING_OVERRIDDEN",
-    "STONITH_RESOURCES_DO_NOT_EXIST",
-];
-
-/// A result that the commands which ask for it most directly refuse, until they are forced.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub(crate) enum Harm {
-    MissingMount,
-    NoFenceDevice,
-    UnpromotableColocation,
+/// What the guards judge, with the views that several of them need.
+pub struct Change<'a> {
+    old: &'a Cib,
+    new: &'a Cib,
+    /// Seconds since 1970, for rules.
+    now: i64,
+    has_fencing: OnceCell<[bool; 2]>,
+    new_coverage: OnceCell<Coverage<'a>>,
 }
 
-/// The harms that the operations of one change refuse.
-#[derive(Debug, Clone, Default)]
-pub(crate) struct Refusals {
-    refused: HashSet<Harm>,
-    /// One forced operation allows the harm for the whole change.
-    forced: HashSet<Harm>,
-}
-
-impl Refusals {
-    pub(crate) fn add(&mut self, harm: Harm, force: bool) {
-        if force { &mut self.forced } else { &mut self.refused }.insert(harm);
+impl<'a> Change<'a> {
+    pub fn new(old: &'a Cib, new: &'a Cib, now: i64) -> Change<'a> {
+        Change { old, new, now, has_fencing: OnceCell::new(), new_coverage: OnceCell::new() }
     }
 
-    fn refuses(&self, harm: Harm) -> bool {
-        self.refused.contains(&harm) && !self.forced.contains(&harm)
+    /// All findings, as warnings.
+    pub fn warnings(&self) -> Vec<Report> {
+        self.review(&Refusals::default(), |_| true)
+    }
+
+    /// The findings for which every front end refuses the change, unless its user accepts them.
+    pub fn harms(&self) -> Vec<Message> {
+        let refusing = GUARDS.iter().filter(|guard| guard.policy == Policy::Refuse);
+        refusing.flat_map(|guard| self.findings(guard)).collect()
+    }
+
+    /// Warnings for the settings that the cluster would misread.
+    pub fn misread(&self) -> Vec<Report> {
+        values::misread(self).into_iter().take(FINDINGS_MAX).map(Report::warning).collect()
+    }
+
+    /// Whether a guard that needs the running cluster could object to the change. Few changes concern one.
+    pub fn needs_live_review(&self) -> bool {
+        GUARDS.iter().any(|guard| matches!(guard.judge, Judge::Live { concerns, .. } if concerns(self)))
+    }
+
+    /// All findings. Those that refuse the change are errors, which `--force` overrides.
+    pub(crate) fn review(&self, refusals: &Refusals, is_accepted: impl Fn(&Message) -> bool) -> Vec<Report> {
+        let mut reports = Vec::new();
+        for guard in GUARDS {
+            // A refusal comes first, so that the accepted findings cannot push it beyond the limit.
+            let mut found =
+                Vec::from_iter(self.findings(guard).into_iter().map(|finding| match guard.policy {
+                    Policy::Refuse if !is_accepted(&finding) => refusal(finding),
+                    Policy::OnRequest(harm) => Report::unless_forced(!refusals.refuses(harm), finding),
+                    _ => Report::warning(finding),
+                }));
+            found.sort_by_key(|report| !report.is_error());
+            reports.extend(found.into_iter().take(FINDINGS_MAX));
+        }
+        reports
+    }
+
+    fn findings(&self, guard: &Guard) -> Vec<Message> {
+        match guard.judge {
+            Judge::Cib(find) => find(self),
+            Judge::Live { .. } => Vec::new(),
+        }
+    }
+
+    /// The defects that `find` sees in the new configuration, but not in the old one.
+    fn added<T: Eq + Hash>(&self, find: impl Fn(&'a Cib) -> Vec<T>) -> Vec<T> {
+        let mut defects = find(self.new);
+        if !defects.is_empty() {
+            let existing: HashSet<T> = find(self.old).into_iter().collect();
+            defects.retain(|defect| !existing.contains(defect));
+        }
+        defects
+    }
+
+    /// Whether fencing is on before the change, and after it.
+    fn has_fencing(&self) -> [bool; 2] {
+        let is_on = |cib| ClusterOptions::at(cib, self.now).fencing_enabled();
+        *self.has_fencing.get_or_init(|| [is_on(self.old), is_on(self.new)])
+    }
+
+    fn new_coverage(&self) -> &Coverage<'a> {
+        self.new_coverage.get_or_init(|| Coverage::new(self.new, self.now))
     }
 }
 
-/// The findings about the change from `old` to `new`, all as warnings. `now` is in seconds since 1970.
-pub fn warnings(old: &Cib, new: &Cib, now: i64) -> Vec<Report> {
-    review(old, new, now, &Refusals::default())
+/// The error for a harm that nobody has accepted. It tells a client of the API which parameter does that.
+pub fn refusal(mut finding: Message) -> Report {
+    finding.payload.insert("override".to_owned(), ACCEPT_HARM.into());
+    Report::error(finding).forceable("FORCE")
 }
 
-/// Whether a guard may have made this report. A change that is checked on a copy and again by pcsd gets it twice.
+/// The guards that pcsd runs, in their order.
+pub fn live() -> impl Iterator<Item = LiveGuard> {
+    GUARDS.iter().filter_map(|guard| match guard.judge {
+        Judge::Live { guard, .. } => Some(guard),
+        Judge::Cib(_) => None,
+    })
+}
+
+fn guards_of(message: &Message) -> impl Iterator<Item = &'static Guard> {
+    GUARDS.iter().filter(|guard| guard.codes.contains(&message.code.as_str()))
+}
+
+/// Whether a guard may have made this report without pcsd. A change that is checked on a copy and again by pcsd gets
+/// it twice.
 pub fn is_finding(message: &Message) -> bool {
-    CODES.contains(&message.code.as_str())
+    guards_of(message).any(|guard| matches!(guard.judge, Judge::Cib(_)))
 }
 
-/// As [`warnings`], but the refused harms are errors that `--force` overrides.
-pub(crate) fn review(old: &Cib, new: &Cib, now: i64, refusals: &Refusals) -> Vec<Report> {
-    let mut findings = Findings { refusals, reports: misread_since(old, new) };
-    fencing::check(old, new, now, &mut findings);
-    properties::check(old, new, now, &mut findings);
-    relations::check(old, new, &mut findings);
-    mounts::check(old, new, &mut findings);
-    findings.warn(drbd::changes(old, new));
-    findings.reports
+/// Whether only pcsd can make this finding.
+pub fn is_live_finding(message: &Message) -> bool {
+    guards_of(message).any(|guard| matches!(guard.judge, Judge::Live { .. }))
+}
+
+/// Whether every front end refuses this finding, unless its user accepts it.
+pub fn is_harm(message: &Message) -> bool {
+    guards_of(message).any(|guard| guard.policy == Policy::Refuse)
+}
+
+/// Whether [`Consent::All`] would turn this report into a warning.
+pub fn is_refusal(report: &Report) -> bool {
+    report.is_error() && is_harm(&report.message)
 }
 
 /// The warnings about mirrors, their file systems and the services on those.
-#[doc(hidden)]
 pub fn mirror_warnings(old: &Cib, new: &Cib) -> Vec<Report> {
-    let mut findings = Findings { refusals: &Refusals::default(), reports: Vec::new() };
-    mounts::check(old, new, &mut findings);
-    findings.warn(drbd::changes(old, new));
-    findings.reports
-}
-
-/// Whether the report says that a service could run without its mount, which [`ACCEPT_MISSING_MOUNT`] allows.
-#[doc(hidden)]
-pub fn is_missing_mount(report: &Report) -> bool {
-    report.message.code == "SERVICE_WITHOUT_MOUNT"
-}
-
-/// Warnings for the settings that `new` adds and that the cluster would misread.
-pub fn misread_since(old: &Cib, new: &Cib) -> Vec<Report> {
-    misread::since(old, new)
-        .into_iter()
-        .take(FINDINGS_MAX)
-        .map(|setting| messages::setting_misread(&setting.owner, &setting.name, &setting.text))
-        .map(Report::warning)
-        .collect()
-}
-
-struct Findings<'a> {
-    refusals: &'a Refusals,
-    reports: Vec<Report>,
-}
-
-impl Findings<'_> {
-    fn warn(&mut self, messages: impl IntoIterator<Item = Message>) {
-        self.reports.extend(messages.into_iter().take(FINDINGS_MAX).map(Report::warning));
-    }
-
-    fn harm(&mut self, harm: Harm, messages: impl IntoIterator<Item = Message>) {
-        let is_allowed = !self.refusals.refuses(harm);
-        let messages = messages.into_iter().take(FINDINGS_MAX);
-        self.reports.extend(messages.map(|message| Report::unless_forced(is_allowed, message)));
-    }
-}
-
-/// The defects that `find` sees in `new`, but not in `old`.
-fn added<'a, T: Eq + Hash>(old: &'a Cib, new: &'a Cib, find: impl Fn(&'a Cib) -> Vec<T>) -> Vec<T> {
-    let mut defects = find(new);
-    if !defects.is_empty() {
-        let existing: HashSet<T> = find(old).into_iter().collect();
-        defects.retain(|defect| !existing.contains(defect));
-    }
-    defects
+    let change = Change::new(old, new, 0);
+    let of_mounts = [mounts::lost_by_enabled, mounts::lost_by_disabled, mounts::loosened_filesystems];
+    let findings = of_mounts.into_iter().flat_map(|find| find(&change)).chain(drbd::changes(old, new));
+    findings.map(Report::warning).collect()
 }

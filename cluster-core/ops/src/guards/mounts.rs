@@ -2,49 +2,41 @@
 //!
 //! A service that has lost its tie starts on the bare mount point, finds no data, and writes to the root disk.
 
-use super::{Findings, Harm};
+use super::Change;
 use crate::resource::tree;
 use rhapsody_api::{Message, messages};
 use rhapsody_cib::ties::{self, State, Tie, Ties};
 use rhapsody_cib::{Cib, Element, mounts, nvpair};
-use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::path::Path;
-
-/// The parameter with which any operation accepts [`Harm::MissingMount`]. Many released requests have no field for
-/// `--force`, and under the name `pcs` nothing else is to be forced.
-pub const ACCEPT_MISSING_MOUNT: &str = "accept_missing_mount";
 
 /// These use no files.
 const WITHOUT_FILES: [&str; 6] = ["IPaddr", "IPaddr2", "IPv6addr", "IPsrcaddr", "Route", "portblock"];
 
-/// Removes [`ACCEPT_MISSING_MOUNT`] from a request, and returns whether it was set.
-pub(crate) fn take_consent(params: &mut Value) -> bool {
-    params.as_object_mut().and_then(|params| params.shift_remove(ACCEPT_MISSING_MOUNT))
-        == Some(Value::Bool(true))
+/// The primitives that have lost their tie to a mount point, by that.
+type Losses<'a> = BTreeMap<&'a str, BTreeSet<Element>>;
+
+pub(super) fn lost_by_enabled(change: &Change<'_>) -> Vec<Message> {
+    lost(change, true)
 }
 
-/// The primitives that have lost their tie to a mount point, by that.
-pub(crate) type Losses<'a> = BTreeMap<&'a str, BTreeSet<Element>>;
+pub(super) fn lost_by_disabled(change: &Change<'_>) -> Vec<Message> {
+    lost(change, false)
+}
 
-pub(super) fn check(old: &Cib, new: &Cib, findings: &mut Findings) {
-    for (directory, primitives) in losses(old, new) {
-        let (enabled, disabled): (Vec<_>, Vec<_>) =
-            primitives.into_iter().partition(|it| is_enabled(new, *it));
-        let message = |primitives: Vec<Element>, is_enabled| {
-            let ids: BTreeSet<String> =
-                primitives.iter().map(|it| tree::id(new, tree::top(new, *it))).collect();
-            (!ids.is_empty())
-                .then(|| messages::service_without_mount(&Vec::from_iter(ids), directory, is_enabled))
-        };
-        findings.harm(Harm::MissingMount, message(enabled, true));
-        findings.warn(message(disabled, false));
-    }
-    findings.warn(loosened_filesystems(old, new));
+fn lost(change: &Change<'_>, are_enabled: bool) -> Vec<Message> {
+    let new = change.new;
+    let describe = |(directory, primitives): (&str, BTreeSet<Element>)| {
+        let concerned = primitives.into_iter().filter(|it| is_enabled(new, *it) == are_enabled);
+        let ids: BTreeSet<String> = concerned.map(|it| tree::id(new, tree::top(new, it))).collect();
+        (!ids.is_empty())
+            .then(|| messages::service_without_mount(&Vec::from_iter(ids), directory, are_enabled))
+    };
+    losses(change.old, new).into_iter().filter_map(describe).collect()
 }
 
 /// Compares by mount point, so that a file system may be renamed or replaced. The primitives are those of `new`.
-pub(crate) fn losses<'a>(old: &'a Cib, new: &Cib) -> Losses<'a> {
+fn losses<'a>(old: &'a Cib, new: &Cib) -> Losses<'a> {
     let directory = |cib, filesystem| mounts::parameter(cib, filesystem, "directory");
     let mounted = mounts::mirrored(old);
     let mut losses = Losses::new();
@@ -120,7 +112,7 @@ fn is_enabled(cib: &Cib, primitive: Element) -> bool {
 
 /// Warns of the file systems that stay, but no longer follow a promoted copy. Their mount then fails, which loses no
 /// data. One that is being built up has never been tied, and gets no warning.
-fn loosened_filesystems(old: &Cib, new: &Cib) -> Vec<Message> {
+pub(super) fn loosened_filesystems(&Change { old, new, .. }: &Change<'_>) -> Vec<Message> {
     let before = mounts::tied(old);
     let after = if before.is_empty() { Vec::new() } else { mounts::tied(new) };
     let is_loosened = |id: &String| tree::find(new, id).is_some_and(|now| !after.contains(&now));

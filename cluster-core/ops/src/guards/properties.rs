@@ -1,17 +1,28 @@
 //! The guards of cluster properties, and of values that are not in force.
 
-use super::{Findings, added};
+use super::Change;
 use crate::nvset;
 use crate::property::set::risk_of_quorum_policy;
 use rhapsody_api::{Message, messages};
 use rhapsody_cib::overridden::{self, Overridden};
 use rhapsody_cib::{Cib, ClusterOptions, unsupported};
 
-pub(super) fn check(old: &Cib, new: &Cib, now: i64, findings: &mut Findings) {
-    findings.warn(quorum_risk(new).filter(|_| quorum_risk(old).is_none()));
-    let ignored = added(old, new, ignored_properties);
-    findings.warn(ignored.iter().map(|(name, _)| messages::property_without_effect(name)));
-    findings.warn(overridden::since(old, new, now).iter().map(describe));
+pub(super) fn quorum_ignored(change: &Change<'_>) -> Vec<Message> {
+    Vec::from_iter(quorum_risk(change.new).filter(|_| quorum_risk(change.old).is_none()))
+}
+
+pub(super) fn without_effect(change: &Change<'_>) -> Vec<Message> {
+    change.added(ignored_properties).iter().map(|(name, _)| messages::property_without_effect(name)).collect()
+}
+
+pub(super) fn overridden(change: &Change<'_>) -> Vec<Message> {
+    overridden::since(change.old, change.new, change.now).iter().map(describe).collect()
+}
+
+pub(super) fn sets_watchdog_timeout(change: &Change<'_>) -> bool {
+    let is_set =
+        |name| change.new.property(name).is_some_and(|value| change.old.property(name) != Some(value));
+    ["stonith-watchdog-timeout", "fencing-watchdog-timeout"].into_iter().any(is_set)
 }
 
 /// The risk of ignoring quorum, even if a rule limits that to certain times.

@@ -1,32 +1,61 @@
 //! The guards of constraints and clones that are valid, but do not have the effect that their wording suggests.
 
-use super::{Findings, Harm, added};
+use super::Change;
 use crate::nvset;
 use crate::resource::{check, tree};
-use rhapsody_api::messages;
+use rhapsody_api::{Message, messages};
 use rhapsody_cib::constraints::{self, Action, Order, OrderKind, ResourceSet};
 use rhapsody_cib::{Cib, Element, Role, boolean};
 use std::collections::HashMap;
 
-pub(super) fn check(old: &Cib, new: &Cib, findings: &mut Findings) {
-    let colocated = added(old, new, colocated_with_unpromotable).into_iter();
-    let colocated = colocated.map(|(_, clone)| messages::colocation_with_unpromotable_clone(clone));
-    findings.harm(Harm::UnpromotableColocation, colocated);
-    let not_demoted = added(old, new, not_demoted).into_iter();
-    findings.warn(not_demoted.map(|(first, then)| messages::order_does_not_demote(first, then)));
-    let clones = added(old, new, unawaited_clones).into_iter();
-    findings.warn(clones.map(|(_, clone)| messages::order_does_not_await_clone(clone)));
-    let checks = added(old, new, |cib| check::not_awaited(cib)).into_iter();
-    findings.warn(checks.map(|(check, dependent)| messages::check_not_awaited(&check, &dependent)));
-    findings.warn(added(old, new, redis_without_notify).into_iter().map(messages::redis_without_notify));
-    // Only the replicas are restarted, because a restart of the primary could promote an empty one.
-    let unnotified = redis_without_notify(old);
+pub(super) fn unpromotable_colocations(change: &Change<'_>) -> Vec<Message> {
+    let colocated = change.added(colocated_with_unpromotable).into_iter();
+    colocated.map(|(_, clone)| messages::colocation_with_unpromotable_clone(clone)).collect()
+}
+
+pub(super) fn orders_without_demotion(change: &Change<'_>) -> Vec<Message> {
+    let pairs = change.added(not_demoted).into_iter();
+    pairs.map(|(first, then)| messages::order_does_not_demote(first, then)).collect()
+}
+
+pub(super) fn orders_without_wait(change: &Change<'_>) -> Vec<Message> {
+    let clones = change.added(unawaited_clones).into_iter();
+    clones.map(|(_, clone)| messages::order_does_not_await_clone(clone)).collect()
+}
+
+pub(super) fn checks_not_awaited(change: &Change<'_>) -> Vec<Message> {
+    let checks = change.added(|cib| check::not_awaited(cib)).into_iter();
+    checks.map(|(check, dependent)| messages::check_not_awaited(&check, &dependent)).collect()
+}
+
+/// Whether the change adds a health check, or alters the parameters of one.
+pub(super) fn changes_checks(change: &Change<'_>) -> bool {
+    let parameters = |cib: &Cib| -> Vec<String> {
+        let is_check =
+            |it| [check::SERVICE_CHECK, check::NODE_CHECK].contains(&tree::agent_of(cib, it).as_str());
+        let checks =
+            cib.resources().into_iter().flat_map(|all| cib.with_attr(all, "provider", "rhapsody", is_check));
+        let sets = checks.flat_map(|check| cib.children_named(check, "instance_attributes"));
+        sets.map(|set| cib.compact(set)).collect()
+    };
+    !change.added(parameters).is_empty()
+}
+
+pub(super) fn unnotified_redis(change: &Change<'_>) -> Vec<Message> {
+    change.added(redis_without_notify).into_iter().map(messages::redis_without_notify).collect()
+}
+
+/// Only the replicas are restarted, because a restart of the primary could promote an empty one.
+pub(super) fn replicas_to_restart(change: &Change<'_>) -> Vec<Message> {
+    let (unnotified, new) = (redis_without_notify(change.old), change.new);
+    let mut findings = Vec::new();
     for (id, clone) in
-        self::clones(new).filter(|(id, clone)| unnotified.contains(id) && is_on(new, *clone, "notify"))
+        clones(new).filter(|(id, clone)| unnotified.contains(id) && is_on(new, *clone, "notify"))
     {
         let nodes = replica_nodes(new, clone).into_iter();
-        findings.warn(nodes.map(|node| messages::redis_replica_needs_restart(id, node)));
+        findings.extend(nodes.map(|node| messages::redis_replica_needs_restart(id, node)));
     }
+    findings
 }
 
 fn clones(cib: &Cib) -> impl Iterator<Item = (&str, Element)> {
@@ -147,9 +176,9 @@ mod tests {
             ))
             .unwrap()
         });
-        let reports = crate::guards::warnings(&old, &new, 0);
+        let reports = Change::new(&old, &new, 0).warnings();
         assert!(reports.len() == 1 && reports[0].message.message.ends_with("restart c n2'"), "{reports:?}");
-        assert!(crate::guards::warnings(&new, &new, 0).is_empty());
+        assert!(Change::new(&new, &new, 0).warnings().is_empty());
     }
 
     #[test]

@@ -75,6 +75,11 @@ impl Form {
         Form { takes_force: true, ..self }
     }
 
+    /// Whether the command is an operation on the CIB, which can accept what the guards refuse.
+    pub fn is_guarded(&self) -> bool {
+        self.command.as_ref().is_some_and(|command| rhapsody_ops::declaration(command.name).is_some())
+    }
+
     /// Sets fields whose initial values come from the configuration, and checks them for concurrent changes.
     pub fn editing(mut self, fields: Vec<Field>, input: &Input) -> Form {
         baseline::add_conflicts(&fields, input, &mut self.errors);
@@ -101,9 +106,13 @@ impl Form {
     /// Attaches the errors of a failed command to the fields that they concern.
     pub fn assign_errors(&self, reports: &[Report], input: &Input) -> Errors {
         let mut errors = Errors::default();
-        let mut can_be_forced = self.takes_force;
+        let mut can_be_forced = self.takes_force || self.is_guarded();
         for report in reports.iter().filter(|report| report.is_error() || is_agent_objection(report)) {
-            can_be_forced &= report.severity.force_code.is_some() || is_agent_objection(report);
+            can_be_forced &= if self.takes_force {
+                report.severity.force_code.is_some() || is_agent_objection(report)
+            } else {
+                rhapsody_ops::guards::is_refusal(report)
+            };
             for field in concerned_fields(&self.fields, report, input) {
                 errors.add(field, report.message.message.clone());
             }

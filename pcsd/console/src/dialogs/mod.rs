@@ -151,6 +151,10 @@ impl Submission<'_> {
     }
 
     fn run(&self, mode: Mode) -> Result<Outcome, Error> {
-        self.context.backend.run(self.command.name, self.command.params.clone(), mode)
+        let mut params = self.command.params.clone();
+        if form::is_forced(self.input) && !self.form.takes_force && self.form.is_guarded() {
+            rhapsody_ops::guards::Consent::All.give(&mut params);
+        }
+        self.context.backend.run(self.command.name, params, mode)
     }
 }

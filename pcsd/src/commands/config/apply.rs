@@ -1,6 +1,7 @@
 //! Applies a whole configuration as one change, with the planner of `ops`.
 
-use crate::commands::commit::{apply, attempts, review};
+use crate::commands::commit::{apply, attempts};
+use crate::commands::guards::review;
 use crate::commands::preview::Scenario;
 use crate::commands::resource::awaited::Expectation;
 use crate::commands::{Ctx, Done, Stop, cib, resource, wait};

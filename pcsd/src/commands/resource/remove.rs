@@ -61,7 +61,7 @@ pub async fn stop_and_apply(ctx: &Ctx, removed: Removed, old: &Cib, new: &Cib) -
     let push = table::CLUSTER_CIB_PUSH;
     // The caller's guards have judged this difference.
     let mut params = push.params(&request);
-    params[rhapsody_ops::guards::ACCEPT_MISSING_MOUNT] = true.into();
+    rhapsody_ops::guards::Consent::All.give(&mut params);
     apply_step(ctx, &Step { command: push.name.to_owned(), params }).await
 }
 

@@ -13,11 +13,7 @@ pub fn context(call: &Call) -> Ctx {
 }
 
 /// Runs a whole command, with its guards, its lock and its audit record.
-pub async fn run(ctx: &Ctx, name: &str, mut params: Value) -> Done {
-    // These routes only warn, as the command line does under the name `pcs`.
-    if rhapsody_ops::declaration(name).is_some() && params.is_object() {
-        params[guards::ACCEPT_MISSING_MOUNT] = true.into();
-    }
+pub async fn run(ctx: &Ctx, name: &str, params: Value) -> Done {
     let command = Command { command_name: name.to_owned(), params, options: CommandOptions::default() };
     let (finish, _) = commands::run(ctx.app.clone(), ctx.user.clone(), command, ctx.reports.clone()).await;
     stop_unless(finish == TaskFinish::Success)

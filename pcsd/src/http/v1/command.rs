@@ -120,10 +120,10 @@ fn params(call: &Call, run: Run, body: Value) -> Value {
     for (name, value) in schema::fields(&(run.path_fields)(&call.id)) {
         params[name] = value.clone();
     }
-    if call.query.is_set(FORCE) && run.takes_force_flags() {
+    if call.query.is_set(FORCE) && run.takes_force_flags() && !matches!(run.body, Body::Fields) {
         params["force_flags"] = json!(["FORCE"]);
     } else if call.query.is_set(FORCE) {
-        params[rhapsody_ops::guards::ACCEPT_MISSING_MOUNT] = true.into();
+        rhapsody_ops::guards::Consent::All.give(&mut params);
     }
     params
 }

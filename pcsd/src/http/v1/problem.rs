@@ -56,8 +56,12 @@ impl Problem {
 
     /// The problem of a failed command. The first error among its reports determines the status.
     pub fn from_reports(reports: Vec<Report>) -> Problem {
-        let first = reports.iter().find(|report| report.is_error()).map(|report| report.message.clone());
-        Problem { reports: reports.into(), ..first.unwrap_or_else(messages::internal_error).into() }
+        let first = reports.iter().find(|report| report.is_error());
+        let mut problem = Problem::from(first.map_or_else(messages::internal_error, |it| it.message.clone()));
+        if first.is_some_and(rhapsody_ops::guards::is_refusal) {
+            problem.detail.push_str("; add ?force=true to override");
+        }
+        Problem { reports: reports.into(), ..problem }
     }
 
     /// The problem of a body that does not match its schema.

@@ -200,17 +200,16 @@ impl Run {
         if command.preview || command.own_wait || command.schedules {
             query.push(WAIT);
         }
-        // A body of fields can hold `force_flags` itself.
-        if !matches!(self.body, Body::Fields) && (self.takes_force_flags() || self.can_untie()) {
+        // A body of fields can hold `force_flags` itself, so there `force` overrides only the guards.
+        if self.is_guarded() || (!matches!(self.body, Body::Fields) && self.takes_force_flags()) {
             query.push(FORCE);
         }
         query.push(ASYNC);
         query
     }
 
-    /// Whether the subject can tie a service to its mount, whose loss is refused unless it is forced.
-    fn can_untie(self) -> bool {
-        matches!(self.subject, Subject::Object(Kind::Group | Kind::Clone | Kind::Constraint))
+    fn is_guarded(self) -> bool {
+        rhapsody_ops::declaration(self.command).is_some_and(|operation| operation.effect == Effect::Cib)
     }
 
     pub(super) fn takes_force_flags(self) -> bool {

@@ -1,0 +1,21 @@
+//! Runs the guards that need the running cluster, for a change that a user asks for. Those that need only the
+//! configuration have run with its operations. [`rhapsody_ops::guards`] has the table of both.
+
+use super::{Ctx, Done, access, addresses, checks, rolling};
+use rhapsody_cib::Cib;
+use rhapsody_ops::guards::{self, LiveGuard};
+
+pub async fn review(ctx: &Ctx, old: &Cib, new: &Cib, forced: bool, tries_checks: bool) -> Done {
+    for guard in guards::live() {
+        match guard {
+            LiveGuard::Drains => rolling::drains::check_put(ctx, old, new, forced)?,
+            LiveGuard::Addresses => addresses::check(ctx, new, old, forced).await?,
+            LiveGuard::Checks if tries_checks => checks::before_change(ctx, old, new, forced).await?,
+            LiveGuard::Checks => {}
+            // Nothing overrides this one, so it runs with every commit.
+            LiveGuard::WatchdogTimeout => {}
+            LiveGuard::Access => access::warn_of_change(ctx, old, new).await,
+        }
+    }
+    Ok(())
+}
