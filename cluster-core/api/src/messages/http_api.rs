@@ -24,6 +24,21 @@ pub fn config_apply_failed(reason: impl Display) -> Message {
     prefixed_reason(code::CONFIG_APPLY_FAILED, "the configuration cannot be applied: ", reason)
 }
 
+/// The effects of a configuration that its author may not have meant. One of the lists is not empty.
+pub fn config_apply_unconfirmed(deleted: &[String], started: &[String]) -> Message {
+    let effects = [
+        (deleted, "delete what the file does not list"),
+        (started, "start what is disabled, although the file does not say target-role = \"Started\""),
+    ];
+    let effects = effects.iter().filter(|(ids, _)| !ids.is_empty());
+    let effects = Vec::from_iter(effects.map(|(ids, effect)| format!("{effect} ({})", ids.join(", "))));
+    let text = format!(
+        "This would {}. To keep the rest as it is, make your change in a new 'rhapsody config export'",
+        effects.join(", and ")
+    );
+    Message::new(code::CONFIG_APPLY_UNCONFIRMED, text).with("deleted", deleted).with("started", started)
+}
+
 /// A problem in the configuration to apply that does not prevent applying it.
 pub fn config_apply_warning(reason: &str) -> Message {
     reason_only(code::CONFIG_APPLY_WARNING, reason)
