@@ -25,6 +25,7 @@ pub mod programs;
 pub mod protocol;
 mod reload_retries;
 mod resources;
+pub mod saved_copy;
 mod selection;
 pub mod session;
 pub mod systemd;

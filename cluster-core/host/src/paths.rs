@@ -147,6 +147,8 @@ table! {
     pcsd_socket = "/run/rhapsody/pcsd.sock";
     /// The socket on which pcsd and the CLI get the core's permission to run an agent outside of a transition.
     permit_socket = "/run/rhapsody/permits.sock";
+    /// What each saved CIB had at its last push, so that its next push may undo that.
+    pushed_files = "/run/rhapsody/pushed";
     /// The socket of the process that sends the heartbeats of a detached node.
     stand_in_socket = "/run/rhapsody/stand-in/socket", hidden;
     /// Its time is that at which the core last had systemd reload its units.

@@ -1,0 +1,27 @@
+//! Messages about a copy of the configuration that is older than the cluster's.
+
+use crate::{Message, code};
+
+/// `text` says which of DRBD's bars and the agents' records were `kept` or `left_out`, and why.
+pub fn data_state_kept(text: String, kept: &[String], left_out: &[String]) -> Message {
+    Message::new(code::DATA_STATE_KEPT, text).with("kept", kept).with("left_out", left_out)
+}
+
+/// `listed` names the first of the `objects`.
+pub fn push_undoes_change(listed: &str, objects: &[String]) -> Message {
+    let text = format!(
+        "This push undoes changes that were made after its file was saved: {listed}. Repeat your edits on a fresh \
+         copy from 'rhapsody cluster cib', or push only them with 'rhapsody cluster cib-push FILE \
+         diff-against=ORIGINAL'"
+    );
+    Message::new(code::CIB_PUSH_UNDOES_CHANGE, text).with("objects", objects)
+}
+
+/// `written` is the time of the last change that the file has.
+pub fn push_is_unchecked(written: &str) -> Message {
+    let text = format!(
+        "This push may undo later changes: its file was saved from a configuration of {written}, of which this node \
+         has no checkpoint that it can read"
+    );
+    Message::new(code::CIB_PUSH_UNCHECKED, text).with("last_written_in_copy", written)
+}
