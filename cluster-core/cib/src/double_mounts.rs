@@ -1,8 +1,8 @@
 //! Finds the disks that two `Filesystem` resources can mount on different nodes, which destroys an ordinary file system.
 
-use crate::ties::{self, State, Tie, Ties};
+use crate::ties::{self, Companies, Tie, Ties};
 use crate::{Cib, Element, disabled, mounts, nvpair};
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::BTreeMap;
 
 /// The types that are made to be mounted on several nodes.
 const SHARED_TYPES: [&str; 6] = ["gfs", "gfs2", "ocfs2", "cvfs", "gpfs", "vxfs"];
@@ -32,10 +32,11 @@ pub fn find(cib: &Cib) -> BTreeMap<String, Vec<&str>> {
         return BTreeMap::new();
     }
     let disabled = disabled::primitives(cib);
-    let companies = companies(cib, by_disk.values().flatten().copied());
+    let companies = Companies::new(&Ties::new(cib, Tie::With));
     by_disk.retain(|_, filesystems| {
         filesystems.retain(|it| !disabled.contains(it));
-        filesystems.array_windows().any(|[a, b]| companies.get(a) != companies.get(b))
+        filesystems.len() > 1
+            && !companies.share_node(&Vec::from_iter(filesystems.iter().map(|&it| (it, false))))
             && !filesystems.iter().all(|&it| has_option(cib, it, "ro"))
     });
     let ids =
@@ -85,42 +86,6 @@ fn usual_name(device: &str) -> Option<String> {
         ["dev", _, ..] => Some(format!("/{}", parts.join("/"))),
         _ => None,
     }
-}
-
-/// Gives the file systems that must run on one node the same label. One of them follows the other, or both follow
-/// something that only one node has.
-fn companies(cib: &Cib, filesystems: impl Iterator<Item = Element>) -> HashMap<Element, Element> {
-    let mut labels: HashMap<Element, Element> = filesystems.map(|it| (it, it)).collect();
-    let (with, mut seen) = (Ties::new(cib, Tie::With), HashSet::new());
-    for leader in ties::primitives(cib).filter_map(|it| single_state(cib, it)) {
-        if seen.contains(&leader) {
-            continue;
-        }
-        let mut company = with.dependents(leader, |_| true);
-        company.insert(leader);
-        let merged: HashSet<Element> = company
-            .iter()
-            .filter(|(_, is_promoted)| !is_promoted)
-            .filter_map(|(it, _)| labels.get(it))
-            .copied()
-            .collect();
-        if let Some(&label) = merged.iter().next().filter(|_| merged.len() > 1) {
-            labels.values_mut().filter(|it| merged.contains(it)).for_each(|it| *it = label);
-        }
-        seen.extend(company);
-    }
-    labels
-}
-
-/// The state that the primitive has on at most one node.
-fn single_state(cib: &Cib, primitive: Element) -> Option<State> {
-    let meta =
-        |name| ties::lineage(cib, primitive).find_map(|it| nvpair::value(cib, it, "meta_attributes", name));
-    if !ties::is_cloned(cib, primitive) || meta("clone-max") == Some("1") {
-        return Some((primitive, false));
-    }
-    let has_one_primary = meta("promoted-max").or(meta("master-max")).is_none_or(|it| it == "1");
-    (mounts::is_promotable(cib, primitive) && has_one_primary).then_some((primitive, true))
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! Which primitives groups and constraints tie to another: they run only on its node, or start only after it.
 
 use crate::constraints::{self, Action, Colocation, Order, OrderKind, ResourceSet};
-use crate::{Role, Score, boolean, nvpair};
+use crate::{Role, Score, boolean, mounts, nvpair};
 use rhapsody_xml::{Document, Element};
 use std::collections::{HashMap, HashSet};
 
@@ -88,6 +88,44 @@ impl<'a> Ties<'a> {
         let next = move |&it: &Element| doc.next_sibling(it).filter(|_| is_tied);
         std::iter::successors(next(&member), next).filter(move |&it| doc.name(it) == "primitive")
     }
+}
+
+/// Which states colocations keep on one node: one follows the other, or both follow something that only one node has.
+pub struct Companies {
+    /// For each state, the states that it follows and that only one node has.
+    leaders: HashMap<State, HashSet<State>>,
+}
+
+impl Companies {
+    /// `with` must be of the kind [`Tie::With`].
+    pub fn new(with: &Ties) -> Companies {
+        let mut leaders: HashMap<State, HashSet<State>> = HashMap::new();
+        for leader in primitives(with.doc).filter_map(|it| single_state(with.doc, it)) {
+            // The followers of a follower have a common leader already.
+            if !leaders.contains_key(&leader) {
+                for state in with.dependents_of_any([leader]).into_iter().chain([leader]) {
+                    leaders.entry(state).or_default().insert(leader);
+                }
+            }
+        }
+        Companies { leaders }
+    }
+
+    pub fn share_node(&self, states: &[State]) -> bool {
+        let follows = |state, leader| self.leaders.get(state).is_some_and(|it| it.contains(leader));
+        let mut candidates = states.first().and_then(|first| self.leaders.get(first)).into_iter().flatten();
+        candidates.any(|leader| states.iter().all(|state| follows(state, leader)))
+    }
+}
+
+/// The state that the primitive has on at most one node.
+fn single_state(doc: &Document, primitive: Element) -> Option<State> {
+    let meta = |name| lineage(doc, primitive).find_map(|it| nvpair::value(doc, it, "meta_attributes", name));
+    if !is_cloned(doc, primitive) || meta("clone-max") == Some("1") {
+        return Some((primitive, false));
+    }
+    let has_one_primary = meta("promoted-max").or(meta("master-max")).is_none_or(|it| it == "1");
+    (mounts::is_promotable(doc, primitive) && has_one_primary).then_some((primitive, true))
 }
 
 /// The groups whose members have this tie to the one before them.

@@ -209,6 +209,7 @@ table! {
     MirrorBarred "MIRROR_BARRED" "mirror-barred@RESOURCE" "volume list" NotProven Present Warned;
     MirrorUnknown "MIRROR_UNKNOWN" "mirror-unknown@RESOURCE@NODE" "volume list" NotProven Warned;
     MountNotTied "" "mount-not-tied@RESOURCE" "" NotReady;
+    DiskMountedTwice "DISK_MOUNTED_TWICE" "disk-mounted-twice@RESOURCE" "cluster check" Critical NotReady Repeated;
     OnlyGoodCopy "" "only-good-copy@RESOURCE" "volume list";
     VolumeFull "" "volume-full@ITEM" "volume list";
     VolumeUnfinished "VOLUME_UNFINISHED" "" "volume list";

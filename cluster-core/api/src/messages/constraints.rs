@@ -21,24 +21,46 @@ pub fn order_does_not_demote(first: &str, then: &str) -> Message {
     Message::new(code::ORDER_DOES_NOT_DEMOTE, text).with("first", first).with("then", then)
 }
 
-#[doc(hidden)]
 pub fn service_without_mount(ids: &[String], directory: &str, is_enabled: bool) -> Message {
-    let (services, point) = (super::quoted(ids), directory.escape_debug());
-    // To disable the service would end the refusal too, but nothing stops whoever enables it later.
     let (when, advice) = match is_enabled {
-        true => ("", "; delete the service first"),
-        false => (" once enabled", "; delete the service, or tie it to a mount before you enable it"),
+        true => ("", "delete or disable the service first"),
+        false => (" once enabled", "delete the service, or tie it to a mount before you enable it"),
     };
+    let (services, point) = (quoted(ids), directory.escape_debug());
     let text = format!(
-        "after this change, {services} could run without the mirror's mount on {point}{when}, and write to the disk \
-         below it{advice}"
+        "after this change, {services} could run without the mount on {point}{when}, and write to the disk below it; \
+         {advice}"
     );
+    without_mount(text, ids, directory)
+}
+
+/// The change enables services that have lost their mount while they were disabled.
+pub fn service_enabled_without_mount(ids: &[String], directory: &str) -> Message {
+    let (services, point) = (quoted(ids), directory.escape_debug());
+    let text = format!(
+        "{services} has lost its mount on {point} while it was disabled, and would write to the disk below it; first \
+         tie it to a Filesystem there, with a group or with a colocation and an order"
+    );
+    without_mount(text, ids, directory)
+}
+
+fn without_mount(text: String, ids: &[String], directory: &str) -> Message {
     Message::new(code::SERVICE_WITHOUT_MOUNT, text)
         .with("resource_ids", ids.to_vec())
         .with("directory", directory)
 }
 
-#[doc(hidden)]
+pub fn disk_in_two_mounts(disk: &str, ids: &[&str]) -> Message {
+    let ids = Vec::from_iter(ids.iter().map(|it| it.to_string()));
+    let text = format!(
+        "after this change, {} could mount {} on different nodes, which destroys its file system; put them in one \
+         group, or keep one disabled until 'rhapsody constraint colocation add' has tied them",
+        quoted(&ids),
+        disk.escape_debug()
+    );
+    Message::new(code::DISK_IN_TWO_MOUNTS, text).with("resource_ids", ids).with("device", disk)
+}
+
 pub fn mount_not_tied(id: &str) -> Message {
     let text = format!(
         "after this change, '{id}' lacks its colocation with the promoted mirror or its order after the promotion, \

@@ -129,6 +129,20 @@ pub fn clone_without_notify(clone: &str) -> Message {
     Message::new(code::CLONE_WITHOUT_NOTIFY, text).with("clone_id", clone)
 }
 
+pub fn notify_turned_on(clone: &str) -> Message {
+    let text =
+        format!("Clone {clone} gets notify=true, because its agent replicates nothing without notifications");
+    Message::new(code::NOTIFY_TURNED_ON, text).with("clone_id", clone)
+}
+
+pub fn redis_notify_turned_off(clone: &str) -> Message {
+    let text = format!(
+        "without notifications, Redis replicates nothing, and a failover loses all its data; give the clone '{clone}' \
+         the option notify=true"
+    );
+    Message::new(code::NOTIFY_TURNED_OFF, text).with("clone_id", clone)
+}
+
 pub fn redis_without_notify(clone: &str) -> Message {
     let text = format!(
         "Without notify=true, Redis replicates nothing, and a failover loses all its data; run 'rhapsody \

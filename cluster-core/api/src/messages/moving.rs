@@ -68,27 +68,24 @@ pub fn resource_move_constraint_removed(id: &str) -> Message {
     resource_message(code::RESOURCE_MOVE_CONSTRAINT_REMOVED, id, text)
 }
 
-/// `banned` has the nodes that the constraint rules out. It is empty if the constraint prefers a node.
-#[doc(hidden)]
-pub fn resource_move_constraint_kept(
-    id: &str,
-    nodes: &BTreeSet<String>,
-    constraint: &str,
-    banned: &BTreeSet<String>,
-) -> Message {
-    let risk = match banned.len() {
-        0 => String::new(),
-        _ => format!(" It also forbids a failover to {}.", node_phrase(banned)),
-    };
+pub fn resource_move_constraint_kept(id: &str, nodes: &BTreeSet<String>, constraint: &str) -> Message {
     let text = format!(
         "Resource '{id}' has moved to {}, but would not stay there with the promotion scores that its agent has \
-         set. The constraint '{constraint}' is kept to hold it.{risk} When it may move again, run 'rhapsody \
+         set. The constraint '{constraint}' is kept to hold it. When it may move again, run 'rhapsody \
          resource clear {id}'",
         node_phrase(nodes)
     );
     resource_message(code::RESOURCE_MOVE_CONSTRAINT_KEPT, id, text)
         .with("nodes", nodes)
         .with("constraint_id", constraint)
+}
+
+/// A move promotes a replica of the primitive `id` that lacks data. `reason` is a clause.
+pub fn resource_move_loses_data(id: &str, node: &str, reason: &str) -> Message {
+    let text = format!(
+        "{reason}; repair the replication, and move when 'rhapsody cluster check' no longer reports it"
+    );
+    resource_message(code::RESOURCE_MOVE_LOSES_DATA, id, text).with("node", node).with("reason", reason)
 }
 
 pub fn resource_move_did_not_succeed(id: &str, nodes: &BTreeSet<String>) -> Message {

@@ -1,15 +1,25 @@
-//! Finds the file systems that can be mounted on the wrong copy of a mirror, and the copies that a split can take away.
+//! Finds the file systems that can be mounted twice or on the wrong copy of a mirror, and the copies that a split can
+//! take away.
 
 use crate::baseline::Baseline;
 use rhapsody_api::conditions::{Advice, Condition, Kind};
 use rhapsody_cib::constraints::{self, Constraint};
 use rhapsody_cib::mounts::{self, Untied};
-use rhapsody_cib::{Cib, Element, ties};
+use rhapsody_cib::{Cib, Element, double_mounts, ties};
 use std::collections::BTreeMap;
 
 pub fn findings(base: &Baseline) -> Vec<Condition> {
     let untied = mounts::untied(&base.cib).into_iter().map(|untied| not_tied(&base.cib, untied));
-    untied.chain(only_copies(base)).collect()
+    untied.chain(mounted_twice(&base.cib)).chain(only_copies(base)).collect()
+}
+
+fn mounted_twice(cib: &Cib) -> impl Iterator<Item = Condition> {
+    double_mounts::find(cib).into_iter().map(|(disk, ids)| {
+        let text =
+            format!("{} can mount {disk} on different nodes, which destroys its file system", ids.join(", "));
+        let first = ids.first().copied().unwrap_or_default();
+        Kind::DiskMountedTwice.says(text).of(first).fix("colocate them, or disable all but one")
+    })
 }
 
 fn not_tied(cib: &Cib, untied: Untied) -> Condition {

@@ -75,15 +75,7 @@ async fn move_with_constraint(ctx: &Ctx, params: &Move, wait: Wait) -> Done {
     match switchover::held_by_constraint(ctx, params, &old, &undo, deadline).await? {
         Some(nodes) => {
             if undo.keep(ctx, &constraint_id).await? {
-                // Without a target, the constraint is a ban from the former node.
-                let banned =
-                    if params.node.is_none() { nodes_of_moved_role(&old, params) } else { BTreeSet::new() };
-                return Err(ctx.stop(messages::resource_move_constraint_kept(
-                    id,
-                    &nodes,
-                    &constraint_id,
-                    &banned,
-                )));
+                return Err(ctx.stop(messages::resource_move_constraint_kept(id, &nodes, &constraint_id)));
             }
         }
         // The constraint is temporary, so it is removed after a failure too.
