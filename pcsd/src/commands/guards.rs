@@ -14,6 +14,7 @@ pub async fn review(ctx: &Ctx, old: &Cib, new: &Cib, forced: bool, tries_checks:
             LiveGuard::Checks => {}
             // Nothing overrides this one, so it runs with every commit.
             LiveGuard::WatchdogTimeout => {}
+            LiveGuard::Containers => super::units::containers::before_change(ctx, old, new, forced).await?,
             LiveGuard::Access => access::warn_of_change(ctx, old, new).await,
         }
     }

@@ -61,7 +61,7 @@ pub mod test_clusters;
 pub mod tickets;
 mod tokens;
 mod transitions;
-mod units;
+pub mod units;
 mod unstored;
 pub mod versions;
 pub mod volume;

@@ -14,6 +14,7 @@ mod mounts;
 mod properties;
 mod relations;
 mod table;
+mod units;
 mod values;
 
 pub(crate) use consent::Refusals;

@@ -1,6 +1,6 @@
 //! The table of all guards, in the order in which they report.
 
-use super::{Change, drbd, fencing, mounts, properties, relations, values};
+use super::{Change, drbd, fencing, mounts, properties, relations, units, values};
 use rhapsody_api::Message;
 
 pub(super) const GUARDS: &[Guard] = &[
@@ -46,6 +46,7 @@ pub(super) const GUARDS: &[Guard] = &[
         LiveGuard::WatchdogTimeout,
         properties::sets_watchdog_timeout,
     ),
+    live(Policy::Refuse, &["UNIT_CONTAINER_UNSAFE"], LiveGuard::Containers, units::adds_unit),
     live(Policy::Warn, &[], LiveGuard::Access, |_| false),
 ];
 
@@ -89,6 +90,7 @@ pub enum LiveGuard {
     Addresses,
     Checks,
     WatchdogTimeout,
+    Containers,
     Access,
 }
 
