@@ -124,7 +124,8 @@ table! {
     FenceRace "" "fence-race" "";
     FenceTimeout "" "fence-timeout@ITEM" "";
     StorageFencing "" "storage-fencing@ITEM" "";
-    SamePlug "" "same-plug@ITEM" "" Error;
+    SamePlug "FENCES_WRONG_MACHINE" "same-plug@ITEM" "stonith config ITEM" Error Warned NeedsWholeCib;
+    FencesNobody "FENCES_NOBODY" "fences-nobody@ITEM" "stonith config ITEM" StopsWork Warned NeedsWholeCib;
     NotSwitched "" "not-switched@NODE@ITEM" "" Error;
     FencingFailed "" "fencing-failed@NODE" "" NotProven FailedTest;
     TakeoverFailed "" "takeover-failed@RESOURCE" "" NotProven FailedTest;

@@ -28,6 +28,24 @@ pub fn nodes_cannot_be_fenced(nodes: &[&str]) -> Message {
     Message::new(code::NODES_CANNOT_BE_FENCED, text).with("node_list", nodes)
 }
 
+/// `fact` says what is known about the device's machine, and has the command that repairs it.
+pub fn machine_of_several_nodes(device: &str, nodes: &[String], fact: &str) -> Message {
+    let text = format!("Fencing could switch the wrong machine, and a service would then run twice: {fact}");
+    Message::new(code::FENCE_DEVICE_FOR_SEVERAL_NODES, text)
+        .with("stonith_id", device)
+        .with("node_list", nodes)
+}
+
+pub fn third_node_needs_host_list(device: &str, fact: &str) -> Message {
+    let text = format!("With more than two nodes, a fence device without a host list fences no node: {fact}");
+    Message::new(code::FENCE_DEVICE_NEEDS_HOST_LIST, text).with("stonith_id", device)
+}
+
+pub fn device_fences_nobody(device: &str, fact: &str) -> Message {
+    let text = format!("The fence device does not count for any node yet: {fact}");
+    Message::new(code::FENCE_DEVICE_WITHOUT_NODE, text).with("stonith_id", device)
+}
+
 pub fn levels_name_missing_devices(ids: &[&str]) -> Message {
     let text = format!("A fencing level fails if its devices do not exist: {}", quoted(ids));
     Message::new(code::STONITH_RESOURCES_DO_NOT_EXIST, text).with("stonith_ids", ids)
