@@ -229,6 +229,9 @@ impl Context {
         if self.options.has("--skip-offline") {
             flags.push("SKIP_OFFLINE_NODES");
         }
+        if self.options.has("--data-restored") {
+            flags.push(ForceFlags::DATA_RESTORED);
+        }
         if self.options.has("--no-stop") {
             flags.push("NO_STOP");
         }

@@ -47,6 +47,7 @@ pub const OPTIONS: &[(&str, Takes)] = &[
     ("--brief", Nothing),
     ("--config", Nothing),
     ("--corosync", Nothing),
+    ("--data-restored", Nothing),
     ("--defaults", Nothing),
     ("--delete", Nothing),
     ("--disabled", Nothing),

@@ -13,6 +13,14 @@ pub struct Nothing {}
 pub struct ForceFlags(pub Vec<String>);
 
 impl ForceFlags {
+    /// With this flag, a restore or a push takes DRBD's bars and the agents' records from its file. `FORCE` does not.
+    pub const DATA_RESTORED: &str = "DATA_RESTORED";
+
+    /// Whether the flags have [`ForceFlags::DATA_RESTORED`].
+    pub fn is_data_restored(&self) -> bool {
+        self.contains(Self::DATA_RESTORED)
+    }
+
     /// Whether forceable errors become warnings, as with `--force`.
     pub fn force(&self) -> bool {
         self.contains("FORCE")

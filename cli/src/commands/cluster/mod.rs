@@ -87,7 +87,7 @@ pub const NOUN: Noun = Noun {
         Verb {
             words: "cib-push",
             acts: Acts::Cluster,
-            options: &["-f", "--config", "--dry-run", "--wait", "--force"],
+            options: &["-f", "--config", "--dry-run", "--wait", "--force", "--data-restored"],
             run: cib::push,
         },
         Verb {

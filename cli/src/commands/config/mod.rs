@@ -30,7 +30,7 @@ pub const NOUN: Noun = Noun {
         Verb {
             words: "restore",
             acts: Acts::Depends(|options, _| if options.has("--local") { Acts::Node } else { Acts::Cluster }),
-            options: &["--local"],
+            options: &["--local", "--force", "--data-restored"],
             run: restore::run,
         },
         Verb { words: "checkpoint", acts: Acts::Node, options: &["--full", "--json"], run: checkpoint::list },
@@ -50,7 +50,7 @@ pub const NOUN: Noun = Noun {
         Verb {
             words: "checkpoint restore",
             acts: Acts::Node,
-            options: &["-f", "--dry-run"],
+            options: &["-f", "--dry-run", "--data-restored"],
             run: checkpoint::restore,
         },
     ],
