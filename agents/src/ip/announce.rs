@@ -14,7 +14,6 @@ use std::path::PathBuf;
 use std::process::{Command, ExitCode, Stdio};
 use std::time::{Duration, Instant};
 
-use netlink_packet_core::{NetlinkMessage, NetlinkPayload};
 use netlink_packet_route::RouteNetlinkMessage;
 use netlink_sys::{Socket, SocketAddr};
 
@@ -195,7 +194,7 @@ enum LinkEvent {
     Changed {
         running: bool,
     },
-    /// The kernel dropped events.
+    /// The kernel dropped events, or one could not be read.
     Lost,
 }
 
@@ -214,10 +213,10 @@ fn read_event(events: &Socket, config: &SenderConfig) -> LinkEvent {
         Err(_) => return LinkEvent::Lost,
     };
     // Each event comes in a datagram of its own.
-    let payload =
-        NetlinkMessage::<RouteNetlinkMessage>::deserialize(&datagram).map(|message| message.payload);
-    let Ok(NetlinkPayload::InnerMessage(message)) = payload else {
-        return LinkEvent::Unrelated;
+    let message = match rhapsody_host::netlink::parse(&datagram) {
+        Ok(Some(message)) => message,
+        Ok(None) => return LinkEvent::Unrelated,
+        Err(_) => return LinkEvent::Lost,
     };
     match message {
         RouteNetlinkMessage::NewLink(link) if link.header.index == config.link_index => {

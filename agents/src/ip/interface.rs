@@ -13,11 +13,13 @@ pub fn active_on(
     netlink: &mut Netlink,
     location: &AddressLocation,
 ) -> Result<Vec<(AssignedAddress, Link)>, Failure> {
+    // Indexes are compared, because `nic` may be an alternative name, and the kernel reports only the first one.
+    let configured_link = location.nic.as_deref().map(|nic| link_by_name(netlink, nic)).transpose()?;
     let mut active = Vec::new();
     for assigned in find_address(netlink, location.ip)? {
         let Some(link) = link_by_index(netlink, assigned.link_index)? else { continue };
-        let is_active = match &location.nic {
-            Some(nic) => *nic == link.name,
+        let is_active = match &configured_link {
+            Some(configured) => configured.as_ref().is_some_and(|it| it.index == link.index),
             None => !link.loopback || location.ip.is_loopback(),
         };
         if is_active {

@@ -1,38 +1,31 @@
 //! The rtnetlink requests with which the agent reads and changes addresses, links and routes.
 //!
-//! Requests are sent one at a time on one socket, and each response is read to its end. Nothing is cached, because the
-//! agent runs for milliseconds and must see the current state.
+//! Nothing is cached, because the agent runs for milliseconds and must see the current state.
 
 use std::cmp::Reverse;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr};
+use std::time::Duration;
 
-use netlink_packet_core::{
-    Emitable, NLM_F_ACK, NLM_F_CREATE, NLM_F_DUMP, NLM_F_EXCL, NLM_F_REQUEST, NetlinkHeader, NetlinkMessage,
-    NetlinkPayload,
-};
+use netlink_packet_core::{NLM_F_CREATE, NLM_F_EXCL};
 use netlink_packet_route::address::{
     AddressAttribute, AddressCacheInfo, AddressFlags, AddressMessage, AddressScope,
 };
 use netlink_packet_route::link::{LinkAttribute, LinkFlags, LinkLayerType, LinkMessage};
 use netlink_packet_route::route::{RouteAddress, RouteAttribute, RouteHeader, RouteMessage, RouteType};
 use netlink_packet_route::{AddressFamily, RouteNetlinkMessage};
-use netlink_sys::{Socket, SocketAddr};
+use rhapsody_host::netlink::Connection;
 
+use super::params::LABEL_CHARS_MAX;
 use super::raw::Mac;
 
-/// The size of `struct nlmsghdr`.
-const HEADER_BYTES: usize = 16;
-/// Messages in a datagram begin at multiples of this many bytes.
-const MESSAGE_ALIGNMENT: usize = 4;
+/// How long an interrupted list is read again. A stop that gives up gets the node fenced, so this is most of the usual
+/// timeout.
+const PATIENCE: Duration = Duration::from_secs(15);
 /// The lifetime of an address that never expires.
 const LIFETIME_FOREVER: u32 = u32::MAX;
 
-pub struct Netlink {
-    socket: Socket,
-    /// The sequence number of the last request.
-    sequence: u32,
-}
+pub struct Netlink(Connection);
 
 /// A network interface.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -54,7 +47,6 @@ pub struct AssignedAddress {
     pub link_index: u32,
     pub ip: IpAddr,
     pub prefix: u8,
-    pub label: Option<String>,
     /// Duplicate address detection has not confirmed the address, so it cannot be used.
     pub tentative: bool,
     /// Duplicate address detection has found the address on another host.
@@ -89,18 +81,14 @@ pub struct NewAddress {
 
 impl Netlink {
     pub fn open() -> io::Result<Self> {
-        let socket = Socket::new(libc::NETLINK_ROUTE)?;
-        socket.bind_auto()?;
-        // Port 0 is the kernel.
-        socket.connect(&SocketAddr::new(0, 0))?;
-        Ok(Netlink { socket, sequence: 0 })
+        Connection::open().map(Netlink)
     }
 
     /// Routes that match `ip`, best first: longest prefix, then a direct one, then metric.
     pub fn routes_to(&mut self, ip: IpAddr) -> io::Result<Vec<Route>> {
         let mut query = RouteMessage::default();
         query.header.address_family = family(ip);
-        let responses = self.request(RouteNetlinkMessage::GetRoute(query), NLM_F_DUMP)?;
+        let responses = self.0.dump(&RouteNetlinkMessage::GetRoute(query), PATIENCE)?;
         let mut routes: Vec<Route> = responses
             .into_iter()
             .filter_map(|response| match response {
@@ -116,7 +104,7 @@ impl Netlink {
     pub fn find_address(&mut self, ip: IpAddr) -> io::Result<Vec<AssignedAddress>> {
         let mut query = AddressMessage::default();
         query.header.family = family(ip);
-        let responses = self.request(RouteNetlinkMessage::GetAddress(query), NLM_F_DUMP)?;
+        let responses = self.0.dump(&RouteNetlinkMessage::GetAddress(query), PATIENCE)?;
         Ok(responses
             .into_iter()
             .filter_map(|response| match response {
@@ -127,9 +115,13 @@ impl Netlink {
             .collect())
     }
 
+    /// The interface that has this name, or has it as an alternative name.
     pub fn link_by_name(&mut self, name: &str) -> io::Result<Option<Link>> {
         let mut query = LinkMessage::default();
-        query.attributes.push(LinkAttribute::IfName(name.to_owned()));
+        // Only an alternative name can be longer than a label.
+        let attribute =
+            if name.len() > LABEL_CHARS_MAX { LinkAttribute::AltIfName } else { LinkAttribute::IfName };
+        query.attributes.push(attribute(name.to_owned()));
         self.get_link(query)
     }
 
@@ -140,7 +132,7 @@ impl Netlink {
     }
 
     pub fn links(&mut self) -> io::Result<Vec<Link>> {
-        let responses = self.request(RouteNetlinkMessage::GetLink(LinkMessage::default()), NLM_F_DUMP)?;
+        let responses = self.0.dump(&RouteNetlinkMessage::GetLink(LinkMessage::default()), PATIENCE)?;
         Ok(responses
             .into_iter()
             .filter_map(|response| match response {
@@ -151,13 +143,17 @@ impl Netlink {
     }
 
     fn get_link(&mut self, query: LinkMessage) -> io::Result<Option<Link>> {
-        match self.request(RouteNetlinkMessage::GetLink(query), NLM_F_ACK) {
+        match self.0.request(RouteNetlinkMessage::GetLink(query), 0) {
             Ok(responses) => Ok(responses.into_iter().find_map(|response| match response {
                 RouteNetlinkMessage::NewLink(link) => Some(parse_link(&link)),
                 _ => None,
             })),
-            // The kernel returns `ERANGE` for a name that is too long to exist.
-            Err(error) if matches!(error.raw_os_error(), Some(libc::ENODEV | libc::ERANGE)) => Ok(None),
+            // `ERANGE` is for a name that is too long to exist, and `EINVAL` from a kernel without alternative names.
+            Err(error)
+                if matches!(error.raw_os_error(), Some(libc::ENODEV | libc::ERANGE | libc::EINVAL)) =>
+            {
+                Ok(None)
+            }
             Err(error) => Err(error),
         }
     }
@@ -167,7 +163,7 @@ impl Netlink {
         message.header.index = index;
         message.header.flags = LinkFlags::Up;
         message.header.change_mask = LinkFlags::Up;
-        self.request(RouteNetlinkMessage::SetLink(message), NLM_F_ACK)?;
+        self.0.request(RouteNetlinkMessage::SetLink(message), 0)?;
         Ok(())
     }
 
@@ -198,7 +194,7 @@ impl Netlink {
             info.ifa_valid = LIFETIME_FOREVER;
             message.attributes.push(AddressAttribute::CacheInfo(info));
         }
-        match self.request(RouteNetlinkMessage::NewAddress(message), NLM_F_ACK | NLM_F_CREATE | NLM_F_EXCL) {
+        match self.0.request(RouteNetlinkMessage::NewAddress(message), NLM_F_CREATE | NLM_F_EXCL) {
             Err(error) if error.raw_os_error() == Some(libc::EEXIST) => Ok(()),
             result => result.map(drop),
         }
@@ -211,57 +207,11 @@ impl Netlink {
         message.header.prefix_len = assigned.prefix;
         message.header.index = assigned.link_index;
         message.attributes.push(AddressAttribute::Local(assigned.ip));
-        match self.request(RouteNetlinkMessage::DelAddress(message), NLM_F_ACK) {
+        match self.0.request(RouteNetlinkMessage::DelAddress(message), 0) {
             Err(error) if matches!(error.raw_os_error(), Some(libc::EADDRNOTAVAIL | libc::ENODEV)) => Ok(()),
             result => result.map(drop),
         }
     }
-
-    /// Sends one message, and collects the responses up to the end of the dump or the acknowledgement.
-    fn request(&mut self, message: RouteNetlinkMessage, flags: u16) -> io::Result<Vec<RouteNetlinkMessage>> {
-        self.send(message, flags)?;
-        let mut responses = Vec::new();
-        loop {
-            let (datagram, _) = self.socket.recv_from_full()?;
-            for response in
-                messages(&datagram).filter(|response| response.header.sequence_number == self.sequence)
-            {
-                match response.payload {
-                    NetlinkPayload::Done(_) => return Ok(responses),
-                    NetlinkPayload::Error(error) if error.is_ack() => return Ok(responses),
-                    NetlinkPayload::Error(error) => return Err(error.to_io()),
-                    NetlinkPayload::InnerMessage(message) => responses.push(message),
-                    _ => {}
-                }
-            }
-        }
-    }
-
-    fn send(&mut self, message: RouteNetlinkMessage, flags: u16) -> io::Result<()> {
-        self.sequence += 1;
-        let mut header = NetlinkHeader::default();
-        header.flags = NLM_F_REQUEST | flags;
-        header.sequence_number = self.sequence;
-        let mut bytes = Vec::new();
-        NetlinkMessage::new(header, NetlinkPayload::from(message))
-            .emit(&mut bytes)
-            .map_err(io::Error::other)?;
-        self.socket.send(&bytes, 0)?;
-        Ok(())
-    }
-}
-
-/// The messages in a datagram. One with an attribute that our library cannot read is skipped.
-fn messages(datagram: &[u8]) -> impl Iterator<Item = NetlinkMessage<RouteNetlinkMessage>> {
-    std::iter::successors(Some(datagram), |&rest| skip_message(rest))
-        .take_while(|rest| rest.len() >= HEADER_BYTES)
-        .filter_map(|rest| NetlinkMessage::<RouteNetlinkMessage>::deserialize(rest).ok())
-}
-
-/// The bytes after the first message, whose header begins with its length.
-fn skip_message(bytes: &[u8]) -> Option<&[u8]> {
-    let length = u32::from_ne_bytes(*bytes.first_chunk::<4>()?) as usize;
-    bytes.get(length.max(HEADER_BYTES).next_multiple_of(MESSAGE_ALIGNMENT)..)
 }
 
 fn family(ip: IpAddr) -> AddressFamily {
@@ -321,12 +271,11 @@ fn same_network(a: IpAddr, b: IpAddr, prefix: u8) -> bool {
 
 pub fn parse_address(message: &AddressMessage) -> Option<AssignedAddress> {
     let mut flags = AddressFlags::from_bits_retain(u32::from(message.header.flags.bits()));
-    let (mut address, mut local, mut label) = (None, None, None);
+    let (mut address, mut local) = (None, None);
     for attribute in &message.attributes {
         match attribute {
             AddressAttribute::Address(ip) => address = Some(*ip),
             AddressAttribute::Local(ip) => local = Some(*ip),
-            AddressAttribute::Label(text) => label = Some(text.clone()),
             // The header has room for only the lowest eight flags.
             AddressAttribute::Flags(all_flags) => flags = *all_flags,
             _ => {}
@@ -337,7 +286,6 @@ pub fn parse_address(message: &AddressMessage) -> Option<AssignedAddress> {
         // On point-to-point links `address` is the other end; `local` is ours.
         ip: local.or(address)?,
         prefix: message.header.prefix_len,
-        label,
         tentative: flags.contains(AddressFlags::Tentative),
         dad_failed: flags.contains(AddressFlags::DadFailed),
     })

@@ -33,7 +33,7 @@ pub const NAMES: &[&str] = &[
 ];
 
 /// The kernel's limit of an interface name or label, without the terminating zero.
-const LABEL_CHARS_MAX: usize = 15;
+pub const LABEL_CHARS_MAX: usize = 15;
 /// The longest IPv4 prefix whose network has a broadcast address.
 const BROADCAST_PREFIX_MAX: u8 = 30;
 const DEFAULT_ARP_INTERVAL_MS: u32 = 200;
@@ -241,7 +241,8 @@ fn read_label(env: &Env, nic: Option<&str>) -> Result<Option<String>, Failure> {
     let Some(label) = legacy.or_else(|| env.get("iflabel")) else {
         return Ok(None);
     };
-    if let Some(nic) = nic {
+    // A longer name is an alternative one, and the label begins with the interface's first name.
+    if let Some(nic) = nic.filter(|nic| nic.len() <= LABEL_CHARS_MAX) {
         full_label(nic, label)?;
     }
     Ok(Some(label.to_owned()))

@@ -1,18 +1,14 @@
 //! Reads the addresses of this machine over netlink.
 
-use netlink_packet_core::{
-    Emitable, NLM_F_DUMP, NLM_F_REQUEST, NetlinkHeader, NetlinkMessage, NetlinkPayload,
-};
+use crate::netlink::Connection;
 use netlink_packet_route::RouteNetlinkMessage;
 use netlink_packet_route::address::{AddressAttribute, AddressHeaderFlags, AddressMessage};
-use netlink_sys::{Socket, SocketAddr};
 use std::io;
 use std::net::IpAddr;
+use std::time::Duration;
 
-/// The limit for the parts of a netlink dump.
-const PARTS_MAX: usize = 10_000;
-/// `NLMSG_ALIGNTO`: each message in a datagram begins at a multiple of this.
-const MESSAGE_ALIGNMENT: usize = 4;
+/// How long an interrupted list is read again. It is short, because the thread that sends heartbeats reads it too.
+const PATIENCE: Duration = Duration::from_millis(200);
 
 /// An address of this machine, and the network it is in.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -37,41 +33,12 @@ impl LocalAddress {
 
 /// All addresses with their networks, in the kernel's order.
 pub fn locals() -> io::Result<Vec<LocalAddress>> {
-    let socket = request_address_dump()?;
-    let mut addresses = Vec::new();
-    for _ in 0..PARTS_MAX {
-        let (bytes, _) = socket.recv_from_full()?;
-        let mut rest = &bytes[..];
-        while !rest.is_empty() {
-            let message = NetlinkMessage::<RouteNetlinkMessage>::deserialize(rest)
-                .map_err(|error| io::Error::other(error.to_string()))?;
-            match message.payload {
-                NetlinkPayload::Done(_) => return Ok(addresses),
-                NetlinkPayload::InnerMessage(RouteNetlinkMessage::NewAddress(address)) => {
-                    addresses.extend(parse_address(&address));
-                }
-                NetlinkPayload::Error(error) => return Err(error.to_io()),
-                _ => {}
-            }
-            let length = (message.header.length as usize).next_multiple_of(MESSAGE_ALIGNMENT);
-            rest = rest.get(length..).unwrap_or_default();
-        }
-    }
-    Err(io::Error::other("the list of addresses does not end"))
-}
-
-/// Asks the kernel for all addresses. Returns the socket on which they arrive.
-fn request_address_dump() -> io::Result<Socket> {
-    let socket = Socket::new(libc::NETLINK_ROUTE)?;
-    socket.bind_auto()?;
-    socket.connect(&SocketAddr::new(0, 0))?;
-    let mut header = NetlinkHeader::default();
-    header.flags = NLM_F_DUMP | NLM_F_REQUEST;
-    let request = RouteNetlinkMessage::GetAddress(AddressMessage::default());
-    let mut bytes = Vec::new();
-    NetlinkMessage::new(header, NetlinkPayload::from(request)).emit(&mut bytes).map_err(io::Error::other)?;
-    socket.send(&bytes, 0)?;
-    Ok(socket)
+    let query = RouteNetlinkMessage::GetAddress(AddressMessage::default());
+    let local = |message: &RouteNetlinkMessage| match message {
+        RouteNetlinkMessage::NewAddress(address) => parse_address(address),
+        _ => None,
+    };
+    Ok(Connection::open()?.dump(&query, PATIENCE)?.iter().filter_map(local).collect())
 }
 
 fn parse_address(message: &AddressMessage) -> Option<LocalAddress> {

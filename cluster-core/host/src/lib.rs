@@ -28,6 +28,7 @@ pub mod known_hosts;
 pub mod last_engine;
 #[doc(hidden)]
 pub mod names;
+pub mod netlink;
 mod paths;
 mod process;
 #[doc(hidden)]
