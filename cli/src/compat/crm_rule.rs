@@ -4,8 +4,9 @@ use super::args::{Arg, Args, NO_LETTER, Opt};
 use super::exit::{Exit, Outcome, Problem};
 use super::printer::Printer;
 use super::store::{Store, read_input};
+use rhapsody_cib::rules::Dialect;
 use rhapsody_cib::rules::{Effect, Unclear, effect};
-use rhapsody_cib::{Cib, RuleContext, time};
+use rhapsody_cib::{Cib, RuleContext};
 
 const OPTIONS: &[Opt] = &[
     ('c', "check", Arg::No),
@@ -39,8 +40,10 @@ fn check_rules(args: &Args, printer: &mut Printer) -> Outcome {
     if rules.is_empty() {
         return Err(Problem::usage("--check requires use of --rule="));
     }
-    let context = rule_context(args.value("date"))?;
-    let cib = read_cib(args.value("xml-text"))?;
+    let cib = read_cib(args.value("xml-text"));
+    // A wrong date is reported before a missing CIB.
+    let dialect = cib.as_ref().map(|cib| Dialect::of(cib)).unwrap_or_default();
+    let (context, cib) = (rule_context(args.value("date"), &dialect)?, cib?);
     let mut last_exit = Exit::Ok;
     for id in &rules {
         let verdict = evaluate(&cib, id, &context);
@@ -50,15 +53,16 @@ fn check_rules(args: &Args, printer: &mut Printer) -> Outcome {
 }
 
 /// Returns the context for the time of `--date`, or else for the current time.
-fn rule_context(date: Option<&str>) -> Result<RuleContext<'static>, Problem> {
+fn rule_context(date: Option<&str>, dialect: &Dialect) -> Result<RuleContext<'static>, Problem> {
     let now = super::now();
-    let utc_offset_s = time::local_offset_s(now);
+    let reading = dialect.at(now);
     let at = match date {
-        Some(text) => time::parse(text, now, utc_offset_s)
+        Some(text) => reading
+            .time(text, now)
             .ok_or_else(|| Problem::new(Exit::DataError, format!("Invalid date specified: '{text}'")))?,
         None => now,
     };
-    Ok(RuleContext { utc_offset_s, ..RuleContext::at(at) })
+    Ok(RuleContext { reading: Some(reading), ..RuleContext::at(at) })
 }
 
 /// Returns the CIB of `--xml-text`, or else that of the store.

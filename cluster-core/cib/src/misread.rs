@@ -1,18 +1,20 @@
 //! Finds the settings that the cluster would not read as they were meant: a value that does not fit its type in the
 //! table of options, or a name that is nearly one of the table's. Other names may belong to agents or to the site. It
-//! also finds fencing levels and patterns that cannot work.
+//! also finds rules, fencing levels and patterns that cannot work.
 
 mod alerts;
 mod relations;
+mod rules;
+mod values;
 
 pub use relations::of_levels;
 
 use crate::cib::RESOURCE_ELEMENTS;
-use crate::score::HEALTH_COLOURS;
-use crate::{Cib, Role, Score, boolean, duration, nvpair};
+use crate::rules::dialect::pacemaker_version;
+use crate::{Cib, nvpair};
 use rhapsody_options::{CLONE_META, FENCING, OPERATION, OTHER_META, PRIMITIVE_META, PROPERTIES, Setting};
 use rhapsody_xml::Element;
-use std::collections::HashSet;
+use std::collections::HashMap;
 use std::fmt;
 
 /// A longer value is cut in a message.
@@ -24,7 +26,6 @@ const META_TABLES: &[&[Setting]] = &[PRIMITIVE_META, CLONE_META, OTHER_META];
 
 /// A setting that the cluster would ignore, or read differently than its author meant.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-#[non_exhaustive]
 pub struct Misread {
     /// The id of the resource, constraint, alert or recipient, the name of the node, or else that of the section, such
     /// as `crm_config`.
@@ -32,6 +33,53 @@ pub struct Misread {
     pub name: String,
     /// One sentence, without its full stop.
     pub text: String,
+    /// The cluster certainly does not do what was written. Otherwise the setting is only odd, or its name only
+    /// resembles a known one.
+    pub is_definite: bool,
+    /// With `name`, it identifies the mistake wherever that stands. It is not shown, because it may be a secret.
+    value: String,
+}
+
+/// How sure it is that a value does not have the meant effect.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Certainty {
+    Odd,
+    /// The embedded engine reads it as it was meant, and Pacemaker does not.
+    OnPacemaker,
+    Definite,
+}
+
+/// What is wrong with a value.
+struct Problem {
+    certainty: Certainty,
+    /// The end of the sentence that begins with the setting and its owner.
+    text: String,
+}
+
+impl Certainty {
+    fn definite_if(is_definite: bool) -> Certainty {
+        if is_definite { Certainty::Definite } else { Certainty::Odd }
+    }
+
+    fn says(self, text: impl Into<String>) -> Problem {
+        Problem { certainty: self, text: text.into() }
+    }
+}
+
+impl Misread {
+    fn new(owner: &str, name: &str, text: String) -> Misread {
+        Misread {
+            owner: owner.to_owned(),
+            name: name.to_owned(),
+            text,
+            is_definite: false,
+            value: String::new(),
+        }
+    }
+
+    fn of_value(self, value: &str, is_definite: bool) -> Misread {
+        Misread { value: value.to_owned(), is_definite, ..self }
+    }
 }
 
 impl fmt::Display for Misread {
@@ -42,7 +90,7 @@ impl fmt::Display for Misread {
 
 /// Finds all such settings, including those in sets that a rule applies only at times.
 pub fn all(cib: &Cib) -> Vec<Misread> {
-    let mut search = Search { cib, misreads: Vec::new() };
+    let mut search = Search { cib, is_pacemaker: pacemaker_version(cib).is_some(), misreads: Vec::new() };
     if let Some(section) = cib.crm_config() {
         search.check_sets(section, "cluster_property_set", Owner::ClusterProperties, &[PROPERTIES]);
     }
@@ -63,16 +111,32 @@ pub fn all(cib: &Cib) -> Vec<Misread> {
     for alert in cib.alerts().into_iter().flat_map(|section| cib.children_named(section, "alert")) {
         search.check_alert(alert);
     }
+    for element in cib.configuration().into_iter().flat_map(|section| cib.descendants(section)) {
+        if cib.name(element) == "rule" {
+            search.check_rule(element);
+        }
+    }
     search.misreads.extend(relations::all(cib));
     search.misreads
 }
 
-/// Finds those settings of `new` that `old` does not have.
+/// Finds those settings of `new` that `old` does not have. One that has only moved, or whose owner has a new id, is
+/// not among them.
 pub fn since(old: &Cib, new: &Cib) -> Vec<Misread> {
     let mut misreads = all(new);
-    if !misreads.is_empty() {
-        let existing: HashSet<Misread> = all(old).into_iter().collect();
-        misreads.retain(|misread| !existing.contains(misread));
+    if misreads.is_empty() {
+        return misreads;
+    }
+    let mut existing = all(old);
+    // Those that are still in their place are matched first, so that the remaining ones name the right owner.
+    for is_in_place in [true, false] {
+        let key = |it: &Misread| (it.name.clone(), it.value.clone(), is_in_place.then(|| it.text.clone()));
+        let mut unmatched: HashMap<_, Vec<Misread>> = HashMap::new();
+        for misread in existing {
+            unmatched.entry(key(&misread)).or_default().push(misread);
+        }
+        misreads.retain(|misread| unmatched.get_mut(&key(misread)).and_then(Vec::pop).is_none());
+        existing = unmatched.into_values().flatten().collect();
     }
     misreads
 }
@@ -90,6 +154,10 @@ enum Owner<'a> {
         resource: &'a str,
         name: &'a str,
     },
+    Rule {
+        of: &'a str,
+        id: &'a str,
+    },
 }
 
 impl<'a> Owner<'a> {
@@ -100,6 +168,7 @@ impl<'a> Owner<'a> {
             Owner::ResourceDefaults => "rsc_defaults",
             Owner::OperationDefaults => "op_defaults",
             Owner::Node(id) | Owner::Resource(id) | Owner::Operation { resource: id, .. } => id,
+            Owner::Rule { of, .. } => of,
         }
     }
 }
@@ -115,12 +184,14 @@ impl fmt::Display for Owner<'_> {
             Owner::Operation { resource, name } => {
                 write!(f, "the {} operation of '{}'", name.escape_debug(), resource.escape_debug())
             }
+            Owner::Rule { of, id } => write!(f, "rule '{}' of '{}'", id.escape_debug(), of.escape_debug()),
         }
     }
 }
 
 struct Search<'a> {
     cib: &'a Cib,
+    is_pacemaker: bool,
     misreads: Vec<Misread>,
 }
 
@@ -143,6 +214,9 @@ impl Search<'_> {
                 if let Some(setting) = find_setting(&[OPERATION], name) {
                     self.check_value(owner, setting.kind, name, value);
                 }
+            }
+            if let Some(origin) = cib.attr(op, "interval-origin") {
+                self.record_value(owner, "interval-origin", origin, rules::date_problem(origin));
             }
             self.check_sets(op, "meta_attributes", owner, &[OPERATION]);
         }
@@ -173,13 +247,20 @@ impl Search<'_> {
     }
 
     fn check_value(&mut self, owner: Owner<'_>, kind: &str, name: &str, value: &str) {
-        if let Some(problem) = value_problem(kind, name, value) {
-            self.record(owner, name, format!("{name}={} in {owner} {problem}", shorten_and_quote(value)));
-        }
+        self.record_value(owner, name, value, values::problem(kind, name, value));
     }
 
+    fn record_value(&mut self, owner: Owner<'_>, name: &str, value: &str, problem: Option<Problem>) {
+        let Some(Problem { certainty, text }) = problem else { return };
+        let text = format!("{name}={} in {owner} {text}", shorten_and_quote(value));
+        let is_definite =
+            certainty == Certainty::Definite || certainty == Certainty::OnPacemaker && self.is_pacemaker;
+        self.misreads.push(Misread::new(owner.id(), name, text).of_value(value, is_definite));
+    }
+
+    /// Records a finding that is not definite.
     fn record(&mut self, owner: Owner<'_>, name: &str, text: String) {
-        self.misreads.push(Misread { owner: owner.id().to_owned(), name: name.to_owned(), text });
+        self.misreads.push(Misread::new(owner.id(), name, text));
     }
 }
 
@@ -198,95 +279,6 @@ fn shorten_and_quote(text: &str) -> String {
     let cut: String = text.chars().take(SHOWN_CHARS_MAX).collect();
     let shown = format!("{}{}", cut.escape_debug(), if cut.len() < text.len() { "..." } else { "" });
     if shown.is_empty() || shown.contains(' ') { format!("\"{shown}\"") } else { shown }
-}
-
-/// If the value does not fit `kind`, a [`Setting::kind`], returns the end of the sentence that says so. Kinds that
-/// are not listed here, such as `string`, accept every value.
-fn value_problem(kind: &str, name: &str, value: &str) -> Option<String> {
-    let unreadable = |advice: &str| Some(format!("cannot be read; use {advice}"));
-    let is_boolean_or_word = kind == "boolean" || kind.starts_with("select:");
-    // `default` is accepted for every setting. So is an empty value, unless one of a few fixed words is expected.
-    let asks_for_default = (value.is_empty() && !is_boolean_or_word) || value.eq_ignore_ascii_case("default");
-    if asks_for_default {
-        return None;
-    }
-    match kind {
-        "boolean" if boolean::parse(value).is_none() => unreadable("true or false"),
-        "score" => score_problem(value),
-        // A negative value means that the wait is computed from the watchdog's timeout.
-        "timeout" if name.ends_with("watchdog-timeout") => {
-            time_problem(value.strip_prefix('-').unwrap_or(value))
-        }
-        // Pacemaker reads no ISO 8601 duration in these two options of an operation.
-        "timeout" if matches!(name, "timeout" | "start-delay") && value.starts_with('P') => {
-            Some("is ignored by Pacemaker; use a time such as 30s".to_owned())
-        }
-        "duration" | "time" | "timeout" => time_problem(value),
-        "integer" if value.trim().parse::<i64>().is_err() => unreadable("a whole number"),
-        "nonnegative_integer" | "port" if !is_nonnegative_integer(value) => unreadable("a whole number"),
-        _ => {
-            let words = kind.strip_prefix("select:")?;
-            let is_known =
-                words.split(',').any(|word| word.eq_ignore_ascii_case(value)) || is_legacy_value(name, value);
-            if is_known { None } else { unreadable(&format!("one of {}", words.replace(',', ", "))) }
-        }
-    }
-}
-
-fn is_nonnegative_integer(value: &str) -> bool {
-    value.trim().parse::<i64>().is_ok_and(|number| number >= 0)
-}
-
-/// Whether this is a legacy value that the cluster reads but that commands do not offer.
-fn is_legacy_value(name: &str, value: &str) -> bool {
-    match name {
-        "target-role" | "role" => Role::parse(value).is_some_and(|role| role != Role::Unknown),
-        "early-monitor" => boolean::parse(value).is_some(),
-        "on-fail" => matches!(value, "nothing" | "migrate"),
-        "stonith-action" | "fencing-action" => value == "poweroff",
-        "fence-reaction" | "fencing-reaction" => value == "suicide",
-        _ => false,
-    }
-}
-
-/// As [`value_problem`], for a score.
-fn score_problem(value: &str) -> Option<String> {
-    const ADVICE: &str = "use a whole number, INFINITY or -INFINITY";
-    if HEALTH_COLOURS.iter().any(|colour| colour.eq_ignore_ascii_case(value)) {
-        return None;
-    }
-    let is_number = value.contains(|c: char| c.is_ascii_digit());
-    match (Score::parse(value), Score::read(value)) {
-        (Some(_), _) if is_number || matches!(value, "INFINITY" | "+INFINITY" | "-INFINITY") => None,
-        // Pacemaker knows no other spelling of infinity.
-        (Some(score), _) => Some(format!("is 0 for Pacemaker; write {score}")),
-        (None, Some(score)) => Some(format!("is read as {score}; {ADVICE}")),
-        (None, None) => Some(format!("cannot be read; {ADVICE}")),
-    }
-}
-
-/// As [`value_problem`], for an interval or a timeout.
-fn time_problem(value: &str) -> Option<String> {
-    const ADVICE: &str = "use a whole number with ms, s, min or h";
-    // An ISO 8601 duration with a date part is reported although it is valid. `P5M` is usually a mistake for `PT5M`,
-    // and Pacemaker reads a duration with days as one day shorter.
-    if let Some(calendar) =
-        duration::iso(value).filter(|parts| (parts.years, parts.months, parts.days) != (0, 0, 0))
-    {
-        let seconds = calendar.approximate_seconds();
-        return Some(match calendar.months {
-            0 => format!("is {seconds}s, but not for Pacemaker, which drops a day; {ADVICE}"),
-            _ => format!("is {seconds}s, because an M before the T means months; {ADVICE}"),
-        });
-    }
-    if duration::parse_exact_ms(value).is_some() {
-        return None;
-    }
-    Some(match duration::parse_ms(value) {
-        Some(ms) if ms.is_multiple_of(1000) => format!("is read as {}s; {ADVICE}", ms / 1000),
-        Some(ms) => format!("is read as {ms}ms; {ADVICE}"),
-        None => format!("cannot be read; {ADVICE}"),
-    })
 }
 
 /// The known name that differs only by case, by `_` for `-`, by up to two typos, or by a missing first word.

@@ -3,6 +3,7 @@
 //! Formatting never fails: a time outside the years -9999 to 9999 is shown as its number of seconds.
 
 pub mod input;
+pub(crate) mod lenient;
 mod read;
 mod zone;
 
@@ -10,11 +11,12 @@ pub use crate::released::zone;
 pub use read::{parse, parse_with_offset};
 #[doc(hidden)]
 pub use zone::local_zone;
+pub use zone::named_zone;
 pub(crate) use zone::with_default_rule;
 
 use crate::duration::Duration;
 use jiff::civil::{Date, DateTime};
-use jiff::tz::Offset;
+use jiff::tz::{Offset, TimeZone};
 use jiff::{Span, Timestamp};
 
 /// The civil date and time of a timestamp at this UTC offset.
@@ -46,7 +48,12 @@ pub fn format_ctime(seconds: i64, utc_offset_s: i32) -> String {
 
 /// The local time zone's UTC offset at the given time; 0 for a time outside the calendar.
 pub fn local_offset_s(seconds: i64) -> i32 {
-    Timestamp::from_second(seconds).map_or(0, |at| local_zone().to_offset(at).seconds())
+    offset_s(&local_zone(), seconds)
+}
+
+/// As [`local_offset_s`], for any zone.
+pub fn offset_s(zone: &TimeZone, seconds: i64) -> i32 {
+    Timestamp::from_second(seconds).map_or(0, |at| zone.to_offset(at).seconds())
 }
 
 /// Formats a time like `2026-11-20 09:30:00`, in the local time zone.
@@ -59,6 +66,11 @@ pub fn format_local(seconds: i64) -> String {
 
 /// Parses a time like `2026-1-2 3:04:05` in the local time zone. The seconds, or the whole time of day, may be omitted.
 pub fn parse_local(text: &str) -> Option<i64> {
+    parse_in(&local_zone(), text)
+}
+
+/// As [`parse_local`], for any zone.
+pub fn parse_in(zone: &TimeZone, text: &str) -> Option<i64> {
     let (date, time) = text.trim().split_once([' ', 'T']).unwrap_or((text.trim(), "0:0:0"));
     let mut date = date.splitn(3, '-');
     let mut time = time.trim().splitn(3, ':');
@@ -67,7 +79,7 @@ pub fn parse_local(text: &str) -> Option<i64> {
     let (hour, minute) = (time.next()?.parse().ok()?, time.next()?.parse().ok()?);
     let second = time.next().map_or(Ok(0), str::parse).ok()?;
     let civil = DateTime::new(year, month, day, hour, minute, second, 0).ok()?;
-    Some(civil.to_zoned_datetime(local_zone()).ok()?.timestamp().as_second())
+    Some(civil.to_zoned_datetime(zone.clone()).ok()?.timestamp().as_second())
 }
 
 /// Adds a calendar duration: first years, then months (clamped to the month's last day), days and seconds. As in

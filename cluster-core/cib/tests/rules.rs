@@ -1,6 +1,6 @@
 //! Evaluates one table of rules with this crate and, if Pacemaker is installed, with crm_simulate and crm_rule.
 
-use rhapsody_cib::rules::{Effect, Unclear, effect, evaluate};
+use rhapsody_cib::rules::{Effect, Reading, Unclear, effect, evaluate};
 use rhapsody_cib::{Document, RuleContext, Values, time};
 use std::path::Path;
 use std::process::Command;
@@ -21,7 +21,7 @@ const NODE: &[(&str, &str)] = &[
     ("empty", ""),
 ];
 
-/// Whether a rule passes. Pacemaker 2 passes some malformed rules, which Pacemaker 3 and Rhapsody never do.
+/// Whether a rule passes. Pacemaker 2 passes some malformed rules, and so does the tolerant dialect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Passes {
     Yes,
@@ -112,6 +112,15 @@ const DATES: &[(&str, &str, Passes)] = &[
     ("operation='date_spec'", "<date_spec id='d' years='soon'/>", NoButPacemaker2),
     ("operation='date_spec'", "<date_spec id='d'/>", Yes),
     ("operation='date_spec'", "", NoButPacemaker2),
+    ("operation='date_spec'", "<date_spec id='d' hours='9-12,14-17'/>", NoButPacemaker2),
+    ("operation='date_spec'", "<date_spec id='d' hours='*' months='1'/>", No),
+    ("operation='date_spec'", "<date_spec id='d' hours='9--17'/>", No),
+    ("start='2026-06-30'", "<duration id='d' hours='x' days='1'/>", NoButPacemaker2),
+    ("start='2026-06-01' end='x'", "<duration id='d' days='1'/>", No),
+    ("start='x' end='y'", "", No),
+    ("operation='lt' end='9999-12-31'", "", NoButPacemaker2),
+    ("operation='gt' start='2026-06-30 23:30 CET'", "", NoButPacemaker2),
+    ("operation='gt' start='2026-07-01 00:30 CET'", "", No),
 ];
 
 fn table() -> Vec<(String, Passes)> {
@@ -150,18 +159,19 @@ fn cib(table: &[(String, Passes)]) -> String {
     )
 }
 
-fn utc<'a>(now: i64) -> RuleContext<'a> {
-    RuleContext { utc_offset_s: 0, ..RuleContext::at(now) }
+fn utc<'a>(now: i64, is_strict: bool) -> RuleContext<'a> {
+    RuleContext { reading: Some(Reading { utc_offset_s: 0, is_strict }), ..RuleContext::at(now) }
 }
 
 #[test]
 fn rules_evaluate_as_the_table_expects() {
     let node: Values = NODE.iter().map(|(name, value)| ((*name).into(), (*value).into())).collect();
     let now = time::parse(NOW, 0, 0).unwrap();
-    let ctx = RuleContext { node: Some(&node), ..utc(now) };
     for (condition, passes) in table() {
         let doc = Document::parse(&format!("<rule>{condition}</rule>")).unwrap();
-        assert_eq!(evaluate(&doc, doc.root(), &ctx), passes == Yes, "{condition}");
+        let holds =
+            |is_strict| evaluate(&doc, doc.root(), &RuleContext { node: Some(&node), ..utc(now, is_strict) });
+        assert_eq!((holds(true), holds(false)), (passes == Yes, passes != No), "{condition}");
     }
 }
 
@@ -209,7 +219,7 @@ fn check_crm_rule(table: &[(String, Passes)], input: &Path, version: u32) {
             && (version >= 3 || condition.contains("operation=") && *passes != NoButPacemaker2)
     }) {
         let doc = Document::parse(&format!("<rule>{condition}</rule>")).unwrap();
-        let expected = match effect(&doc, doc.root(), &utc(now)) {
+        let expected = match effect(&doc, doc.root(), &utc(now, true)) {
             Ok(Effect::InEffect | Effect::Satisfied) => &[0][..],
             Ok(Effect::Expired) => &[110],
             Ok(Effect::NotYet) => &[111],

@@ -1,7 +1,8 @@
 //! The input that every stage reads: the document, the time and the mode of the run.
 
 use crate::place::Excerpt;
-use rhapsody_cib::{Cib, RuleContext, time};
+use rhapsody_cib::rules::{Dialect, Reading};
+use rhapsody_cib::{Cib, RuleContext};
 use rhapsody_xml::{Document, Element};
 use std::cell::{Cell, OnceCell};
 
@@ -11,8 +12,8 @@ pub struct Input<'a> {
     pub doc: &'a Document,
     /// Seconds since 1970, UTC.
     pub now: i64,
-    /// The UTC offset with which rules evaluate hours and days.
-    pub utc_offset_s: i32,
+    /// How the cluster reads its rules at that time.
+    pub reading: Reading,
     /// See [`crate::Options::live`].
     pub live: bool,
     /// The document may come from a bug report in which private parameters were overwritten.
@@ -29,13 +30,13 @@ pub struct Input<'a> {
 
 impl<'a> Input<'a> {
     pub fn new(doc: &'a Document, now: i64) -> Input<'a> {
-        let utc_offset_s = time::local_offset_s(now);
+        let reading = Dialect::of(doc).at(now);
         let (next_rule_change, upgraded) = (Cell::new(None), OnceCell::new());
         Input {
             is_for_display: false,
             doc,
             now,
-            utc_offset_s,
+            reading,
             live: false,
             sanitized: false,
             excerpt: None,
@@ -67,7 +68,7 @@ impl<'a> Input<'a> {
     pub fn rule_context(&self) -> RuleContext<'_> {
         RuleContext {
             now: self.now,
-            utc_offset_s: self.utc_offset_s,
+            reading: Some(self.reading),
             next_change: Some(&self.next_rule_change),
             ..RuleContext::default()
         }

@@ -18,7 +18,7 @@ pub(super) fn all(cib: &Cib) -> Vec<Misread> {
                 shorten_and_quote(pattern.text()),
                 location.id().escape_debug()
             );
-            misreads.push(Misread { owner: location.id().to_owned(), name: "rsc-pattern".to_owned(), text });
+            misreads.push(Misread::new(location.id(), "rsc-pattern", text).of_value(pattern.text(), true));
         }
     }
     misreads
@@ -36,5 +36,5 @@ fn of_level(level: Level<'_>, fault: Fault) -> Misread {
         Fault::IndexOutOfRange => ("index", "is ignored by Pacemaker, which has only the levels 1 to 9"),
     };
     let text = format!("fencing level {index} of '{target}' {problem}");
-    Misread { owner: "fencing-topology".to_owned(), name: name.to_owned(), text }
+    Misread::new("fencing-topology", name, text).of_value(&target, matches!(fault, Fault::InvalidPattern))
 }

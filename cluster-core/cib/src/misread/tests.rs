@@ -50,8 +50,9 @@ fn valid_spellings_and_the_sites_own_names_pass() {
 #[test]
 fn every_default_fits_its_type() {
     for setting in [PROPERTIES, FENCING, OPERATION].iter().chain(META_TABLES).copied().flatten() {
-        let default = setting.default.and_then(|default| value_problem(setting.kind, setting.name, default));
-        assert_eq!(default, None, "{}", setting.name);
+        let default =
+            setting.default.and_then(|default| values::problem(setting.kind, setting.name, default));
+        assert!(default.is_none(), "{}", setting.name);
     }
 }
 
@@ -74,4 +75,52 @@ fn defaults_operations_devices_and_nodes_are_checked() {
     );
     let names: Vec<String> = all(&cib.unwrap()).into_iter().map(|misread| misread.name).collect();
     assert_eq!(names, ["stonith-enabled", "timout", "standby", "pcmk_delay_max", "interval"]);
+}
+
+#[test]
+fn only_a_value_with_another_effect_is_definite() {
+    let is_definite = |(name, value)| all(&with_meta(name, value))[0].is_definite;
+    for pair in [
+        ("maintenance", "ture"),
+        ("target-role", "Stoped"),
+        ("resource-stickiness", "1,000"),
+        ("resource-stickiness", "10k"),
+        ("failure-timeout", "1h30m"),
+        ("failure-timeout", "1month"),
+        ("failure-timeout", "1d"),
+    ] {
+        assert!(is_definite(pair), "{pair:?}");
+    }
+    for pair in [
+        ("maintenance", ""),
+        ("maintenence", "true"),
+        ("resource-stickiness", "100.0"),
+        ("resource-stickiness", "infinity"),
+        ("failure-timeout", "30s,"),
+        ("failure-timeout", "P1D"),
+    ] {
+        assert!(!is_definite(pair), "{pair:?}");
+    }
+}
+
+#[test]
+fn what_only_pacemaker_misreads_is_definite_there() {
+    let mut cib = with_meta("resource-stickiness", "infinity");
+    let section = cib.crm_config_mut();
+    let set = nvpair::block_mut(&mut cib, section, "cluster_property_set");
+    nvpair::set(&mut cib, set, "dc-version", "2.1.5-a3f44794f94");
+    assert!(all(&cib)[0].is_definite);
+}
+
+#[test]
+fn a_renamed_owner_adds_nothing_but_a_second_one_does() {
+    let cib = |ids: &[&str]| {
+        let meta = "<meta_attributes><nvpair name='maintenance' value='ture'/></meta_attributes>";
+        let resources =
+            String::from_iter(ids.iter().map(|id| format!("<primitive id='{id}'>{meta}</primitive>")));
+        Cib::parse(&format!("<cib><configuration><resources>{resources}</resources></configuration></cib>"))
+            .unwrap()
+    };
+    assert_eq!(since(&cib(&["a"]), &cib(&["b"])), []);
+    assert_eq!(Vec::from_iter(since(&cib(&["a"]), &cib(&["b", "a"])).into_iter().map(|it| it.owner)), ["b"]);
 }

@@ -23,12 +23,13 @@ pub(super) fn evaluate(doc: &Document, e: Element, ctx: &RuleContext) -> Option<
         _ => return None,
     };
     let is_equality = matches!(operation.as_str(), "eq" | "ne");
-    let value = doc.attr(e, "value")?;
-    let expected = match doc.attr(e, "value-source") {
-        None | Some("literal") => Some(value),
-        Some("param") => ctx.params.and_then(|params| params.get(value)).map(|value| value.as_str()),
-        Some("meta") => ctx.meta.and_then(|meta| meta.get(value)).map(|value| value.as_str()),
-        Some(_) => return None,
+    let tolerate = || (!ctx.reading_of(doc).is_strict).then_some(());
+    let expected = match (doc.attr(e, "value"), doc.attr(e, "value-source")) {
+        (None, _) => tolerate().map(|()| None)?,
+        (value, None | Some("literal")) => value,
+        (Some(name), Some("param")) => ctx.params.and_then(|params| params.get(name)).map(|it| it.as_str()),
+        (Some(name), Some("meta")) => ctx.meta.and_then(|meta| meta.get(name)).map(|it| it.as_str()),
+        (value, Some(_)) => tolerate().map(|()| value)?,
     };
     let (Some(actual), Some(expected)) = (actual, expected) else {
         // A missing value is unequal to a present one, but neither less nor greater.

@@ -1,12 +1,17 @@
-//! Evaluates rules: conditions on time, node attributes, resources and operations. A malformed rule fails.
+//! Evaluates rules: conditions on time, node attributes, resources and operations. The cluster's [`Dialect`] decides
+//! whether a malformed value makes its condition fail.
 
 mod attribute;
-mod date;
+mod changes;
+pub(crate) mod date;
+pub mod dialect;
 mod effect;
 
+pub use changes::changed_by_upgrade;
+pub use dialect::{Dialect, Reading};
 pub use effect::{Effect, Unclear, effect};
 
-use crate::{Values, duration, time};
+use crate::{Values, duration};
 use rhapsody_xml::{Document, Element};
 use std::cell::Cell;
 
@@ -15,8 +20,8 @@ use std::cell::Cell;
 pub struct RuleContext<'a> {
     /// Seconds since the epoch.
     pub now: i64,
-    /// The UTC offset in which `date_spec` counts hours and days, and in which times without an offset are read.
-    pub utc_offset_s: i32,
+    /// Without it, each condition that needs it looks up the [`Dialect`] of its document.
+    pub reading: Option<Reading>,
     /// Attributes of the node.
     pub node: Option<&'a Values>,
     /// Parameters of the resource, for `value-source="param"`.
@@ -34,9 +39,12 @@ pub struct RuleContext<'a> {
 }
 
 impl<'a> RuleContext<'a> {
-    /// A context in the local time zone, which Pacemaker also uses for rules.
     pub fn at(now: i64) -> RuleContext<'a> {
-        RuleContext { now, utc_offset_s: time::local_offset_s(now), ..RuleContext::default() }
+        RuleContext { now, ..RuleContext::default() }
+    }
+
+    fn reading_of(&self, doc: &Document) -> Reading {
+        self.reading.unwrap_or_else(|| Dialect::of(doc).at(self.now))
     }
 
     /// Records that a result may change at `time`, if that is the earliest such time in the future.
@@ -70,6 +78,16 @@ pub fn referenced(doc: &Document, e: Element) -> Option<Element> {
     let Some(id) = doc.attr(e, "id-ref") else { return Some(e) };
     let is_target = |other: &Element| doc.attr(*other, "id") == Some(id) && doc.name(*other) == doc.name(e);
     doc.descendants(doc.root()).find(is_target).filter(|target| !doc.has_attr(*target, "id-ref"))
+}
+
+/// The id of the constraint, resource or other object that contains a part of a rule, or else the name of its section.
+pub(crate) fn owner_of(doc: &Document, part: Element) -> &str {
+    const SETS: [&str; 4] = ["cluster_property_set", "instance_attributes", "meta_attributes", "utilization"];
+    let is_part =
+        |name: &str| matches!(name, "rule" | "date_expression" | "lifetime") || SETS.contains(&name);
+    let mut ancestors = std::iter::successors(doc.parent(part), |it| doc.parent(*it));
+    let owner = ancestors.find(|it| !is_part(doc.name(*it))).unwrap_or(part);
+    doc.attr(owner, "uname").or(doc.attr(owner, "id")).unwrap_or(doc.name(owner))
 }
 
 fn passes(doc: &Document, rule: Element, ctx: &RuleContext, depth: usize) -> bool {

@@ -19,8 +19,7 @@ pub fn parse_with_offset(text: &str, now: i64, utc_offset_s: i32) -> Option<(i64
         return Some((0, 0));
     }
     let mut scanner = Scanner { rest: text };
-    // A time alone begins with `T` or with `HH:`.
-    let is_time_alone = text.starts_with('T') || text.as_bytes().get(2) == Some(&b':');
+    let is_time_alone = is_time_alone(text);
     let date = if is_time_alone { civil(now, utc_offset_s)?.date() } else { scanner.date()? };
     let midnight = date.at(0, 0, 0, 0);
     let has_time = scanner.skip('T') || scanner.rest.starts_with(' ');
@@ -33,25 +32,30 @@ pub fn parse_with_offset(text: &str, now: i64, utc_offset_s: i32) -> Option<(i64
     }
     let seconds = scanner.time_of_day()?;
     let offset = scanner.offset(utc_offset_s)?;
-    // Pacemaker ignores trailing text. It is rejected here, because its author must have meant another time.
+    // Only rules accept trailing text, as Pacemaker does. Its author has probably meant another time.
     scanner.rest.trim().is_empty().then_some((timestamp(midnight, offset)? + seconds, offset))
 }
 
-struct Scanner<'a> {
+/// A time alone begins with `T` or with `HH:`.
+pub(super) fn is_time_alone(text: &str) -> bool {
+    text.starts_with('T') || text.as_bytes().get(2) == Some(&b':')
+}
+
+pub(super) struct Scanner<'a> {
     /// The input that is not consumed yet.
-    rest: &'a str,
+    pub rest: &'a str,
 }
 
 impl Scanner<'_> {
     /// Consumes `c` if it is next, and returns whether it was.
-    fn skip(&mut self, c: char) -> bool {
+    pub fn skip(&mut self, c: char) -> bool {
         let rest = self.rest.strip_prefix(c);
         self.rest = rest.unwrap_or(self.rest);
         rest.is_some()
     }
 
     /// Consumes a number of at most `digits_max` digits.
-    fn number(&mut self, digits_max: usize) -> Option<i16> {
+    pub fn number(&mut self, digits_max: usize) -> Option<i16> {
         let end = self.rest.bytes().take(digits_max).take_while(u8::is_ascii_digit).count();
         let (digits, rest) = self.rest.split_at(end);
         self.rest = rest;
@@ -59,7 +63,7 @@ impl Scanner<'_> {
     }
 
     /// Consumes a calendar, ordinal or week date.
-    fn date(&mut self) -> Option<Date> {
+    pub fn date(&mut self) -> Option<Date> {
         const YEAR_DIGITS: usize = 4;
         if self.rest.bytes().take_while(u8::is_ascii_digit).count() < YEAR_DIGITS {
             return None;
@@ -86,7 +90,7 @@ impl Scanner<'_> {
     }
 
     /// Consumes a time, and returns the seconds since midnight. Fractions of a second are dropped.
-    fn time_of_day(&mut self) -> Option<i64> {
+    pub fn time_of_day(&mut self) -> Option<i64> {
         let hour = self.number(2)?;
         self.skip(':');
         let minute = self.number(2).unwrap_or(0);

@@ -1,4 +1,4 @@
-//! The local time zone, which can change while a daemon runs.
+//! The local time zone, which can change while a daemon runs, and the zones that `TZ` can name.
 
 use jiff::tz::TimeZone;
 use std::os::unix::fs::MetadataExt;
@@ -20,6 +20,24 @@ pub fn local_zone() -> TimeZone {
     }
     let of_file = FILE.lock().unwrap_or_else(PoisonError::into_inner).read(Path::new("/etc/localtime"));
     of_file.unwrap_or_else(|| FALLBACK.clone())
+}
+
+/// The zone for a value of `TZ`: a name, the path of a zone's file, or a rule of POSIX. An empty value means UTC.
+pub fn named_zone(value: &str) -> Option<TimeZone> {
+    const FILE_BYTES_MAX: u64 = 1 << 20;
+    let name = value.strip_prefix(':').unwrap_or(value);
+    if name.is_empty() {
+        return Some(TimeZone::UTC);
+    }
+    if name.starts_with('/') {
+        // The value can come from a CIB, and so name any file.
+        Path::new(name)
+            .metadata()
+            .ok()
+            .filter(|file| file.is_file() && (1..FILE_BYTES_MAX).contains(&file.len()))?;
+        return TimeZone::tzif(name, &std::fs::read(name).ok()?).ok();
+    }
+    TimeZone::posix(name).or_else(|_| TimeZone::get(name)).ok().or_else(|| zone_without_rule(name))
 }
 
 pub(super) fn zone_without_rule(text: &str) -> Option<TimeZone> {
@@ -61,6 +79,16 @@ mod tests {
         let counts = [0, 0, 0, 0, 1, name.len() as u32 + 1].map(u32::to_be_bytes).concat();
         [b"TZif".as_slice(), &[0; 16], &counts, &offset_s.to_be_bytes(), &[0, 0], name.as_bytes(), &[0]]
             .concat()
+    }
+
+    #[test]
+    fn every_form_of_the_variable_names_a_zone() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, tzif(3600, "CET")).unwrap();
+        let offset = |value: &str| named_zone(value).map(|zone| crate::time::offset_s(&zone, 0));
+        assert_eq!(offset(&format!(":{}", file.path().display())), Some(3600));
+        assert_eq!(["", "UTC", "JST-9", "CET-1CEST"].map(offset), [0, 0, 32400, 3600].map(Some));
+        assert_eq!(["Asia/Tokio", "/dev/zero"].map(offset), [None, None]);
     }
 
     #[test]

@@ -4,7 +4,7 @@
 use super::operation::setting;
 use super::{Agent, Config, OnFail, Operation, ResourceIdx, Role, Task, Values};
 use crate::Input;
-use rhapsody_cib::{RuleContext, duration, nvpair, time};
+use rhapsody_cib::{RuleContext, duration, nvpair};
 use rhapsody_xml::Document;
 use smol_str::{SmolStr, ToSmolStr, format_smolstr};
 
@@ -192,6 +192,6 @@ fn start_delay_ms(input: &Input, meta: &Values, interval_ms: u64) -> Option<u64>
         return Some(duration::parse_ms(text).unwrap_or(0));
     }
     let interval_s = i64::try_from(interval_ms / 1000).ok().filter(|&seconds| seconds > 0)?;
-    let (origin, _) = time::parse_with_offset(meta.get("interval-origin")?, input.now, input.utc_offset_s)?;
+    let origin = input.reading.time(meta.get("interval-origin")?, input.now)?;
     Some(origin.saturating_sub(input.now).rem_euclid(interval_s) as u64 * 1000)
 }

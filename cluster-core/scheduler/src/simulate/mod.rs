@@ -19,6 +19,7 @@ pub use output::{InjectedAttribute, Modification, Output, Step, When};
 use crate::plan::{self, PlanContext};
 use crate::{Cluster, Input, Issue, export, lower, place, summary};
 use engine::Execution;
+use rhapsody_cib::rules::Dialect;
 use rhapsody_cib::{Cib, number, time};
 use rhapsody_xml::Document;
 use status::StatusWriter;
@@ -125,7 +126,7 @@ impl EffectiveTime {
     /// The time of `--set-datetime`, or else the CIB's `execution-date`, or else the present.
     fn choose(doc: &Document, request: &Request) -> Result<EffectiveTime, String> {
         if let Some(text) = &request.set_datetime {
-            let local_offset_s = time::local_offset_s(request.now);
+            let local_offset_s = Dialect::of(doc).at(request.now).utc_offset_s;
             let Some((now, offset_s)) = time::parse_with_offset(text, request.now, local_offset_s) else {
                 return Err(format!(
                     "'{text}' is not a date and time as ISO 8601 writes them, \
@@ -146,7 +147,7 @@ impl EffectiveTime {
         let mut input = Input::new(doc, self.now);
         // The input of a simulation may come from a bug report, in which private parameters are overwritten.
         input.sanitized = true;
-        input.utc_offset_s = self.utc_offset_s.unwrap_or(input.utc_offset_s);
+        input.reading.utc_offset_s = self.utc_offset_s.unwrap_or(input.reading.utc_offset_s);
         input
     }
 
