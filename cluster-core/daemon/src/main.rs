@@ -37,6 +37,7 @@ Usage: rhapsody-core [--node-name NAME]     run in the foreground until the node
        rhapsody-core detach                 end, and leave resources running (package upgrade)
        rhapsody-core check-upgrade          whether this program can replace the running core and read
                                             the stored data: exit code 0, or 1 with the reason
+       rhapsody-core check-formats          the same, only for the formats of the data and the protocol
        rhapsody-core status                 whether it runs: exit code 0, or 3 if not
        rhapsody-core unit ACTION UNIT MS    start, stop, probe, monitor or reload a systemd unit as the
                                             cluster does, within MS milliseconds; exits with an OCF code
@@ -65,6 +66,7 @@ enum Subcommand {
     Detach,
     Status,
     CheckUpgrade,
+    CheckFormats,
     Version,
     Help,
 }
@@ -77,6 +79,7 @@ impl Subcommand {
             "detach" => Some(Subcommand::Detach),
             "status" => Some(Subcommand::Status),
             "check-upgrade" => Some(Subcommand::CheckUpgrade),
+            "check-formats" => Some(Subcommand::CheckFormats),
             "--version" | "-V" => Some(Subcommand::Version),
             "--help" | "-h" => Some(Subcommand::Help),
             _ => None,
@@ -190,6 +193,7 @@ fn run(arguments: Arguments) -> anyhow::Result<i32> {
             request_exit(&paths, Request::Detach, timeout.unwrap_or(DETACH_TIMEOUT))
         }
         Some(Subcommand::CheckUpgrade) => upgrade::check(&paths).map(|()| 0),
+        Some(Subcommand::CheckFormats) => upgrade::check_formats(&paths).map(|_| 0),
         Some(Subcommand::Status) => Ok(print_status(&paths)),
         Some(Subcommand::Version) => {
             println!("rhapsody-core {}", env!("CARGO_PKG_VERSION"));

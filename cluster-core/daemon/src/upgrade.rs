@@ -1,5 +1,7 @@
 //! Checks whether this program can take over the stored data and the running core of this node.
 
+mod fencing;
+
 use crate::store;
 use rhapsody_client::{Client, ClientError};
 use rhapsody_host::{Paths, format};
@@ -19,12 +21,18 @@ pub fn check_stored(paths: &Paths) -> anyhow::Result<()> {
 
 /// Fails if a core started from this program could not take the place of the running one.
 pub fn check(paths: &Paths) -> anyhow::Result<()> {
+    check_formats(paths)?.map_or(Ok(()), |mut client| fencing::check(&mut client))
+}
+
+/// Fails if no program of this version can work beside the running core. Otherwise pcsd can be replaced, even if the core
+/// must stay. Returns the connection to the core, if one runs.
+pub fn check_formats(paths: &Paths) -> anyhow::Result<Option<Client>> {
     check_stored(paths)?;
     // Without a running core, only the stored data matters.
-    let Ok(mut client) = Client::connect_to(&paths.core_socket(), "rhapsody-core") else { return Ok(()) };
+    let Ok(mut client) = Client::connect_to(&paths.core_socket(), "rhapsody-core") else { return Ok(None) };
     // Cores do not report their protocol version, but only those of version 0 lack this request.
     match client.request(Request::FenceHistory) {
         Err(ClientError::Core(CoreError::Unsupported)) => anyhow::bail!(CORE_TOO_OLD),
-        _ => Ok(()),
+        _ => Ok(Some(client)),
     }
 }

@@ -3,8 +3,8 @@
 
 use crate::devices::{self, Device};
 use crate::node_attributes::node_attributes;
-use crate::{FenceAction, bans, topology};
-use rhapsody_cib::{Cib, Element, RuleContext, Values, nvpair, sbd};
+use crate::{FenceAction, assignment, bans, nodes, topology};
+use rhapsody_cib::{Cib, Element, RuleContext, Values, sbd};
 
 /// The fence devices that a CIB can use, whether or not fencing is enabled.
 pub struct Coverage<'a> {
@@ -22,9 +22,7 @@ struct Usable<'a> {
 
 impl<'a> Coverage<'a> {
     pub fn new(cib: &'a Cib, now: i64) -> Coverage<'a> {
-        let nodes = cib.nodes().into_iter().flat_map(|section| cib.children_named(section, "node"));
-        let nodes = nodes.filter(|node| cib.attr(*node, "type") != Some("remote"));
-        let members: Vec<&str> = nodes.filter_map(|node| cib.attr(node, "uname")).collect();
+        let members = nodes::members(cib);
         let attributes: Vec<Values> = members.iter().map(|node| node_attributes(cib, node, now)).collect();
         let enabled: Vec<Element> =
             devices::elements(cib).filter(|device| !devices::is_disabled(cib, *device, now)).collect();
@@ -35,7 +33,7 @@ impl<'a> Coverage<'a> {
             let allowed = members.iter().copied().zip(&attributes).filter(|(node, attributes)| {
                 !bans.iter().any(|ban| bans::applies_on(cib, *ban, node, attributes, now))
             });
-            if has_rules(cib, element) && !members.is_empty() {
+            if devices::has_rules(cib, element) && !members.is_empty() {
                 usable.extend(
                     allowed.map(|(node, values)| Usable { device: read(Some(values)), runs_on: vec![node] }),
                 );
@@ -43,6 +41,7 @@ impl<'a> Coverage<'a> {
                 usable.push(Usable { device: read(None), runs_on: allowed.map(|(node, _)| node).collect() });
             }
         }
+        assignment::attach(cib, usable.iter_mut().map(|usable| &mut usable.device), now);
         let watchdog = devices::implicit_watchdog(cib, now);
         usable.extend(watchdog.map(|device| Usable { device, runs_on: members.clone() }));
         let waits_for_watchdog = sbd::watchdog_wait_ms(cib, now).is_some();
@@ -59,15 +58,9 @@ impl<'a> Coverage<'a> {
         !self.usable.is_empty()
     }
 
-    /// The nodes that devices have to fence: cluster nodes and remote nodes. A guest is fenced by stopping its machine.
+    /// The nodes that devices have to fence.
     pub fn targets(&self) -> impl Iterator<Item = &'a str> {
-        let cib = self.cib;
-        let resources = cib.resources().into_iter().flat_map(move |section| cib.children(section));
-        let connections = resources.filter(move |resource| {
-            cib.attr(*resource, "type") == Some("remote")
-                && cib.attr(*resource, "provider") == Some("pacemaker")
-        });
-        self.members.iter().copied().chain(connections.filter_map(move |resource| cib.attr(resource, "id")))
+        nodes::targets(self.cib).into_iter()
     }
 
     /// Whether `target` has a level whose devices may all cover it, and can all be run by another node.
@@ -81,14 +74,6 @@ impl<'a> Coverage<'a> {
         let levels = topology::levels(self.cib, &capable, target, FenceAction::Off);
         levels.iter().any(|level| !level.is_empty() && level.iter().all(is_capable))
     }
-}
-
-/// Whether the parameters of a device may differ between nodes.
-fn has_rules(cib: &Cib, device: Element) -> bool {
-    let owners = [device, devices::kind(cib, device)].into_iter();
-    let sets: Vec<Element> =
-        owners.flat_map(|owner| cib.children_named(owner, "instance_attributes")).collect();
-    nvpair::have_rules(cib, &sets)
 }
 
 #[cfg(test)]

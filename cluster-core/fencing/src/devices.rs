@@ -3,10 +3,11 @@
 mod read;
 
 pub use read::{device, devices, elements, kind};
-pub(crate) use read::{implicit_watchdog, is_disabled, read_device, resolved_values};
+pub(crate) use read::{has_rules, implicit_watchdog, is_disabled, read_device, resolved_values};
 
 use crate::FenceAction;
 use crate::agents::Agent;
+use crate::assignment::Assignment;
 use rhapsody_cib::duration;
 use std::collections::BTreeMap;
 
@@ -23,6 +24,8 @@ pub struct Device {
     pub params: BTreeMap<String, String>,
     /// `provides=unfencing`: a fenced node needs its `on` before it may run resources.
     pub unfences: bool,
+    /// `None` unless it addresses one machine, whatever the target.
+    pub assignment: Option<Assignment>,
 }
 
 /// How to find out whether a device fences a node.
@@ -59,16 +62,47 @@ impl Device {
         list.split([' ', ',', ';', '\t', '\n']).any(|name| name.trim().eq_ignore_ascii_case(node))
     }
 
+    /// Whether `pcmk_host_list` or `pcmk_host_map` names the node.
+    pub(crate) fn names(&self, node: &str) -> bool {
+        self.is_listed(node) || self.mapped_port(node).is_some()
+    }
+
+    pub fn has_list_or_map(&self) -> bool {
+        self.param("pcmk_host_list").or(self.param("pcmk_host_map")).is_some()
+    }
+
+    /// Whether the agent answers `list` with its `hostname`, which so works as a host list.
+    pub(crate) fn lists_its_hostname(&self) -> bool {
+        self.agent == "external/ipmi" && self.param("hostname").is_some()
+    }
+
+    /// Whether `pcmk_host_map` gives this port to any node.
+    pub(crate) fn maps_a_node_to(&self, port: &str) -> bool {
+        parse_map(self.param("pcmk_host_map").unwrap_or_default()).iter().any(|(_, mapped)| mapped == port)
+    }
+
+    /// Whether the device is not for this node, because it addresses one machine and has no list that would say so.
+    pub fn is_withheld_from(&self, node: &str) -> bool {
+        self.excludes(node) && self.assignment.is_some() && (self.names(node) || !self.has_list_or_map())
+    }
+
     /// The device's name for a node: its entry in `pcmk_host_map`, or else the node name.
     pub fn port(&self, node: &str) -> String {
         self.mapped_port(node).unwrap_or_else(|| node.to_owned())
     }
 
-    /// Whether the device can fence `node`, or which action finds that out, according to `pcmk_host_check`.
+    /// Whether the device can fence `node`, or which action finds that out, according to its assignment and
+    /// `pcmk_host_check`.
     pub fn check(&self, node: &str, agent: &Agent) -> Check {
-        let static_check =
-            || if self.is_listed(node) || self.mapped_port(node).is_some() { Check::Yes } else { Check::No };
-        let has_list_or_map = self.param("pcmk_host_list").or(self.param("pcmk_host_map")).is_some();
+        let static_check = || if self.names(node) { Check::Yes } else { Check::No };
+        let has_list_or_map = self.has_list_or_map();
+        // A node that is not in the CIB yet can only be named by a list.
+        if let Some(assignment) = self.assignment.as_ref().filter(|it| **it != Assignment::ForStranger) {
+            if !assignment.node().is_some_and(|own| own.eq_ignore_ascii_case(node)) {
+                return Check::No;
+            }
+            return if has_list_or_map { static_check() } else { Check::Yes };
+        }
         match self.param("pcmk_host_check") {
             Some("none") => Check::Yes,
             Some("static-list") => static_check(),
@@ -135,12 +169,8 @@ impl Device {
             return;
         }
         let is_argument = |name: &str| agent.is_same_parameter(name, argument);
-        // `dynamic` asks for the target explicitly.
-        let is_placeholder = |value: &str| value.is_empty() || value.eq_ignore_ascii_case("dynamic");
         // A fixed port that the map gives to another node would switch that one off in place of the target.
-        let map = parse_map(self.param("pcmk_host_map").unwrap_or_default());
-        let is_port_of_another_node =
-            |value: &str| value != self.port(node) && map.iter().any(|(_, port)| port == value);
+        let is_port_of_another_node = |value: &str| value != self.port(node) && self.maps_a_node_to(value);
         let is_replaced = |value: &str| is_placeholder(value) || is_port_of_another_node(value);
         params.retain(|name, value| !(is_argument(name) && is_replaced(value)));
         if !self.params.iter().any(|(name, value)| is_argument(name) && !is_replaced(value)) {
@@ -202,8 +232,13 @@ impl Device {
     }
 }
 
+/// Whether the value of a host argument asks for the target, as `dynamic` does explicitly.
+pub(crate) fn is_placeholder(value: &str) -> bool {
+    value.is_empty() || value.eq_ignore_ascii_case("dynamic")
+}
+
 /// Whether a parameter is meant for the cluster, and not for the agent.
-fn is_cluster_parameter(name: &str) -> bool {
+pub(crate) fn is_cluster_parameter(name: &str) -> bool {
     name.starts_with("pcmk_")
         || name.starts_with("CRM_meta")
         || matches!(name, "provides" | "stonith-timeout")
@@ -251,6 +286,7 @@ mod tests {
             agent: "fence_x".into(),
             params: params.iter().map(|(k, v)| ((*k).to_owned(), (*v).to_owned())).collect(),
             unfences: false,
+            assignment: None,
         }
     }
 

@@ -5,10 +5,13 @@
 
 mod action;
 pub mod agents;
+pub mod assignment;
 pub mod bans;
 pub mod coverage;
 pub mod devices;
+mod machine;
 mod node_attributes;
+pub mod nodes;
 pub mod power;
 pub mod topology;
 

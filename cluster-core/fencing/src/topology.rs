@@ -51,7 +51,7 @@ fn stays_off(device: &Device) -> bool {
 
 /// The device ids of a node's levels in the fencing topology, by index. Levels that target the node by name take
 /// precedence. Otherwise all levels of the first matching pattern or attribute apply.
-fn configured_levels<'a>(cib: &'a Cib, node: &str) -> BTreeMap<u32, Vec<&'a str>> {
+pub(crate) fn configured_levels<'a>(cib: &'a Cib, node: &str) -> BTreeMap<u32, Vec<&'a str>> {
     let targets = || levels::all(cib).filter_map(levels::Level::target);
     let by_name =
         targets().find(|target| matches!(target, Target::Node(name) if name.eq_ignore_ascii_case(node)));

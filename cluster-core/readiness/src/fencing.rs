@@ -14,7 +14,7 @@ use rhapsody_cib::constraints::Location;
 use rhapsody_cib::sbd::WATCHDOG_AGENT;
 use rhapsody_cib::{Cib, Element};
 use rhapsody_fencing::devices::{self, Device};
-use rhapsody_fencing::{FenceAction, bans, topology};
+use rhapsody_fencing::{FenceAction, bans, nodes, topology};
 use rhapsody_scheduler::Cluster;
 use std::collections::BTreeMap;
 
@@ -110,7 +110,11 @@ fn fencing_subset(cib: &Cib, devices: &[String]) -> Cib {
     for section in cib.configuration().into_iter().flat_map(|parent| cib.children(parent)) {
         let copy = subset.append(configuration, cib.name(section));
         let is_needed = |e: &Element| match cib.name(section) {
-            "resources" => has_references || has_device_or_template(cib, *e, devices),
+            "resources" => {
+                has_references
+                    || nodes::is_remote_connection(cib, *e)
+                    || has_device_or_template(cib, *e, devices)
+            }
             "constraints" => Location::new(cib, *e).is_some(),
             _ => true,
         };

@@ -3,6 +3,7 @@
 
 pub mod clients;
 mod drop_ins;
+mod fencing;
 pub mod kept;
 pub mod notices;
 #[cfg(test)]
@@ -206,5 +207,6 @@ pub fn inputs(paths: &Paths) -> Vec<PathBuf> {
 pub fn text(paths: &Paths) -> String {
     let list = List::read(paths, rhapsody_engine::detect(paths), true);
     let applied = list.applied.iter().map(|text| format!("{}.\n", printable::line(text)));
-    applied.chain(list.ignored.iter().map(|it| format!("Warning: {}; {}\n", it.text, it.fix))).collect()
+    let ignored = list.ignored.iter().map(|it| format!("{}; {}", it.text, it.fix));
+    applied.chain(ignored.chain(fencing::warnings(paths)).map(|text| format!("Warning: {text}\n"))).collect()
 }

@@ -93,8 +93,13 @@ mod tests {
 
     fn device(params: &[(&str, &str)]) -> Device {
         let params = params.iter().map(|(name, value)| ((*name).into(), (*value).into())).collect();
-        let configured =
-            devices::Device { id: "f".into(), agent: "fence_none".into(), params, unfences: false };
+        let configured = devices::Device {
+            id: "f".into(),
+            agent: "fence_none".into(),
+            params,
+            unfences: false,
+            assignment: None,
+        };
         Device { configured, timeout_ms: 1000 }
     }
 

@@ -1,9 +1,10 @@
 //! Finds the settings that the target engine of a switch cannot run, or would ignore.
 
 use super::carry_over::is_carried_over;
-use crate::{Capabilities, Feature, resources};
+use crate::{Capabilities, EngineKind, Feature, resources};
 use rhapsody_cib::{Cib, Element, boolean, needs_pacemaker, nvpair, sbd, unsupported};
 use rhapsody_conf::{Conf, Settings, defaults};
+use rhapsody_fencing::assignment;
 use rhapsody_status::Status;
 use std::collections::BTreeSet;
 
@@ -41,6 +42,7 @@ pub(super) fn check_handover(target: &Capabilities, cib: &Cib) -> Findings {
     findings.check_watchdog(cib);
     findings.check_blocked_resources(cib);
     findings.check_clones(cib);
+    findings.check_fence_devices(target, cib);
     findings.check_whitespace(target, cib);
     findings
 }
@@ -105,6 +107,18 @@ impl Findings {
                 "clone '{id}' has a clone-node-max above 1, for which the engines differ; \
                  set globally-unique on it"
             ));
+        }
+    }
+
+    /// The engines differ for a device that switches one machine, unless it is clearly for one node.
+    fn check_fence_devices(&mut self, target: &Capabilities, cib: &Cib) {
+        for device in assignment::all(cib, rhapsody_host::unix_seconds() as i64) {
+            let effect = match target.engine {
+                EngineKind::Embedded if device.is_in_doubt() => "would not fence with a device",
+                EngineKind::Pacemaker if device.needs_the_rule() => "could switch the wrong machine",
+                _ => continue,
+            };
+            self.obstacles.push(format!("the {} engine {effect}: {}", target.engine, device.with_repair()));
         }
     }
 
@@ -191,7 +205,7 @@ fn ids_with_tab_or_line_break(cib: &Cib) -> impl Iterator<Item = &str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::EngineKind::{self, Embedded, Pacemaker};
+    use crate::EngineKind::{Embedded, Pacemaker};
     use crate::migration::test_cib;
 
     fn obstacles(target: EngineKind, cib: &Cib) -> Vec<String> {
@@ -233,6 +247,16 @@ mod tests {
         let cib = test_cib(resource, "");
         assert!(obstacles(Pacemaker, &cib)[0].starts_with("'p' has a tab or line break"));
         assert!(obstacles(Embedded, &cib).is_empty());
+    }
+
+    #[test]
+    fn a_board_without_a_node_is_an_obstacle_both_ways() {
+        let board = "<primitive id='board' class='stonith' type='fence_ipmilan'>
+              <instance_attributes><nvpair id='p' name='ip' value='192.0.2.1'/></instance_attributes>
+            </primitive>";
+        let cib = test_cib(board, "");
+        assert!(obstacles(Embedded, &cib)[0].contains("would not fence with a device: board"));
+        assert!(obstacles(Pacemaker, &cib)[0].contains("could switch the wrong machine: board"));
     }
 
     #[test]

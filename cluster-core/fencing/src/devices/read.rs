@@ -1,6 +1,7 @@
 //! Reads the fence devices from a CIB.
 
 use super::Device;
+use crate::assignment;
 use crate::node_attributes::node_attributes;
 use rhapsody_cib::{Cib, Element, RuleContext, Values, nvpair, sbd};
 use std::collections::BTreeMap;
@@ -11,10 +12,10 @@ pub fn devices(cib: &Cib, node: &str, now: i64) -> Vec<Device> {
     let attributes = node_attributes(cib, node, now);
     let context = RuleContext { node: Some(&attributes), ..RuleContext::at(now) };
     let enabled = elements(cib).filter(|primitive| !is_disabled(cib, *primitive, now));
-    enabled
-        .map(|primitive| read_device(cib, primitive, &context))
-        .chain(implicit_watchdog(cib, now))
-        .collect()
+    let mut devices: Vec<Device> = enabled.map(|primitive| read_device(cib, primitive, &context)).collect();
+    assignment::attach(cib, &mut devices, now);
+    devices.extend(implicit_watchdog(cib, now));
+    devices
 }
 
 /// Like [`devices`], for the one device with this id.
@@ -27,7 +28,9 @@ pub fn device(cib: &Cib, id: &str, node: &str, now: i64) -> Option<Device> {
     }
     let attributes = node_attributes(cib, node, now);
     let context = RuleContext { node: Some(&attributes), ..RuleContext::at(now) };
-    Some(read_device(cib, primitive, &context))
+    let mut device = read_device(cib, primitive, &context);
+    assignment::attach(cib, [&mut device], now);
+    Some(device)
 }
 
 /// The `primitive` elements of all stonith resources, including disabled ones.
@@ -56,6 +59,7 @@ pub(crate) fn implicit_watchdog(cib: &Cib, now: i64) -> Option<Device> {
         agent: agent.to_owned(),
         params: BTreeMap::new(),
         unfences: false,
+        assignment: None,
     })
 }
 
@@ -67,6 +71,15 @@ pub(crate) fn resolved_values(cib: &Cib, resource: Element, set_name: &str, cont
     values
 }
 
+/// Whether the parameters of a device may differ between nodes.
+pub(crate) fn has_rules(cib: &Cib, device: Element) -> bool {
+    let owners = [device, kind(cib, device)].into_iter();
+    let sets: Vec<Element> =
+        owners.flat_map(|owner| cib.children_named(owner, "instance_attributes")).collect();
+    nvpair::have_rules(cib, &sets)
+}
+
+/// The device without its assignment, which depends on the other devices.
 pub(crate) fn read_device(cib: &Cib, primitive: Element, context: &RuleContext) -> Device {
     let meta = resolved_values(cib, primitive, "meta_attributes", context);
     let params = resolved_values(cib, primitive, "instance_attributes", context);
@@ -75,6 +88,7 @@ pub(crate) fn read_device(cib: &Cib, primitive: Element, context: &RuleContext) 
         agent: cib.attr(kind(cib, primitive), "type").unwrap_or_default().to_owned(),
         params: params.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect(),
         unfences: meta.get("provides").is_some_and(|provided| provided.eq_ignore_ascii_case("unfencing")),
+        assignment: None,
     }
 }
 
@@ -109,7 +123,8 @@ mod tests {
               <instance_attributes id='fi'><nvpair name='ip' value='own'/></instance_attributes>
             </primitive>";
         let params = BTreeMap::from([("user".into(), "all".into()), ("ip".into(), "own".into())]);
-        let expected = Device { id: "f".into(), agent: "fence_x".into(), params, unfences: false };
+        let expected =
+            Device { id: "f".into(), agent: "fence_x".into(), params, unfences: false, assignment: None };
         assert_eq!(devices(&cib("", resources), "n1", 0), [expected]);
     }
 

@@ -9,6 +9,7 @@
 
 mod consent;
 mod drbd;
+mod fenced_machines;
 mod fencing;
 mod mounts;
 mod properties;
@@ -20,6 +21,7 @@ mod values;
 pub(crate) use consent::Refusals;
 pub use consent::{ACCEPT_HARM, Consent};
 pub use drbd::changes as drbd_changes;
+pub use fenced_machines::harms_of_nodes;
 pub(crate) use table::Harm;
 pub use table::LiveGuard;
 

@@ -1,6 +1,6 @@
 //! The table of all guards, in the order in which they report.
 
-use super::{Change, drbd, fencing, mounts, properties, relations, units, values};
+use super::{Change, drbd, fenced_machines, fencing, mounts, properties, relations, units, values};
 use rhapsody_api::Message;
 
 pub(super) const GUARDS: &[Guard] = &[
@@ -13,6 +13,9 @@ pub(super) const GUARDS: &[Guard] = &[
         &["NO_STONITH_MEANS_WOULD_BE_LEFT"],
         fencing::last_device_lost,
     ),
+    cib(Policy::Refuse, &["FENCE_DEVICE_FOR_SEVERAL_NODES"], fenced_machines::second_node),
+    cib(Policy::Refuse, &["FENCE_DEVICE_NEEDS_HOST_LIST"], fenced_machines::third_node),
+    cib(Policy::Warn, &["FENCE_DEVICE_WITHOUT_NODE"], fenced_machines::unnamed),
     cib(Policy::Warn, &["NODES_CANNOT_BE_FENCED"], fencing::nodes_uncovered),
     cib(Policy::Warn, &["QUORUM_IGNORED"], properties::quorum_ignored),
     cib(Policy::Warn, &["PROPERTY_WITHOUT_EFFECT"], properties::without_effect),

@@ -8,6 +8,7 @@ use rhapsody_api::conditions::{Advice, Condition, Kind, quote};
 use rhapsody_api::readiness::DeviceEvidence;
 use rhapsody_cib::duration;
 use rhapsody_cib::sbd::WATCHDOG_AGENT;
+use rhapsody_fencing::assignment::{Assigned, Assignment};
 use rhapsody_fencing::devices::Device;
 
 /// The parameters with which fence agents are configured to sleep.
@@ -86,7 +87,11 @@ impl Attempt<'_> {
         if let Some(device) = devices.enabled().iter().find(|device| device.id == id) {
             let is_covered = !device.excludes(self.target)
                 || self.members.iter().any(|node| self.covers_target_on(node, id));
-            if is_covered { Ok(device) } else { Err(unlisted_target(device, self.target)) }
+            match &device.assignment {
+                _ if is_covered => Ok(device),
+                Some(assignment) => Err(other_machine(device, assignment, self.target)),
+                None => Err(unlisted_target(device, self.target)),
+            }
         } else if devices.configured.iter().any(|configured| configured == id) {
             let text = format!("the fence device {id} is disabled");
             Err(problem(text, format!("rhapsody stonith enable {id}")))
@@ -156,6 +161,19 @@ impl Attempt<'_> {
             format!("rhapsody stonith update {id} pcmk_{action}_timeout={}s", needed_s.saturating_mul(2)),
         ))
     }
+}
+
+/// The problem of a device that switches one machine, which is not known to be the target.
+fn other_machine(device: &Device, assignment: &Assignment, target: &str) -> Condition {
+    let assigned = Assigned { device: device.id.clone(), assignment: assignment.clone() };
+    let create = format!("rhapsody stonith create ID AGENT pcmk_host_list={}", quote(target));
+    let (words, line) =
+        if assigned.is_in_doubt() { assigned.repair() } else { ("add a device for it with", create) };
+    let found = match device.is_withheld_from(target) {
+        true => Kind::CannotFence.says(format!("the fence device {assigned}")),
+        false => unlisted_target(device, target),
+    };
+    found.fix(Advice::after(words, line))
 }
 
 /// The problem of a device whose host list or map lacks the target. The fix appends an entry.

@@ -8,7 +8,9 @@ use rhapsody_scheduler::config::{Config, NoQuorum, Requires, ResourceIdx};
 pub fn findings(base: &Baseline, of_status: &[Condition]) -> Vec<Condition> {
     let shared = |kind| of_status.iter().find(|it| it.kind == kind).cloned();
     let mut findings = blockers(base);
-    findings.extend(of_status.iter().filter(|it| it.kind == Kind::NeedsPacemaker).cloned());
+    let is_finding =
+        |it: &&Condition| matches!(it.kind, Kind::NeedsPacemaker | Kind::SamePlug | Kind::FencesNobody);
+    findings.extend(of_status.iter().filter(is_finding).cloned());
     // A cluster without resources has nothing to start, and a single node nothing to fence.
     findings
         .extend(shared(Kind::NoFenceDevice).filter(|_| base.state.cluster.config.units().next().is_some()));

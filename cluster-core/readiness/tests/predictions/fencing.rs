@@ -44,6 +44,19 @@ fn a_fixed_plug_for_several_nodes_is_an_error() {
 }
 
 #[test]
+fn a_board_without_a_node_does_not_count() {
+    let board =
+        "<primitive id='board' class='stonith' type='fence_ipmilan'>{instance_attributes ip=b}</primitive>";
+    let cluster = Cluster::with(|c| c.fence = board.to_owned());
+    cluster.loses("n1", &["nothing says which node"]);
+    let findings = cluster.check().findings;
+    assert!(
+        findings.iter().any(|it| it.id.ends_with("@board") && it.text.contains("one machine")),
+        "{findings:?}"
+    );
+}
+
+#[test]
 fn fencing_that_is_harmless_or_not_awaited_is_reported() {
     for (action, is_ready, findings) in [("status", false, 1), ("cycle", true, 1), ("off", true, 0)] {
         let fence = FENCE.replace("pcmk_", &format!("pcmk_reboot_action={action} pcmk_"));

@@ -315,7 +315,7 @@ fn only_a_device_that_takes_its_port_from_the_map_gets_a_bare_entry() {
                <nvpair id="m" name="pcmk_host_map" value="n2:it's;n3:3"/></instance_attributes></primitive>"#
         )
     };
-    let plug = r#"<nvpair id="p" name="plug" value="7"/>"#;
+    let plug = r#"<nvpair id="p" name="plug" value="7"/><nvpair id="c" name="pcmk_host_check" value="static-list"/>"#;
     let line = r#"rhapsody stonith update f pcmk_host_map="n2:it's;n3:3;n1:PORT""#;
     for (agent, extra, before) in
         [("fence_apc", "", "fix"), ("fence_apc", plug, "too"), ("fence_ipmilan", "", "too")]

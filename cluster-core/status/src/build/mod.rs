@@ -4,6 +4,7 @@ mod activity;
 mod attributes;
 mod bans;
 mod clone_summary;
+mod fence_devices;
 mod history;
 pub(crate) mod node_warnings;
 mod nodes;

@@ -15,6 +15,7 @@ const SEEN_IN_PART: &str = "This is a part of the cluster: the ACLs hide the res
 /// All conditions, in the order in which they are shown.
 pub fn conditions(cib: &Cib, cluster: &Cluster) -> Vec<Condition> {
     let mut found = missing_fencing(&cluster.config);
+    found.extend(super::fence_devices::warnings(cib, cluster));
     found.extend(missing_quorum(cluster));
     found.extend(unfenced_nodes(cluster));
     found.extend(node_warnings(cluster));

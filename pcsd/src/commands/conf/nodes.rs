@@ -1,6 +1,7 @@
 //! Commands that change the node list of corosync.conf, together with the related keys, known hosts and CIB entries.
 
 mod addition;
+pub(super) mod fencing;
 mod removal;
 mod replacement;
 

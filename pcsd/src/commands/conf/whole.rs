@@ -1,5 +1,6 @@
 //! Commands that distribute, write or reload corosync.conf and its key as whole files.
 
+use super::nodes::fencing::{self, OnHarm};
 use super::{validate, version};
 use crate::cluster_files::{self, Target};
 use crate::commands::quorum_view::{self, QuorumView};
@@ -24,6 +25,7 @@ pub async fn sync(ctx: &Ctx, params: Everywhere) -> Done {
     let in_force = std::fs::read_to_string(ctx.app.paths.corosync_conf_in_force()).unwrap_or_default();
     validate::refuse_unsafe(ctx, &conf, &Conf::parse(&in_force).unwrap_or_default())?;
     let (names, flags) = (super::names(&conf), params.force_flags);
+    fencing::check(ctx, &conf, OnHarm::unless(flags.force())).await?;
     let command = runner::command(ctx, &declared::CLUSTER_SYNC, &[], flags.force(), flags.skip_offline())?;
     let admitted = super::read_ledger(ctx, command).await.admit(ctx).await?;
     let nodes = runner::nodes::query(ctx, &names, flags.skip_offline()).await?;
@@ -78,6 +80,10 @@ pub async fn write(ctx: &Ctx, _: Nothing) -> Done {
 
 /// Makes the cluster reload this node's file.
 pub async fn reload(ctx: &Ctx, _: Nothing) -> Done {
+    // The file is in place already, and takes effect at the next start in any case.
+    if let Ok(conf) = super::read(&ctx.reporting_to(Default::default())) {
+        fencing::check(ctx, &conf, OnHarm::Warn).await?;
+    }
     let reloading = ctx.app.engine().reload(ctx.timeout_at_least(runner::RELOAD_TIMEOUT)).await;
     reloading.map_err(|error| ctx.stop(messages::corosync_config_reload_error(&error.to_string())))?;
     ctx.info(messages::corosync_config_reloaded());

@@ -99,7 +99,9 @@ pub async fn query_devices(ctx: &Ctx, request: ProbeDevices, timeout_divisor: u6
     let timeout_ms = ClusterOptions::at(&cib, now).duration_ms("fencing-timeout");
     let mut jobs = Vec::new();
     for (id, targets) in request.targets {
-        let Some(device) = devices::device(&cib, &id, &here, now) else { continue };
+        let Some(mut device) = devices::device(&cib, &id, &here, now) else { continue };
+        // Pacemaker asks the agent for its targets, even if a level or a ban names the node.
+        device.assignment.take_if(|_| ctx.app.engine().capabilities().external_daemons);
         let (app, here) = (ctx.app.clone(), here.clone());
         let job = move || Prober::new(&app, device, timeout_ms, timeout_divisor).probe_all(&here, targets);
         jobs.push(async move { tokio::task::spawn_blocking(job).await.unwrap_or_default() });

@@ -154,7 +154,11 @@ fn a_node_that_no_device_covers_has_no_levels() {
 #[test]
 fn two_nodes_must_not_share_a_plug() {
     assert_fails(&with_parameters("pcmk_host_map=n1:1;n2:1"), "wrong machine");
-    assert_fails(&with_parameters("pcmk_host_list=n1,n2 plug=1"), "wrong machine");
+    assert_fails(
+        &with_parameters("pcmk_host_list=n1,n2 plug=1 pcmk_host_check=static-list"),
+        "wrong machine",
+    );
+    assert_fails(&with_parameters("pcmk_host_list=n1,n2 plug=1"), "[]");
 }
 
 #[test]

@@ -3,6 +3,7 @@
 use super::probe::MAY_DISTURB_MONITOR;
 use super::{Facts, sbd};
 use rhapsody_fencing::agents::Agent;
+use rhapsody_fencing::assignment::Assigned;
 use rhapsody_fencing::devices::Device;
 use rhapsody_fencing::topology::Level;
 use rhapsody_rest::fencing::{DeviceProbe, ProbeResult, TestedDevice, TestedLevel, TestedNode};
@@ -41,6 +42,12 @@ pub fn obstacle(facts: &Facts, levels: &[TestedLevel]) -> Option<&'static str> {
 /// Returns a text that shows that the device can fence the node, or the reason why it cannot.
 fn check_device(facts: &Facts, id: &str, node: &str) -> Result<String, String> {
     let device = facts.device(id).ok_or("it is disabled or does not exist")?;
+    if let Some(assignment) = device.assignment.clone().filter(|_| device.is_withheld_from(node)) {
+        return Err(format!(
+            "it may be the wrong machine: {}",
+            Assigned { device: id.to_owned(), assignment }
+        ));
+    }
     if device.excludes(node) {
         return Err(format!("{node} is not in its pcmk_host_list or pcmk_host_map"));
     }

@@ -1,5 +1,6 @@
 //! `cluster node add`.
 
+use super::fencing::{self, OnHarm};
 use super::run_on_copy;
 use crate::commands::conf::{self, version};
 use crate::commands::setup::check_hosts;
@@ -58,14 +59,8 @@ async fn read_ledger(ctx: &Ctx, params: &AddNodes, is_join: bool) -> Done<(Ledge
     Ok((conf::read_ledger(ctx, command).await, new))
 }
 
-/// With `needs_quorum`, the cluster must keep it even if it has no services. Only then can a join be backed out.
-async fn check_and_run(
-    ctx: &Ctx,
-    ledger: Ledger,
-    params: &AddNodes,
-    new: &[String],
-    needs_quorum: bool,
-) -> Done {
+/// For a join, the cluster must keep its quorum even if it has no services. Only then can the join be backed out.
+async fn check_and_run(ctx: &Ctx, ledger: Ledger, params: &AddNodes, new: &[String], is_join: bool) -> Done {
     let flags = &params.force_flags;
     let forced = flags.force();
     let before = conf::read(ctx)?;
@@ -73,6 +68,7 @@ async fn check_and_run(
     let request =
         nodes::Add { nodes: params.nodes.iter().map(NewNode::member).collect(), force_flags: flags.clone() };
     let after = run_on_copy(ctx, CLUSTER_NODE_ADD, &request, &before).await?;
+    fencing::check(ctx, &after, if is_join { OnHarm::Refuse } else { OnHarm::unless(forced) }).await?;
 
     let admitted = ledger.admit(ctx).await?;
     let mut members = runner::nodes::query(ctx, &conf::names(&before), flags.skip_offline()).await?;
@@ -82,7 +78,7 @@ async fn check_and_run(
     let after = sbd::safety::guard_conf_change(ctx, &before, after, &members.running).await?;
     if !forced
         && lacks_quorum(&after, &members.running)
-        && (needs_quorum || has_services_to_lose(ctx, &members.running).await)
+        && (is_join || has_services_to_lose(ctx, &members.running).await)
     {
         let report = Report::error(messages::corosync_quorum_will_be_lost_by_adding(new));
         return Err(ctx.fail(report.forceable("FORCE")));

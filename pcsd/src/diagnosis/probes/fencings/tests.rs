@@ -104,6 +104,7 @@ fn a_test_concerns_only_the_devices_that_may_have_been_used() {
         agent: format!("fence_{id}"),
         params: BTreeMap::new(),
         unfences: false,
+        assignment: None,
     };
     for (text, logged, doubted, proved) in [
         ("a", None, "a", "a"),

@@ -1,0 +1,130 @@
+//! Recognizes a device that switches the same machine, whichever node it is asked to fence.
+
+use crate::devices::{Device, is_cluster_parameter, is_placeholder};
+use rhapsody_cib::boolean;
+use std::collections::BTreeMap;
+
+/// The agents that take no plug: theirs is only another name for the address, and only with `port_as_ip`. `fence_drac5`
+/// and `fence_ilo_moonshot` are absent, because they select a blade by the plug.
+const AGENTS_WITHOUT_PLUG: &[&str] = &[
+    "external/ipmi",
+    "fence_alom",
+    "fence_amt",
+    "fence_amt_ws",
+    "fence_drac",
+    "fence_idrac",
+    "fence_ilo",
+    "fence_ilo2",
+    "fence_ilo3",
+    "fence_ilo3_ssh",
+    "fence_ilo4",
+    "fence_ilo4_ssh",
+    "fence_ilo5",
+    "fence_ilo5_ssh",
+    "fence_ilo_mp",
+    "fence_ilo_ssh",
+    "fence_imm",
+    "fence_ipmilan",
+    "fence_ipmilanplus",
+    "fence_rcd_serial",
+    "fence_redfish",
+    "fence_rsa",
+    "fence_rsb",
+];
+
+/// The parameters that are known to select no machine. Any other may, so it keeps two devices apart.
+const NOT_ADDRESSING: &[&str] = &[
+    "action",
+    "auth",
+    "cipher",
+    "debug",
+    "debug_file",
+    "delay",
+    "hexadecimal_kg",
+    "interface",
+    "lanplus",
+    "method",
+    "passwd",
+    "passwd_script",
+    "password",
+    "password_script",
+    "port_as_ip",
+    "power_wait",
+    "priority",
+    "priv",
+    "privlvl",
+    "quiet",
+    "retry_on",
+    "ssl_insecure",
+    "ssl_secure",
+    "stonith_status_sleep",
+    "verbose",
+    "verbose_level",
+];
+
+/// The value of a parameter whose real value is in a file of the device.
+const SECRET: &str = "lrm://";
+
+/// A machine as a fence agent addresses it. Equal ones are the same machine, but different ones may be too.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Machine {
+    agent: String,
+    parameters: BTreeMap<String, String>,
+}
+
+impl Machine {
+    /// `None` if the target may select the machine, or if the site has taken that decision with `pcmk_host_check`.
+    pub(crate) fn of(device: &Device) -> Option<Machine> {
+        let has_own_check = matches!(
+            device.param("pcmk_host_check"),
+            Some("none" | "static-list" | "dynamic-list" | "status")
+        );
+        if has_own_check || device.param("port_as_ip").is_some_and(boolean::is_true) {
+            return None;
+        }
+        let argument = current_name(device.param("pcmk_host_argument").unwrap_or("plug"));
+        // The agent gets the target's own port in place of a value that the map has for another node.
+        let is_fixed = |name: &str| {
+            value(device, name).is_some_and(|value| name != argument || !device.maps_a_node_to(value))
+        };
+        let has_no_plug = AGENTS_WITHOUT_PLUG.contains(&device.agent.as_str());
+        let is_board = has_no_plug && (is_fixed("ip") || is_fixed("serial_port"));
+        // To a plugin of cluster-glue, `port` is the device's network port.
+        let has_fixed_plug = is_fixed("plug") && device.agent.starts_with("fence_");
+        let selects_otherwise = !matches!(argument, "plug" | "none" | "nodename") && !is_fixed(argument);
+        if selects_otherwise || !(is_board || has_fixed_plug) {
+            return None;
+        }
+        let is_addressing = |name: &str| {
+            !is_cluster_parameter(name)
+                && !NOT_ADDRESSING.contains(&name)
+                && !name.ends_with("_timeout")
+                && !(name == "hostname" && device.lists_its_hostname())
+        };
+        let addressing =
+            device.params.iter().filter(|(name, value)| is_addressing(name) && !is_placeholder(value));
+        let parameters = addressing.map(|(name, value)| {
+            let value = if value == SECRET { format!("{SECRET}{}", device.id) } else { value.clone() };
+            (current_name(name).to_owned(), value)
+        });
+        Some(Machine { agent: device.agent.clone(), parameters: parameters.collect() })
+    }
+}
+
+/// The value of a parameter under any of its names, unless it asks for the target.
+pub(crate) fn value<'a>(device: &'a Device, name: &str) -> Option<&'a str> {
+    let mut params = device.params.iter();
+    params
+        .find(|(it, value)| current_name(it) == name && !is_placeholder(value))
+        .map(|(_, value)| value.as_str())
+}
+
+/// The name that has replaced a deprecated one in the library of fence-agents.
+fn current_name(parameter: &str) -> &str {
+    match parameter {
+        "ipaddr" => "ip",
+        "login" => "username",
+        "port" => "plug",
+        other => other,
+    }
+}
