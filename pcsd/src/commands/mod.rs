@@ -15,7 +15,7 @@ pub mod cluster;
 pub mod cluster_lock;
 mod commit;
 mod conf;
-mod config;
+pub mod config;
 mod context;
 pub mod copy;
 mod core;
