@@ -183,7 +183,7 @@ fn only_the_table_spells_a_code_or_takes_an_id_apart() {
     // These are spelt alike, and mean a report, an option, a section, a dialog, a header or a directory.
     let others = [
         ("NODE_IS_OUT", "commands/node/drain.rs"),
-        ("SETTING_MISREAD", "guards/mod.rs"),
+        ("SETTING_MISREAD", "guards/table.rs"),
         ("remote-port", ""),
         ("fencing-failed", "status/src/show.rs"),
         ("fence-device", "pcsd/console/"),

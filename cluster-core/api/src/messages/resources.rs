@@ -58,12 +58,18 @@ pub fn resource_has_node_address(resource: &str, address: &str, node: &str) -> M
         .with("node", node)
 }
 
+/// As [`setting_misread`], for a value that certainly does not have the effect that was written.
+pub fn value_misread(owner: &str, name: &str, text: &str) -> Message {
+    misread(Message::new(code::VALUE_MISREAD, text), owner, name, text)
+}
+
 /// The cluster would not read a setting as intended, as `text` explains. `owner` is its resource, node or section.
 pub fn setting_misread(owner: &str, name: &str, text: &str) -> Message {
-    Message::new(code::SETTING_MISREAD, text)
-        .with("owner", owner)
-        .with("option_name", name)
-        .with("reason", text)
+    misread(Message::new(code::SETTING_MISREAD, text), owner, name, text)
+}
+
+fn misread(message: Message, owner: &str, name: &str, text: &str) -> Message {
+    message.with("owner", owner).with("option_name", name).with("reason", text)
 }
 
 // Meta attributes.

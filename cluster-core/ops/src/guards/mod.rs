@@ -26,6 +26,7 @@ pub(crate) use table::Harm;
 pub use table::LiveGuard;
 
 use rhapsody_api::{Message, Report};
+use rhapsody_cib::misread::Misread;
 use rhapsody_cib::{Cib, ClusterOptions};
 use rhapsody_fencing::coverage::Coverage;
 use std::cell::OnceCell;
@@ -44,11 +45,19 @@ pub struct Change<'a> {
     now: i64,
     has_fencing: OnceCell<[bool; 2]>,
     new_coverage: OnceCell<Coverage<'a>>,
+    added_misreads: OnceCell<Vec<Misread>>,
 }
 
 impl<'a> Change<'a> {
     pub fn new(old: &'a Cib, new: &'a Cib, now: i64) -> Change<'a> {
-        Change { old, new, now, has_fencing: OnceCell::new(), new_coverage: OnceCell::new() }
+        Change {
+            old,
+            new,
+            now,
+            has_fencing: OnceCell::new(),
+            new_coverage: OnceCell::new(),
+            added_misreads: OnceCell::new(),
+        }
     }
 
     /// All findings, as warnings.
@@ -64,7 +73,12 @@ impl<'a> Change<'a> {
 
     /// Warnings for the settings that the cluster would misread.
     pub fn misread(&self) -> Vec<Report> {
-        values::misread(self).into_iter().take(FINDINGS_MAX).map(Report::warning).collect()
+        values::misread(self)
+            .into_iter()
+            .chain(values::doubtful(self))
+            .take(FINDINGS_MAX)
+            .map(Report::warning)
+            .collect()
     }
 
     /// Whether a guard that needs the running cluster could object to the change. Few changes concern one.

@@ -4,7 +4,8 @@ use super::{Change, drbd, fenced_machines, fencing, mounts, properties, relation
 use rhapsody_api::Message;
 
 pub(super) const GUARDS: &[Guard] = &[
-    cib(Policy::Warn, &["SETTING_MISREAD"], values::misread),
+    cib(Policy::Refuse, &["VALUE_MISREAD"], values::misread),
+    cib(Policy::Warn, &["SETTING_MISREAD"], values::doubtful),
     cib(Policy::Warn, &["STONITH_RESOURCES_DO_NOT_EXIST"], fencing::levels_without_device),
     cib(Policy::Warn, &["NO_STONITH_MEANS_WOULD_BE_LEFT_DUE_TO_PROPERTIES"], fencing::turned_off),
     cib(Policy::Warn, &["NO_STONITH_MEANS_WOULD_BE_LEFT"], fencing::turned_on_without_device),
