@@ -96,6 +96,11 @@ impl Batch {
         Err(Invalid { change, reports: work.into_reports() })
     }
 
+    /// Adds to the result what [`guards::complete`] adds to a single operation's. Call it after the last operation.
+    pub fn complete(&self, cib: &mut Cib) -> Vec<Report> {
+        guards::complete(&self.base, cib)
+    }
+
     /// The findings of the guards about the result. It must not be written if one is an error, which `force` prevents.
     pub fn review(&self, cib: &Cib, env: &Env<'_>, force: bool) -> Vec<Report> {
         let change = guards::Change::new(&self.base, cib, env.now);

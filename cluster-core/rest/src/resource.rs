@@ -1,6 +1,8 @@
 //! Requests for resource commands that need more than one change of the CIB.
 
+use crate::rolling::is_unforced;
 use crate::wait::Wait;
+use rhapsody_ops::work::ForceFlags;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -45,7 +47,7 @@ pub struct Cleaned {
 }
 
 /// Moves a resource with a temporary constraint, which is removed afterwards.
-#[derive(Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Move {
     pub resource_id: String,
@@ -63,6 +65,9 @@ pub struct Move {
     /// Fail if any other resource would be affected.
     #[serde(default)]
     pub strict: bool,
+    /// `FORCE` also promotes a replica that lacks data.
+    #[serde(default, skip_serializing_if = "is_unforced")]
+    pub force_flags: ForceFlags,
 }
 
 /// Moves resources to their preferred nodes, ignoring stickiness.
@@ -72,6 +77,9 @@ pub struct Relocate {
     /// An empty list selects all resources.
     #[serde(default)]
     pub resource_ids: Vec<String>,
+    /// `FORCE` also promotes a replica that lacks data.
+    #[serde(default, skip_serializing_if = "is_unforced")]
+    pub force_flags: ForceFlags,
 }
 
 /// The request of `rhapsody.resource.stop_before_removal`, which stops resources that are about to be deleted.

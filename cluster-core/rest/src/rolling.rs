@@ -265,7 +265,7 @@ pub struct WaitOf {
 }
 
 /// A pcsd of version 0.3.0 refuses a field that it does not know.
-fn is_unforced(flags: &ForceFlags) -> bool {
+pub(crate) fn is_unforced(flags: &ForceFlags) -> bool {
     flags.0.is_empty()
 }
 

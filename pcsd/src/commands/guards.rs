@@ -15,6 +15,9 @@ pub async fn review(ctx: &Ctx, old: &Cib, new: &Cib, forced: bool, tries_checks:
             // Nothing overrides this one, so it runs with every commit.
             LiveGuard::WatchdogTimeout => {}
             LiveGuard::Containers => super::units::containers::before_change(ctx, old, new, forced).await?,
+            LiveGuard::StaleReplicas => Box::pin(rolling::stale::check_change(ctx, old, new, forced)).await?,
+            // The same comparison has warned of those.
+            LiveGuard::UncomparedReplicas => {}
             LiveGuard::Access => access::warn_of_change(ctx, old, new).await,
         }
     }

@@ -27,6 +27,7 @@ pub fn move_away(context: &mut Context, words: &[String]) -> Done {
         // 0 means no limit.
         wait_timeout: context.wait_seconds()?.unwrap_or(0),
         strict: context.options.has("--strict"),
+        force_flags: context.force_flags(),
     };
     run_or_preview(context, rest::RESOURCE_MOVE_AUTOCLEAN, &request)
 }

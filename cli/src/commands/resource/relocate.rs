@@ -43,7 +43,8 @@ pub fn dry_run(context: &mut Context, words: &[String]) -> Done {
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     check_ids(context, words)?;
-    context.run(rest::RESOURCE_RELOCATE_RUN, &Relocate { resource_ids: words.to_vec() })?;
+    let request = Relocate { resource_ids: words.to_vec(), force_flags: context.force_flags() };
+    context.run(rest::RESOURCE_RELOCATE_RUN, &request)?;
     Ok(())
 }
 

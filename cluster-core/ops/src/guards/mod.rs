@@ -11,7 +11,9 @@ mod consent;
 mod drbd;
 mod fenced_machines;
 mod fencing;
+mod lost_mounts;
 mod mounts;
+pub(crate) mod notifications;
 mod properties;
 mod relations;
 mod table;
@@ -22,12 +24,13 @@ pub(crate) use consent::Refusals;
 pub use consent::{ACCEPT_HARM, Consent};
 pub use drbd::changes as drbd_changes;
 pub use fenced_machines::harms_of_nodes;
+pub(crate) use lost_mounts::LOST_MOUNT;
 pub(crate) use table::Harm;
 pub use table::LiveGuard;
 
 use rhapsody_api::{Message, Report};
 use rhapsody_cib::misread::Misread;
-use rhapsody_cib::{Cib, ClusterOptions};
+use rhapsody_cib::{Cib, ClusterOptions, Element, nvpair};
 use rhapsody_fencing::coverage::Coverage;
 use std::cell::OnceCell;
 use std::collections::HashSet;
@@ -44,6 +47,7 @@ pub struct Change<'a> {
     /// Seconds since 1970, for rules.
     now: i64,
     has_fencing: OnceCell<[bool; 2]>,
+    lost_mounts: OnceCell<Vec<mounts::Loss<'a>>>,
     new_coverage: OnceCell<Coverage<'a>>,
     added_misreads: OnceCell<Vec<Misread>>,
 }
@@ -55,6 +59,7 @@ impl<'a> Change<'a> {
             new,
             now,
             has_fencing: OnceCell::new(),
+            lost_mounts: OnceCell::new(),
             new_coverage: OnceCell::new(),
             added_misreads: OnceCell::new(),
         }
@@ -131,6 +136,25 @@ impl<'a> Change<'a> {
     }
 }
 
+/// Adds to a change what makes it safe, before the guards judge it: the notifications that a database needs, and the
+/// record of a mount that a disabled service loses. Returns what the author must know of that.
+pub fn complete(old: &Cib, new: &mut Cib) -> Vec<Report> {
+    [notifications::turn_on(old, new), lost_mounts::record(old, new)].concat()
+}
+
+/// Sets a meta attribute for all nodes and times, or removes it if the value is empty.
+fn set_meta(cib: &mut Cib, resource: Element, name: &str, value: &str) {
+    const KIND: &str = "meta_attributes";
+    crate::nvset::unset(cib, resource, KIND, name);
+    if !value.is_empty() {
+        let is_plain =
+            |&block: &Element| !cib.has_attr(block, "id-ref") && cib.child(block, "rule").is_none();
+        let plain = cib.children_named(resource, KIND).find(is_plain);
+        let block = plain.unwrap_or_else(|| crate::nvset::create(cib, resource, KIND, None, &[]));
+        nvpair::set(cib, block, name, value);
+    }
+}
+
 /// The error for a harm that nobody has accepted. It tells a client of the API which parameter does that.
 pub fn refusal(mut finding: Message) -> Report {
     finding.payload.insert("override".to_owned(), ACCEPT_HARM.into());
@@ -158,6 +182,11 @@ pub fn is_finding(message: &Message) -> bool {
 /// Whether only pcsd can make this finding.
 pub fn is_live_finding(message: &Message) -> bool {
     guards_of(message).any(|guard| matches!(guard.judge, Judge::Live { .. }))
+}
+
+/// Whether no front end refuses this finding.
+pub fn only_warns(message: &Message) -> bool {
+    guards_of(message).all(|guard| guard.policy == Policy::Warn)
 }
 
 /// Whether every front end refuses this finding, unless its user accepts it.

@@ -1,20 +1,46 @@
-//! The guards of the ties between a mirror, its file systems and their services.
+//! The guards of the ties between file systems and their services, and of the disks below them.
 //!
 //! A service that has lost its tie starts on the bare mount point, finds no data, and writes to the root disk.
 
 use super::Change;
-use crate::resource::tree;
+use crate::resource::{check, tree};
 use rhapsody_api::{Message, messages};
-use rhapsody_cib::ties::{self, State, Tie, Ties};
-use rhapsody_cib::{Cib, Element, mounts, nvpair};
-use std::collections::{BTreeMap, BTreeSet, HashSet};
+use rhapsody_cib::ties::{self, Companies, State, Tie, Ties};
+use rhapsody_cib::{Cib, Element, disabled, double_mounts, mounts};
+use std::cell::OnceCell;
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::path::Path;
 
-/// These use no files.
-const WITHOUT_FILES: [&str; 6] = ["IPaddr", "IPaddr2", "IPv6addr", "IPsrcaddr", "Route", "portblock"];
+/// The agents for addresses, block devices and notices, which use no files of a service.
+const WITHOUT_FILES: &[&str] = &[
+    "IPaddr",
+    "IPaddr2",
+    "IPsrcaddr",
+    "IPv6addr",
+    "LVM",
+    "LVM-activate",
+    "MailTo",
+    "Raid1",
+    "Route",
+    "SendArp",
+    "aws-vpc-move-ip",
+    "awseip",
+    "awsvip",
+    "azure-lb",
+    "controld",
+    "drbd",
+    "ethmonitor",
+    "gcp-vpc-move-route",
+    "gcp-vpc-move-vip",
+    "iscsi",
+    "lvmlockd",
+    "mdraid",
+    "ping",
+    "portblock",
+];
 
-/// The primitives that have lost their tie to a mount point, by that.
-type Losses<'a> = BTreeMap<&'a str, BTreeSet<Element>>;
+/// A mount point, and a primitive of the new configuration that has lost its tie to that.
+pub(super) type Loss<'a> = (&'a Path, Element);
 
 pub(super) fn lost_by_enabled(change: &Change<'_>) -> Vec<Message> {
     lost(change, true)
@@ -25,89 +51,148 @@ pub(super) fn lost_by_disabled(change: &Change<'_>) -> Vec<Message> {
 }
 
 fn lost(change: &Change<'_>, are_enabled: bool) -> Vec<Message> {
-    let new = change.new;
-    let describe = |(directory, primitives): (&str, BTreeSet<Element>)| {
-        let concerned = primitives.into_iter().filter(|it| is_enabled(new, *it) == are_enabled);
-        let ids: BTreeSet<String> = concerned.map(|it| tree::id(new, tree::top(new, it))).collect();
-        (!ids.is_empty())
-            .then(|| messages::service_without_mount(&Vec::from_iter(ids), directory, are_enabled))
-    };
-    losses(change.old, new).into_iter().filter_map(describe).collect()
+    let losses = change.lost_mounts.get_or_init(|| losses(change.old, change.new));
+    if losses.is_empty() {
+        return Vec::new();
+    }
+    let disabled = disabled::primitives(change.new);
+    let concerned = losses.iter().copied().filter(|(_, it)| disabled.contains(it) != are_enabled);
+    describe(change.new, concerned, |ids, point| messages::service_without_mount(ids, point, are_enabled))
 }
 
-/// Compares by mount point, so that a file system may be renamed or replaced. The primitives are those of `new`.
-fn losses<'a>(old: &'a Cib, new: &Cib) -> Losses<'a> {
-    let directory = |cib, filesystem| mounts::parameter(cib, filesystem, "directory");
-    let mounted = mounts::mirrored(old);
-    let mut losses = Losses::new();
-    if mounted.is_empty() {
-        return losses;
+/// One message for each mount point, with the outermost resources around its primitives.
+pub(super) fn describe<'a>(
+    cib: &Cib,
+    losses: impl Iterator<Item = Loss<'a>>,
+    message: impl Fn(&[String], &str) -> Message,
+) -> Vec<Message> {
+    let mut by_point: BTreeMap<&Path, BTreeSet<String>> = BTreeMap::new();
+    for (point, primitive) in losses {
+        by_point.entry(point).or_default().insert(tree::id(cib, tree::top(cib, primitive)));
     }
-    let [was, is] = [old, new].map(|cib| [Tie::With, Tie::After].map(|tie| Ties::new(cib, tie)));
-    let (filesystems, present) = (mounts::filesystems(new), ties::primitives(new));
-    let present: BTreeMap<_, _> = present.map(|primitive| (new.attr(primitive, "id"), primitive)).collect();
-    for filesystem in mounted {
-        let Some(point) = directory(old, filesystem) else { continue };
-        let is_there = |it: &&Element| {
-            mounts::parameter(new, **it, "directory").map(Path::new) == Some(Path::new(point))
-        };
-        let [was_with, was_after] = tied_to(old, &was, &[filesystem]);
-        let [is_with, is_after] =
-            tied_to(new, &is, &Vec::from_iter(filesystems.iter().filter(is_there).copied()));
-        for state @ &(primitive, is_promoted) in &was_with {
-            let Some(&now) = present.get(&old.attr(primitive, "id")) else { continue };
-            let is_kept = is_with.contains(&(now, is_promoted))
-                && (is_after.contains(&(now, is_promoted)) || !was_after.contains(state));
+    by_point.into_iter().map(|(point, ids)| message(&Vec::from_iter(ids), &point.to_string_lossy())).collect()
+}
+
+/// Compares by mount point, so that a file system may be renamed or replaced.
+pub(super) fn losses<'a>(old: &'a Cib, new: &Cib) -> Vec<Loss<'a>> {
+    let points = mount_points(old);
+    if points.is_empty() {
+        return Vec::new();
+    }
+    let (before, after, present) =
+        (Mounts::with_points(old, points), Mounts::new(new), primitives_by_id(new));
+    let mut losses = BTreeSet::new();
+    for &point in before.points.keys() {
+        let (was, is) = (before.users(point), after.users(point));
+        for state @ &(primitive, is_promoted) in &was.beside {
+            let Some(&now) = old.attr(primitive, "id").and_then(|id| present.get(id)) else { continue };
+            let is_kept = is.beside.contains(&(now, is_promoted))
+                && (is.later.contains(&(now, is_promoted)) || !was.later.contains(state));
             if !is_kept && may_use_files(new, now, point) {
-                losses.entry(point).or_default().insert(now);
+                losses.insert((point, now));
             }
         }
     }
-    losses
+    Vec::from_iter(losses)
 }
 
-/// The states that are on the node of one of the file systems, and those that come after one.
-///
-/// An order alone lets a service run on any node, so that service does not use the files. It does if it also follows the
-/// file system's mirror, or if the file system follows it.
-fn tied_to(cib: &Cib, [with, after]: &[Ties; 2], filesystems: &[Element]) -> [HashSet<State>; 2] {
-    let (mut beside, mut later) = (HashSet::new(), HashSet::new());
-    let of_mirrors =
-        Vec::from_iter(mounts::mirrors(cib).into_iter().map(|it| with.dependents((it, true), |_| true)));
-    for mounted in filesystems.iter().map(|&filesystem| (filesystem, false)) {
-        let ordered = after.dependents(mounted, |_| true);
-        let shares_node = |state: &&State| {
-            of_mirrors.iter().any(|followers| followers.contains(state) && followers.contains(&mounted))
-                || with.dependents(**state, |_| true).contains(&mounted)
-        };
-        let colocated = with.dependents(mounted, |_| true);
-        beside.extend(ordered.difference(&colocated).filter(shares_node));
-        beside.extend(colocated);
-        later.extend(ordered);
+pub(super) fn primitives_by_id(cib: &Cib) -> HashMap<&str, Element> {
+    ties::primitives(cib).filter_map(|it| Some((cib.attr(it, "id")?, it))).collect()
+}
+
+/// The file systems at each mount point.
+fn mount_points(cib: &Cib) -> BTreeMap<&Path, Vec<Element>> {
+    let mut points: BTreeMap<&Path, Vec<Element>> = BTreeMap::new();
+    for filesystem in mounts::filesystems(cib) {
+        if let Some(point) = mounts::parameter(cib, filesystem, "directory") {
+            points.entry(Path::new(point)).or_default().push(filesystem);
+        }
     }
-    [beside, later]
+    points
 }
 
-fn may_use_files(cib: &Cib, primitive: Element, mount_point: &str) -> bool {
-    let is_below = |name| {
-        mounts::parameter(cib, primitive, name).is_some_and(|it| Path::new(it).starts_with(mount_point))
-    };
+/// The mount points of a configuration, and what is tied to them.
+pub(super) struct Mounts<'a> {
+    cib: &'a Cib,
+    points: BTreeMap<&'a Path, Vec<Element>>,
+    with: Ties<'a>,
+    after: Ties<'a>,
+    companies: OnceCell<Companies>,
+}
+
+/// The states that are tied to a mount point.
+#[derive(Default)]
+struct Users {
+    /// Those on the node of one of its file systems.
+    beside: HashSet<State>,
+    /// Those that start after one.
+    later: HashSet<State>,
+}
+
+impl<'a> Mounts<'a> {
+    pub(super) fn new(cib: &'a Cib) -> Mounts<'a> {
+        Mounts::with_points(cib, mount_points(cib))
+    }
+
+    fn with_points(cib: &'a Cib, points: BTreeMap<&'a Path, Vec<Element>>) -> Mounts<'a> {
+        let [with, after] = [Tie::With, Tie::After].map(|tie| Ties::new(cib, tie));
+        Mounts { cib, points, with, after, companies: OnceCell::new() }
+    }
+
+    /// Whether the primitive, or at least its promoted role, runs only beside a mount there and only after it.
+    pub(super) fn is_tied(&self, (point, primitive): Loss<'_>) -> bool {
+        let Users { beside, later } = self.users(point);
+        beside.contains(&(primitive, true)) && later.contains(&(primitive, true))
+    }
+
+    /// An order alone lets a service run on any node, so that service does not use the files. It does if the file
+    /// system is cloned, or if colocations with other resources keep the two on one node.
+    fn users(&self, point: &Path) -> Users {
+        let mut users = Users::default();
+        for &filesystem in self.points.get(point).into_iter().flatten() {
+            let mounted = (filesystem, false);
+            let [colocated, ordered] =
+                [&self.with, &self.after].map(|ties| ties.dependents(mounted, |_| true));
+            let shares_node = |state: &&State| {
+                ties::is_cloned(self.cib, filesystem)
+                    || self
+                        .companies
+                        .get_or_init(|| Companies::new(&self.with))
+                        .share_node(&[mounted, **state])
+            };
+            users.beside.extend(ordered.difference(&colocated).filter(shares_node));
+            users.beside.extend(colocated);
+            users.later.extend(ordered);
+        }
+        users
+    }
+}
+
+fn may_use_files(cib: &Cib, primitive: Element, point: &Path) -> bool {
+    let is_below =
+        |name| mounts::parameter(cib, primitive, name).is_some_and(|it| Path::new(it).starts_with(point));
     match mounts::agent(cib, primitive) {
+        // Another file system at the same place needs nothing of this one.
+        "Filesystem" if mounts::parameter(cib, primitive, "directory").map(Path::new) == Some(point) => false,
         "Filesystem" => is_below("device") || is_below("directory"),
-        "drbd" => false,
         agent => {
-            let is_check = [crate::resource::check::SERVICE_CHECK, crate::resource::check::NODE_CHECK]
-                .contains(&tree::agent_of(cib, primitive).as_str());
-            !(WITHOUT_FILES.contains(&agent) || is_check || tree::is_stonith(cib, primitive))
+            let is_check =
+                [check::SERVICE_CHECK, check::NODE_CHECK].contains(&tree::agent_of(cib, primitive).as_str());
+            let is_unit = cib.attr(primitive, "class").is_some_and(|class| class != "ocf");
+            !((WITHOUT_FILES.contains(&agent) && !is_unit) || is_check || tree::is_stonith(cib, primitive))
         }
     }
 }
 
-/// The innermost `target-role` counts.
-fn is_enabled(cib: &Cib, primitive: Element) -> bool {
-    let mut owners = ties::lineage(cib, primitive).chain(cib.rsc_defaults());
-    let role = owners.find_map(|owner| nvpair::value(cib, owner, "meta_attributes", "target-role"));
-    !role.is_some_and(|role| role.eq_ignore_ascii_case("Stopped"))
+/// Finds the disks that two nodes could mount at once, if one of their file systems was not at risk before.
+pub(super) fn disks_in_two_mounts(change: &Change<'_>) -> Vec<Message> {
+    let after = double_mounts::find(change.new);
+    let before = if after.is_empty() { BTreeMap::new() } else { double_mounts::find(change.old) };
+    let is_added = |(disk, ids): &(&String, &Vec<&str>)| {
+        let known: HashSet<&&str> = before.get(*disk).into_iter().flatten().collect();
+        ids.iter().any(|id| !known.contains(id))
+    };
+    after.iter().filter(is_added).map(|(disk, ids)| messages::disk_in_two_mounts(disk, ids)).collect()
 }
 
 /// Warns of the file systems that stay, but no longer follow a promoted copy. Their mount then fails, which loses no

@@ -2,7 +2,7 @@
 
 use super::Change;
 use crate::nvset;
-use crate::resource::{check, tree};
+use crate::resource::{check, move_constraints, tree};
 use rhapsody_api::{Message, messages};
 use rhapsody_cib::constraints::{self, Action, Order, OrderKind, ResourceSet};
 use rhapsody_cib::{Cib, Element, Role, boolean};
@@ -28,6 +28,11 @@ pub(super) fn checks_not_awaited(change: &Change<'_>) -> Vec<Message> {
     checks.map(|(check, dependent)| messages::check_not_awaited(&check, &dependent)).collect()
 }
 
+/// Whether the change has the preference of a move, which could promote a replica.
+pub(super) fn may_move_a_primary(change: &Change<'_>) -> bool {
+    move_constraints::adds_preference(change.old, change.new) && tree::has_promotable(change.old)
+}
+
 /// Whether the change adds a health check, or alters the parameters of one.
 pub(super) fn changes_checks(change: &Change<'_>) -> bool {
     let parameters = |cib: &Cib| -> Vec<String> {
@@ -41,24 +46,7 @@ pub(super) fn changes_checks(change: &Change<'_>) -> bool {
     !change.added(parameters).is_empty()
 }
 
-pub(super) fn unnotified_redis(change: &Change<'_>) -> Vec<Message> {
-    change.added(redis_without_notify).into_iter().map(messages::redis_without_notify).collect()
-}
-
-/// Only the replicas are restarted, because a restart of the primary could promote an empty one.
-pub(super) fn replicas_to_restart(change: &Change<'_>) -> Vec<Message> {
-    let (unnotified, new) = (redis_without_notify(change.old), change.new);
-    let mut findings = Vec::new();
-    for (id, clone) in
-        clones(new).filter(|(id, clone)| unnotified.contains(id) && is_on(new, *clone, "notify"))
-    {
-        let nodes = replica_nodes(new, clone).into_iter();
-        findings.extend(nodes.map(|node| messages::redis_replica_needs_restart(id, node)));
-    }
-    findings
-}
-
-fn clones(cib: &Cib) -> impl Iterator<Item = (&str, Element)> {
+pub(super) fn clones(cib: &Cib) -> impl Iterator<Item = (&str, Element)> {
     let resources = cib.resources().into_iter().flat_map(move |section| cib.children(section));
     let clones = resources.filter(move |resource| tree::is_clone(cib, *resource));
     clones.filter_map(move |clone| Some((cib.attr(clone, "id")?, clone)))
@@ -66,15 +54,17 @@ fn clones(cib: &Cib) -> impl Iterator<Item = (&str, Element)> {
 
 /// Whether each clone is promotable, by id.
 fn promotable_by_id(cib: &Cib) -> HashMap<&str, bool> {
-    clones(cib)
-        .map(|(id, clone)| (id, is_on(cib, clone, "promotable") || cib.name(clone) == "master"))
-        .collect()
+    clones(cib).map(|(id, clone)| (id, is_promotable(cib, clone))).collect()
 }
 
-/// Whether any set of the clone, or else of the resource defaults, turns a meta attribute on.
-fn is_on(cib: &Cib, clone: Element, name: &str) -> bool {
+/// A meta attribute in any set of the clone, or else of the resource defaults.
+pub(super) fn option<'a>(cib: &'a Cib, clone: Element, name: &str) -> Option<&'a str> {
     let mut owners = [Some(clone), cib.rsc_defaults()].into_iter().flatten();
-    owners.find_map(|owner| nvset::value(cib, owner, "meta_attributes", name)).is_some_and(boolean::is_true)
+    owners.find_map(|owner| nvset::value(cib, owner, "meta_attributes", name))
+}
+
+pub(super) fn is_promotable(cib: &Cib, clone: Element) -> bool {
+    cib.name(clone) == "master" || option(cib, clone, "promotable").is_some_and(boolean::is_true)
 }
 
 /// The colocations with the promoted role of a clone that is not promotable, each with that clone. The scheduler
@@ -125,61 +115,9 @@ fn unawaited_clones(cib: &Cib) -> Vec<(&str, &str)> {
     found
 }
 
-/// The promotable clones of Redis that get no notifications, from which its agent learns what to replicate.
-fn redis_without_notify(cib: &Cib) -> Vec<&str> {
-    let is_redis = |primitive: Element| {
-        cib.attr(primitive, "type") == Some("redis") && cib.attr(primitive, "class") == Some("ocf")
-    };
-    clones(cib)
-        .filter(|(_, clone)| tree::is_promotable(cib, *clone) && !is_on(cib, *clone, "notify"))
-        .filter(|(_, clone)| tree::primitives_in(cib, *clone).into_iter().any(is_redis))
-        .map(|(id, _)| id)
-        .collect()
-}
-
-/// The nodes on which the last operation has left an instance of the clone running and unpromoted.
-fn replica_nodes(cib: &Cib, clone: Element) -> Vec<&str> {
-    let ids: Vec<String> = tree::primitives_in(cib, clone)
-        .into_iter()
-        .map(|it| format!("{}_last_0", tree::id(cib, it)))
-        .collect();
-    let is_of_replica = |op: Element| {
-        ids.iter().any(|id| cib.attr(op, "id") == Some(id.as_str()))
-            && matches!(cib.attr(op, "operation"), Some("start" | "demote" | "monitor"))
-            && cib.attr(op, "rc-code") == Some("0")
-    };
-    let states = cib.status().into_iter().flat_map(|status| cib.children_named(status, "node_state"));
-    states
-        .filter(|&state| cib.descendants(state).any(is_of_replica))
-        .filter_map(|state| cib.attr(state, "uname"))
-        .collect()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn turning_notifications_on_asks_for_a_restart_of_the_redis_replica_only() {
-        let state = |(node, task): (&str, &str)| {
-            format!(
-                "<node_state uname='{node}'><lrm_rsc_op id='r_last_0' operation='{task}' rc-code='0'/></node_state>"
-            )
-        };
-        let states = [("n1", "promote"), ("n2", "start"), ("n3", "stop")].map(state).concat();
-        let [old, new] = [false, true].map(|notify| {
-            Cib::parse(&format!(
-                "<cib><configuration><resources><clone id='c'><meta_attributes id='m'>\
-                 <nvpair id='p' name='promotable' value='true'/><nvpair id='n' name='notify' value='{notify}'/>\
-                 </meta_attributes><primitive id='r' class='ocf' provider='heartbeat' type='redis'/></clone>\
-                 </resources></configuration><status>{states}</status></cib>"
-            ))
-            .unwrap()
-        });
-        let reports = Change::new(&old, &new, 0).warnings();
-        assert!(reports.len() == 1 && reports[0].message.message.ends_with("restart c n2'"), "{reports:?}");
-        assert!(Change::new(&new, &new, 0).warnings().is_empty());
-    }
 
     #[test]
     fn each_spelling_of_require_all_false_warns_of_the_start_of_a_clone() {

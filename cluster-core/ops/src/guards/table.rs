@@ -1,6 +1,9 @@
 //! The table of all guards, in the order in which they report.
 
-use super::{Change, drbd, fenced_machines, fencing, mounts, properties, relations, units, values};
+use super::{
+    Change, drbd, fenced_machines, fencing, lost_mounts, mounts, notifications, properties, relations, units,
+    values,
+};
 use rhapsody_api::Message;
 
 pub(super) const GUARDS: &[Guard] = &[
@@ -29,10 +32,13 @@ pub(super) const GUARDS: &[Guard] = &[
     cib(Policy::Warn, &["ORDER_DOES_NOT_DEMOTE"], relations::orders_without_demotion),
     cib(Policy::Warn, &["ORDER_DOES_NOT_AWAIT_CLONE"], relations::orders_without_wait),
     cib(Policy::Warn, &["CHECK_NOT_AWAITED"], relations::checks_not_awaited),
-    cib(Policy::Warn, &["CLONE_WITHOUT_NOTIFY"], relations::unnotified_redis),
-    cib(Policy::Warn, &["CLONE_WITHOUT_NOTIFY"], relations::replicas_to_restart),
+    cib(Policy::Refuse, &["NOTIFY_TURNED_OFF"], notifications::turned_off),
+    cib(Policy::Warn, &["CLONE_WITHOUT_NOTIFY"], notifications::left_out),
+    cib(Policy::Warn, &["CLONE_WITHOUT_NOTIFY"], notifications::replicas_to_restart),
     cib(Policy::Refuse, &["SERVICE_WITHOUT_MOUNT"], mounts::lost_by_enabled),
+    cib(Policy::Refuse, &["SERVICE_WITHOUT_MOUNT"], lost_mounts::enabled),
     cib(Policy::Warn, &["SERVICE_WITHOUT_MOUNT"], mounts::lost_by_disabled),
+    cib(Policy::Refuse, &["DISK_IN_TWO_MOUNTS"], mounts::disks_in_two_mounts),
     cib(Policy::Warn, &["MOUNT_NOT_TIED"], mounts::loosened_filesystems),
     cib(Policy::Warn, &["DRBD_CONSTRAINT_CHANGED"], |change| drbd::changes(change.old, change.new)),
     // The tools send no PUT, and compare the addresses without pcsd.
@@ -51,6 +57,13 @@ pub(super) const GUARDS: &[Guard] = &[
         properties::sets_watchdog_timeout,
     ),
     live(Policy::Refuse, &["UNIT_CONTAINER_UNSAFE"], LiveGuard::Containers, units::adds_unit),
+    live(
+        Policy::Refuse,
+        &["RESOURCE_MOVE_LOSES_DATA"],
+        LiveGuard::StaleReplicas,
+        relations::may_move_a_primary,
+    ),
+    live(Policy::Warn, &["REPLICA_NOT_COMPARED"], LiveGuard::UncomparedReplicas, |_| false),
     live(Policy::Warn, &[], LiveGuard::Access, |_| false),
 ];
 
@@ -95,6 +108,8 @@ pub enum LiveGuard {
     Checks,
     WatchdogTimeout,
     Containers,
+    StaleReplicas,
+    UncomparedReplicas,
     Access,
 }
 

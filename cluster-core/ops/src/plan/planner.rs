@@ -123,6 +123,7 @@ impl<'a> Planner<'a> {
             if self.keeps_operator_state() {
                 operator::leave_out(&mut current, wanted);
             }
+            crate::guards::notifications::leave_out(self.cib, &mut current, wanted);
             let difference = sections::compare_configurations(&current, wanted);
             if let Some(Impossible { subject, reason }) = difference.impossible.into_iter().next() {
                 let place = subject.and_then(|subject| self.place_of_subject(&subject, &[]));
@@ -173,6 +174,7 @@ impl<'a> Planner<'a> {
 
     /// Adds the findings of the guards, each with its place in the cluster file if that is known.
     fn review(&mut self) -> Result<(), Refusal> {
+        self.plan.reports.extend(self.batch.complete(self.cib));
         let findings = self.batch.review(self.cib, self.env, self.options.force);
         let is_refused = findings.iter().any(Report::is_error);
         for mut finding in findings {

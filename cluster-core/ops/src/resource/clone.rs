@@ -2,6 +2,7 @@
 
 use super::create::{Attributes, pairs};
 use super::{meta_attributes, references, tree};
+use crate::guards::notifications::NOTIFIED_AGENTS;
 use crate::work::{Stop, Work};
 use crate::{ids, nvset};
 use rhapsody_agents_catalog::{AgentName, Metadata};
@@ -170,8 +171,9 @@ pub fn wrap(work: &mut Work<'_>, resource: Element, options: &CloneOptions) -> S
 pub fn warn_notify(work: &mut Work<'_>, metadata: Option<&Metadata>, clone: &str, meta: &Attributes) {
     let notified = metadata.filter(|metadata| metadata.has_action("notify"));
     match notified.filter(|_| is_on(meta, "promotable") && !is_on(meta, "notify")) {
-        // For Redis this is more than a suggestion, and a guard warns of it.
-        Some(metadata) if metadata.name.rsplit(':').next() == Some("redis") => {}
+        // For these agents it is more than a suggestion, and the guards set it.
+        Some(metadata)
+            if metadata.name.rsplit(':').next().is_some_and(|it| NOTIFIED_AGENTS.contains(&it)) => {}
         Some(_) => work.reports.info(messages::clone_without_notify(clone)),
         None => {}
     }

@@ -3,6 +3,7 @@
 
 use rhapsody_cib::constraints::{self, Location};
 use rhapsody_cib::{Cib, Element, duration, ids, time};
+use std::collections::HashSet;
 
 const BAN_PREFIX: &str = "cli-ban-";
 const PREFERENCE_PREFIX: &str = "cli-prefer-";
@@ -17,6 +18,15 @@ pub fn ban_id(resource: &str, node: &str) -> String {
 /// Whether a move or a ban has created the constraint with this id.
 pub(crate) fn is_ban_or_preference(id: &str) -> bool {
     id.starts_with(BAN_PREFIX) || id.starts_with(PREFERENCE_PREFIX)
+}
+
+/// Whether `new` has the preference of a move that `old` lacks, or has in another form.
+pub fn adds_preference(old: &Cib, new: &Cib) -> bool {
+    let preferences = |cib: &Cib| -> HashSet<String> {
+        let found = constraints::all(cib).filter(|it| it.id().starts_with(PREFERENCE_PREFIX));
+        found.map(|it| cib.compact(it.element())).collect()
+    };
+    !preferences(new).is_subset(&preferences(old))
 }
 
 fn preference_id(resource: &str) -> String {

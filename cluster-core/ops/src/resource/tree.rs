@@ -111,6 +111,12 @@ pub fn is_promotable(doc: &Document, clone: Element) -> bool {
         || nvset::value(doc, clone, "meta_attributes", "promotable").is_some_and(boolean::is_true)
 }
 
+/// Whether any resource or default asks for a promoted role.
+pub fn has_promotable(doc: &Document) -> bool {
+    let asks = |it| doc.name(it) == "master" || matches!(doc.attr(it, "name"), Some("promotable"));
+    doc.child(doc.root(), "configuration").is_some_and(|all| doc.descendants(all).any(asks))
+}
+
 /// The full agent name of a primitive, such as `ocf:heartbeat:IPaddr2`.
 pub fn agent_of(doc: &Document, primitive: Element) -> String {
     let class = doc.attr(primitive, "class").unwrap_or("");

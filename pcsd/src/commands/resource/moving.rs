@@ -14,7 +14,7 @@ use crate::cluster_files::own_name;
 use crate::commands::cib::current;
 use crate::commands::cluster::respell;
 use crate::commands::preview::Scenario;
-use crate::commands::rolling::advice;
+use crate::commands::rolling::{advice, stale};
 use crate::commands::{Ctx, Done, Stop, commit, wait};
 use rhapsody_api::{Message, messages};
 use rhapsody_cib::{Cib, ids};
@@ -22,6 +22,7 @@ use rhapsody_engine::node_state;
 use rhapsody_host::unix_seconds;
 use rhapsody_ops::awaited::Wish;
 use rhapsody_ops::resource::moving::Request;
+use rhapsody_ops::resource::tree;
 use rhapsody_ops::table;
 use rhapsody_procedures::View;
 use rhapsody_procedures::failures::forget_failures;
@@ -43,7 +44,8 @@ pub async fn autoclean(ctx: &Ctx, mut params: Move) -> Done {
     let expectation = Expectation::of_resource(id, wish, &cib);
     // A repetition is still judged by the result, because the first move may have left a member stopped.
     if !(ctx.reports.may_be_repeated && is_on_target(&cib, &params)) {
-        move_with_constraint(ctx, &params, wait).await?;
+        let prepared = Box::pin(prepare_switchover(ctx, &cib, params.clone())).await?;
+        move_with_constraint(ctx, &prepared, wait).await?;
     }
 
     wait::idle(ctx, wait).await?;
@@ -57,10 +59,31 @@ pub async fn autoclean(ctx: &Ctx, mut params: Move) -> Done {
     Ok(())
 }
 
+/// Gives a switchover its target, and refuses it if the replica there lacks data. Other moves stay as they are.
+///
+/// Without a target, the constraint would be a ban. A switchover may have to keep its constraint, and a ban would
+/// then forbid a failover to the old primary.
+async fn prepare_switchover(ctx: &Ctx, cib: &Cib, mut params: Move) -> Done<Move> {
+    if !tree::has_promotable(cib) {
+        return Ok(params);
+    }
+    let mut trial = without_bans(&Trial::run(ctx, &move_step(&params)).await?, &params);
+    let Checked { switched, arrival, .. } = check(ctx, &params, &trial).await?;
+    if switched.is_empty() {
+        return Ok(params);
+    }
+    if params.node.is_none() {
+        params.node = arrival;
+        trial = without_bans(&Trial::run(ctx, &move_step(&params)).await?, &params);
+    }
+    stale::check_move(ctx, &trial.old, &trial.new, params.force_flags.force()).await?;
+    Ok(params)
+}
+
 async fn move_with_constraint(ctx: &Ctx, params: &Move, wait: Wait) -> Done {
-    advice::warn(ctx, &move_step(params)).await;
+    advice::warn_of_copies(ctx, &move_step(params)).await;
     let id = &params.resource_id;
-    let (undo, old, Checked { constraint_id, switched }) = add_constraint(ctx, params).await?;
+    let (undo, old, Checked { constraint_id, switched, .. }) = add_constraint(ctx, params).await?;
     ctx.info(messages::resource_move_constraint_created_for_now(id));
     let deadline = Instant::now() + wait::at_most(wait);
     let arrived = tokio::select! {
@@ -130,6 +153,7 @@ pub async fn preview(ctx: &Ctx, old: &Cib, mut params: Move) -> Done<Scenario> {
     if ctx.reports.may_be_repeated && is_on_target(old, &params) {
         return Ok(Scenario::new(old.clone()));
     }
+    let params = Box::pin(prepare_switchover(ctx, old, params)).await?;
     let trial = without_bans(&Trial::run(ctx, &move_step(&params)).await?, &params);
     check(ctx, &params, &trial).await?;
     Ok(Scenario::new(trial.new))
@@ -168,6 +192,8 @@ struct Checked {
     constraint_id: String,
     /// The primitives that the move promotes on another node.
     switched: BTreeSet<String>,
+    /// A node that the moved role reaches.
+    arrival: Option<String>,
 }
 
 /// Refuses unless the resource would move and stay.
@@ -185,6 +211,7 @@ async fn check(ctx: &Ctx, params: &Move, trial: &Trial) -> Done<Checked> {
     };
     let requested = primitives_of(&trial.old, std::slice::from_ref(id));
     let mut after_move = simulate_move(ctx, params, trial, &current_nodes, &requested).await?;
+    let arrival = (&nodes_of_moved_role(&after_move, params) - &current_nodes).pop_first();
 
     if let Some(constraint) = rhapsody_ops::ids::find(&after_move, &constraint_id) {
         after_move.remove(constraint);
@@ -202,7 +229,7 @@ async fn check(ctx: &Ctx, params: &Move, trial: &Trial) -> Done<Checked> {
     if affected_by_removal.keys().any(|primitive| params.strict || requested.contains(primitive)) {
         return Err(ctx.stop(refusal));
     }
-    Ok(Checked { constraint_id, switched })
+    Ok(Checked { constraint_id, switched, arrival })
 }
 
 /// The refusal of a move that would not last. It advises a lasting constraint only if that promotes no unfit replica.
@@ -229,7 +256,7 @@ async fn simulate_move(
         Cib::parse(&effects.after.to_xml()).map_err(|error| ctx.stop(messages::cib_simulate_error(error)))?;
     if !has_moved(&after_move, params, current_nodes) {
         let (cib, nodes) = (trial.new.clone(), current_nodes.clone());
-        let params = Move { resource_id: id.clone(), node: params.node.clone(), ..*params };
+        let params = params.clone();
         return Err(ctx.stop(simulate(ctx, move || Ok(why_not_moved(&cib, &params, &nodes))).await?));
     }
     let others: BTreeSet<String> = affected.into_keys().filter(|other| !requested.contains(other)).collect();

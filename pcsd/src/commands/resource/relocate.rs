@@ -3,7 +3,8 @@
 use super::undo_log::UndoEntry;
 use super::{Step, apply_step, constraint_ids, simulate};
 use crate::commands::cib::current;
-use crate::commands::{Ctx, Done, Stop, wait};
+use crate::commands::rolling::stale;
+use crate::commands::{Ctx, Done, Stop, live, wait};
 use rhapsody_api::{Report, messages};
 use rhapsody_host::unix_seconds;
 use rhapsody_ops::constraint::location::{Preference, Request};
@@ -34,11 +35,22 @@ pub async fn run(ctx: &Ctx, params: Relocate) -> Done {
         return Ok(());
     }
 
-    let mut undo_entries = Vec::new();
-    for relocation in &relocations {
-        for node in relocation.to.difference(&relocation.from) {
-            undo_entries.push(prefer_node(ctx, &relocation.resource, node).await?);
+    let moves =
+        relocations.iter().flat_map(|it| it.to.difference(&it.from).map(move |node| (&it.resource, node)));
+    let moves = Vec::from_iter(moves.map(|(resource, node)| (resource, node, preference(resource, node))));
+    let old = current(ctx).await?;
+    if tree::has_promotable(&old) {
+        let mut new = old.clone();
+        for (.., (_, step)) in &moves {
+            (new, _) = live::operate(ctx, &step.command, step.params.clone(), new).await?;
         }
+        Box::pin(stale::check_move(ctx, &old, &new, params.force_flags.force())).await?;
+    }
+
+    let mut undo_entries = Vec::new();
+    for (resource, node, (id, step)) in &moves {
+        ctx.info(messages::resource_relocate_constraint_created(resource, node));
+        undo_entries.push(UndoEntry::add_constraint(ctx, step, id).await?);
     }
     ctx.info(messages::wait_for_idle_started(None));
     let arrived = wait::idle_quietly(ctx, Wait::AsLongAsUsual).await;
@@ -50,17 +62,16 @@ pub async fn run(ctx: &Ctx, params: Relocate) -> Done {
     wait::idle_quietly(ctx, Wait::AsLongAsUsual).await
 }
 
-/// Adds a temporary constraint that moves the resource to the node.
-async fn prefer_node(ctx: &Ctx, resource: &str, node: &str) -> Done<UndoEntry> {
+/// The id of a temporary constraint that moves the resource to the node, and the step that adds it.
+fn preference(resource: &str, node: &str) -> (String, Step) {
     let id = format!("{PREFIX}{resource}-{node}");
-    ctx.info(messages::resource_relocate_constraint_created(resource, node));
     let request = Request {
         resource: resource.to_owned(),
         preferences: vec![Preference { node: node.to_owned(), score: "INFINITY".to_owned() }],
         id: Some(id.clone()),
         ..Request::default()
     };
-    UndoEntry::add_constraint(ctx, &Step::new(table::CONSTRAINT_LOCATION_ADD, &request), &id).await
+    (id, Step::new(table::CONSTRAINT_LOCATION_ADD, &request))
 }
 
 /// Removes the constraints left by a `run`, including an interrupted one of pcs.

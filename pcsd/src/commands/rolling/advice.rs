@@ -1,5 +1,5 @@
-//! Warns if a standby, a move or a ban promotes a replica that lacks data, or stops the only good copy of a mirror. These
-//! commands are never refused for that, because an administrator needs them in an emergency.
+//! Warns if a standby or a ban promotes a replica that lacks data, or if those or a move stop the only good copy of a
+//! mirror. They are never refused for that, because an administrator needs them in an emergency.
 
 use crate::commands::readiness::planned;
 use crate::commands::replicas::Comparison;
@@ -7,6 +7,7 @@ use crate::commands::resource::{Step, simulate};
 use crate::commands::{Ctx, Done, Sink, cib, live};
 use futures_util::future::join_all;
 use rhapsody_api::messages;
+use rhapsody_ops::guards::Consent;
 use rhapsody_procedures::runner::Cluster as _;
 use rhapsody_procedures::{Handover, View, handovers_between};
 use rhapsody_readiness::outlook;
@@ -17,11 +18,31 @@ use std::time::Duration;
 /// The longest time for which the comparison delays the command.
 const TIMEOUT: Duration = Duration::from_secs(3);
 
-/// The handler of the operations that may move a promoted role.
+/// The handler of a standby and of a ban.
 pub async fn warn_and_run(ctx: &Ctx, name: &str, params: Value) -> Done<Value> {
     let request = live::Request::parse(ctx, name, params)?;
     warn(ctx, &request.step).await;
     request.run(ctx).await
+}
+
+/// The handler of a move with a lasting constraint.
+pub async fn check_and_move(ctx: &Ctx, name: &str, params: Value) -> Done<Value> {
+    let request = live::Request::parse(ctx, name, params)?;
+    let Step { command, params } = &request.step;
+    // Without a node the move writes a ban, which the guards let pass.
+    if params["node"].is_null() {
+        let old = cib::current(ctx).await?;
+        let (new, _) = live::operate(ctx, command, params.clone(), old.clone()).await?;
+        Box::pin(super::stale::check_move(ctx, &old, &new, Consent::of(params) == Consent::All)).await?;
+    }
+    warn_of_copies(ctx, &request.step).await;
+    request.run(ctx).await
+}
+
+pub async fn warn_of_copies(ctx: &Ctx, step: &Step) {
+    if let Ok(Some((before, after))) = predict(&ctx.reporting_to(Sink::default()), step).await {
+        Box::pin(super::copies::warn(ctx, &before, &|id, node| !after.is_active_on(id, node))).await;
+    }
 }
 
 /// Compares the replicas that the operation would promote with their primaries.

@@ -9,6 +9,7 @@ mod inhibitors;
 pub mod machine;
 pub mod monitors;
 pub mod seen;
+pub mod stale;
 pub mod standby;
 pub mod start_state;
 pub mod survey;

@@ -2,7 +2,7 @@
 
 use super::action_form;
 use crate::dialogs::field::Field;
-use crate::dialogs::form::Form;
+use crate::dialogs::form::{Form, force_flags};
 use crate::state::is_promoted;
 use crate::{Context, Error, Input};
 use rhapsody_ops::resource::{moving, switch, unclone};
@@ -80,8 +80,14 @@ pub fn move_form(context: &Context, id: &str, input: &Input) -> Result<Form, Err
         action_form("Move", id, ops::RESOURCE_MOVE, &request)
             .note("The constraint stays until you delete it.")
     } else {
-        let request = Move { resource_id, node, master: moves_promoted_role, ..Default::default() };
-        action_form("Move", id, rest::RESOURCE_MOVE_AUTOCLEAN, &request)
+        let request = Move {
+            resource_id,
+            node,
+            master: moves_promoted_role,
+            force_flags: force_flags(input),
+            ..Default::default()
+        };
+        action_form("Move", id, rest::RESOURCE_MOVE_AUTOCLEAN, &request).forceable()
     };
     Ok(Form { fields, ..form })
 }

@@ -90,11 +90,15 @@ pub async fn held_by_constraint(
     undo: &UndoEntry,
     deadline: Instant,
 ) -> Done<Option<BTreeSet<String>>> {
+    // The constraint of a move without a target is a ban, which is never kept.
+    if params.node.is_none() {
+        return Ok(None);
+    }
     let began = Instant::now();
     loop {
         let cib = current(ctx).await?;
         let (old, released) = (old.clone(), undo.rolled_back(&cib));
-        let params = Move { resource_id: params.resource_id.clone(), node: params.node.clone(), ..*params };
+        let params = params.clone();
         let Some(Held { nodes, refresh_time }) = simulate(ctx, move || held(&params, old, released)).await?
         else {
             return Ok(None);
