@@ -1,6 +1,7 @@
 //! Init scripts and systemd units as resources.
 
 use super::{AgentLocations, ExitConvention, Plan};
+use crate::systemd::unit::KILL_VARIABLE;
 use rhapsody_agents_run::exec::Command;
 use rhapsody_agents_run::installed::{init_script, service_script};
 use rhapsody_node::Operation;
@@ -37,7 +38,9 @@ pub fn systemd(locations: &AgentLocations, operation: &Operation) -> (Plan, Exit
     let timeout_ms = operation.timeout_ms.to_string();
     let program = locations.core_program.to_string_lossy();
     let args = ["unit", action, name.as_str(), timeout_ms.as_str()];
-    (Plan::run(command(locations, operation, &program, &args)), ExitConvention::Ocf)
+    let mut command = command(locations, operation, &program, &args);
+    command.env.extend(operation.params.get(KILL_VARIABLE).map(|it| (KILL_VARIABLE.to_owned(), it.clone())));
+    (Plan::run(command), ExitConvention::Ocf)
 }
 
 /// Plans an operation on a `service` resource: the init script if there is one, else the unit. See [`service_script`].

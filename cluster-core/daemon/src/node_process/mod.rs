@@ -15,6 +15,7 @@ mod executor_link;
 mod exit;
 mod feeder_link;
 mod last_alerts;
+mod leftovers;
 mod link_watch;
 mod lossy_links;
 mod names;
@@ -186,6 +187,7 @@ impl Shell {
         if now_ms >= self.link_watch.deadline() {
             self.check_links(now_ms);
             self.publish_units_without_drop_in();
+            self.publish_survivors();
             if let Some(code) = self.publish_notices(now_ms) {
                 return Some(code);
             }

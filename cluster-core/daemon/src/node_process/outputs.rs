@@ -43,7 +43,8 @@ impl Shell {
             Effect::Spent(runner) => self.workers.free(runner),
             Effect::Persist(seq, document) => self.workers.persist(seq, document),
             Effect::KeepLoser(origin, document) => self.workers.keep_loser(origin, document),
-            Effect::Execute(call) => {
+            Effect::Execute(mut call) => {
+                self.decide_about_leftovers(&mut call.operation);
                 self.service_events.on_operation(&call.operation);
                 if let ("stop", _) | ("monitor", 0) =
                     (call.operation.task.as_str(), call.operation.interval_ms)
@@ -122,6 +123,7 @@ impl Shell {
         {
             if matches!(step, Step::Executed { .. }) {
                 self.note_protection(&result.finished.stdout);
+                self.note_survivors(&result.finished.stdout);
             }
             self.advance(step);
         }

@@ -10,6 +10,7 @@
 mod changes;
 mod client;
 mod drop_in;
+mod leftovers;
 mod protection;
 mod stop;
 
@@ -17,8 +18,9 @@ use super::bus::SERVICE_INTERFACE;
 use super::state::{Outcome, State};
 use crate::agent::rc;
 use client::{POLL_MAX, Systemd};
+pub use leftovers::{KILL_VARIABLE, Survivors};
 pub use protection::Protection;
-use rhapsody_agents_run::installed::UNIT_KINDS;
+pub use rhapsody_agents_run::units::full_name;
 use rhapsody_host::{Paths, files};
 use std::fs;
 use std::path::PathBuf;
@@ -59,15 +61,6 @@ pub fn leave_alone(name: &str) {
     if drop_in::remove(&full_name(name)) {
         // The node process must not block, and must not leave a zombie.
         let _ = std::thread::Builder::new().spawn(|| drop_in::daemon_reload().status());
-    }
-}
-
-/// Appends `.service` to a name without a unit suffix, such as `nginx` or `db@10.2`.
-pub fn full_name(name: &str) -> String {
-    if UNIT_KINDS.iter().any(|kind| name.ends_with(kind)) {
-        name.to_owned()
-    } else {
-        format!("{name}.service")
     }
 }
 
@@ -184,21 +177,4 @@ fn mark_if_ended(unit: &str, outcome: &Outcome) {
 
 fn end_marker(unit: &str) -> PathBuf {
     Paths::from_env().ended_units().join(unit)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn unit_names_get_a_suffix() {
-        for (name, full) in [
-            ("nginx", "nginx.service"),
-            ("nginx.service", "nginx.service"),
-            ("db@10.2", "db@10.2.service"),
-            ("srv-data.mount", "srv-data.mount"),
-        ] {
-            assert_eq!(full_name(name), full);
-        }
-    }
 }

@@ -2,11 +2,19 @@
 //! end of systemd's job.
 
 use super::client::{POLL_MAX, Systemd, to_failure};
+use super::leftovers::Cgroup;
 use super::{is_in_cgroup, is_service};
 use crate::agent::rc;
 use crate::systemd::bus::{SERVICE_INTERFACE, UNIT_INTERFACE};
 use crate::systemd::state::{Outcome, State};
+use rhapsody_host::Process;
+use rustix::process::Signal;
 use std::process::{Command, Stdio};
+use std::time::Duration;
+
+/// How long a main process that outlives its unit may take before it gets SIGTERM. It is also the part of the timeout
+/// that is kept for the leftovers.
+const MAIN_PROCESS_TIME: Duration = Duration::from_secs(10);
 
 /// The properties that are read before the stop, because systemd forgets an inactive unit.
 #[derive(Default)]
@@ -19,6 +27,8 @@ struct UnitBeforeStop {
     /// Services that are `PartOf=` it, such as the clusters of postgresql.service. They stop with it, but may take
     /// longer.
     parts: Vec<String>,
+    /// `None` if the processes that the unit leaves behind are spared.
+    cgroup: Option<Cgroup>,
 }
 
 impl Systemd {
@@ -29,10 +39,15 @@ impl Systemd {
             before => before?,
         };
         let state = self.stop_until_down(unit)?;
-        self.await_main_process(unit, &state, before.main_pid)?;
         for part in &before.parts {
             self.await_settled(part)?;
         }
+        let mut remarks = Vec::new();
+        if let Some(cgroup) = &before.cgroup {
+            remarks.extend(self.let_main_process_end(unit, &state, before.main_pid)?);
+            remarks.extend(cgroup.empty(unit, self.remaining_time()));
+        }
+        self.await_main_process(unit, &state, before.main_pid)?;
         if before.depends_on_stop_command
             && state.active == "failed"
             && has_failed_command(&show_exec_stop(unit)?)
@@ -44,11 +59,11 @@ impl Systemd {
         self.remove_drop_in_of_stopped(unit)?;
         if has_timed_out {
             // It is no failure, which would get the node fenced for a service that is merely slow to end.
-            let reason =
-                format!("{unit} did not end in time, and systemd has killed the processes in its cgroup");
-            return Ok(Outcome { code: rc::OK, reason });
+            let by_systemd =
+                if remarks.is_empty() { ", and systemd has killed the processes in its cgroup" } else { "" };
+            remarks.insert(0, format!("{unit} did not end in time{by_systemd}"));
         }
-        Ok(Outcome::without_reason(rc::OK))
+        Ok(Outcome { code: rc::OK, reason: remarks.join("; ") })
     }
 
     fn has_timed_out(&mut self, unit: &str) -> bool {
@@ -67,6 +82,7 @@ impl Systemd {
             main_pid,
             depends_on_stop_command: main_pid == 0 && self.must_clean_up_itself(unit)?,
             parts,
+            cgroup: self.cgroup_to_empty(unit)?,
         })
     }
 
@@ -105,6 +121,33 @@ impl Systemd {
             }
             Err(failure) => Err(failure),
         }
+    }
+
+    /// Gives a main process that has outlived its unit most of the timeout, because it may still be saving its data.
+    /// Returns a remark if it has needed a signal.
+    fn let_main_process_end(
+        &mut self,
+        unit: &str,
+        state: &State,
+        main_pid: u32,
+    ) -> Result<Option<String>, Outcome> {
+        let time = self.remaining_time();
+        let margin = MAIN_PROCESS_TIME.min(time / 3);
+        let mut remark = None;
+        while self.remaining_time() > margin
+            && (is_in_cgroup(main_pid, unit) || self.surviving_process(unit, state)?.is_some())
+        {
+            // With `KillMode=none`, nothing may have asked it to end.
+            if remark.is_none()
+                && self.remaining_time() < time - margin
+                && let Some(main) = Process::of(main_pid)
+            {
+                main.signal(Signal::TERM);
+                remark = Some(format!("the main process {main_pid} had outlived {unit}, and got SIGTERM"));
+            }
+            std::thread::sleep(POLL_MAX);
+        }
+        Ok(remark)
     }
 
     /// Waits for a main process that has outlived its unit.
