@@ -11,6 +11,7 @@ mod allocator;
 mod app;
 mod auth;
 mod backup;
+mod boot_hold;
 mod booth;
 mod cancellation;
 mod cluster_files;
@@ -70,6 +71,7 @@ Usage: rhapsody-pcsd            serve in the foreground until SIGTERM
        rhapsody-pcsd passwd --lock USER   refuse USER from now on
        rhapsody-pcsd site-settings        list the site's settings for the originals, and their effect
        rhapsody-pcsd site-settings keep   copy the site's limits on pcsd, so that they outlive a purge
+       rhapsody-pcsd hold-units           early in a boot, drop the start of the units that the cluster runs
        rhapsody-pcsd --stdio              serve one rhapsody command that has started it
        rhapsody-pcsd --version [--full] | --help
 
@@ -102,6 +104,7 @@ fn main() -> ExitCode {
             println!("{}\n{}", rhapsody_rest::capabilities::PCS_VERSION, host_info::CAPABILITIES.join(" "));
             Ok(())
         }
+        ["hold-units"] => boot_hold::run(),
         ["site-settings"] => {
             print!("{}", site::text(&Paths::from_env()));
             Ok(())

@@ -41,6 +41,12 @@ const PACKAGED_FILES: [(&str, &str); 5] = [
     ("etc/pam.d/rhapsody", include_str!("../../../packaging/node/pam.d/rhapsody")),
 ];
 
+/// The units that `basic.target` wants: the name, and the content.
+const BOOT_UNITS: [(&str, &str); 2] = [
+    ("rhapsody-hold.service", include_str!("../../../packaging/systemd/rhapsody-hold.service")),
+    ("rhapsody-hold-early.service", include_str!("../../../packaging/systemd/rhapsody-hold-early.service")),
+];
+
 /// The systemd generator for sbd, which is an executable script.
 const GENERATOR_PATH: &str = "usr/lib/systemd/system-generators/rhapsody-sbd-generator";
 const GENERATOR_SCRIPT: &str = include_str!("../../../packaging/systemd/rhapsody-sbd-generator");
@@ -75,6 +81,12 @@ fn write_packaged_files(root: &Path) -> Result<()> {
         let path = root.join(path);
         make_parent(&path)?;
         replace(&path, text)?;
+    }
+    let wants = root.join("usr/lib/systemd/system/basic.target.wants");
+    make_dir(&wants)?;
+    for (name, text) in BOOT_UNITS {
+        replace(&wants.with_file_name(name), text)?;
+        replace_symlink(&Path::new("..").join(name), &wants.join(name))?;
     }
     fs::set_permissions(root.join(GENERATOR_PATH), fs::Permissions::from_mode(0o755))?;
     Ok(())

@@ -1,5 +1,6 @@
 //! What planned work asks of a node beyond the CIB: the position of a replica, its inhibitors, its clock, the record of
-//! a run, its processes, and what a client would find. `create-service` asks for the findings about its unit.
+//! a run, its processes, and what a client would find. `create-service` asks for the findings about its unit,
+//! and a guard for the harms of new units.
 
 use super::{clients, now, own_name};
 use crate::commands::calls::{CLUSTER_SURVEY_PART, Json, expecting};
@@ -7,7 +8,7 @@ use crate::commands::replicas::{self, Comparison, LAG_MAX, Reading, Role};
 use crate::commands::resource::simulate;
 use crate::commands::{Ctx, Done, cib, on_nodes, units};
 use crate::diagnosis::spares::runs::recorder;
-use crate::diagnosis::spares::{Port, census};
+use crate::diagnosis::spares::{Harms, Port, census};
 use crate::peers::PeerError;
 use rhapsody_api::conditions::Condition;
 use rhapsody_api::messages;
@@ -45,6 +46,7 @@ pub enum Request {
     Connect(Vec<SocketAddr>),
     Processes(BTreeSet<String>),
     UnitWarnings(String),
+    ContainerHarms(Vec<units::containers::NewUnit>),
     /// A request of a later version.
     #[serde(untagged, skip_serializing)]
     Unknown(serde::de::IgnoredAny),
@@ -61,6 +63,7 @@ pub enum Response {
     Connect(Vec<Answer>),
     Processes(Vec<Sighting>),
     UnitWarnings(Vec<Condition>),
+    ContainerHarms(Harms),
 }
 
 /// Compares a replica with its primary. One that is behind is asked once more.
@@ -156,6 +159,9 @@ pub async fn answer(ctx: &Ctx, request: Json<Request>) -> Done<Json<Response>> {
         }
         Request::Connect(targets) => Response::Connect(clients::connect(ctx, targets).await?),
         Request::Processes(ids) => Response::Processes(census::take(ctx, ids).await?),
+        Request::ContainerHarms(added) => {
+            Response::ContainerHarms(units::containers::examine_locally(ctx, added).await?)
+        }
         Request::UnitWarnings(id) => Response::UnitWarnings(units::warnings::find_locally(ctx, id).await?),
     }))
 }

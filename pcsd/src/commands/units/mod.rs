@@ -2,10 +2,12 @@
 //! keeps log lines out of the CIB, which every reader sees.
 
 pub mod agent_log;
+pub mod containers;
 pub mod failures;
 pub mod journal;
 pub mod log;
 mod masks;
+pub mod resources;
 pub mod stay_up;
 pub mod warnings;
 

@@ -1,7 +1,7 @@
 //! Collects the probe results of all members, and sends the combined evidence to each of them.
 
 mod addresses;
-mod boot;
+pub mod boot;
 pub mod cache;
 pub mod fencings;
 pub mod host;

@@ -28,6 +28,8 @@ pub struct Host {
     pub boot: String,
     pub remote_nodes: Vec<String>,
     pub now_ms: i64,
+    /// The engine ends what the stop of a unit leaves in its cgroup.
+    pub kills_leftovers: bool,
     pub layout: Layout,
     pub reader: Reader,
     pub records: Arc<Records>,
@@ -87,6 +89,7 @@ impl Host {
         }
         Host {
             remote_nodes,
+            kills_leftovers: app.engine().capabilities().kills_leftovers,
             boot: boot_id().unwrap_or_default(),
             records: app.readiness.runs.get(&app.paths),
             secrets: agent_surroundings(&app.paths).secrets,

@@ -26,6 +26,7 @@ mod unit;
 mod usage;
 mod users;
 
+pub use containers::harms::Harms;
 pub use files::{automounts, is_shared_file_system, mounts};
 pub use masks::Masks;
 pub use network::own_addresses;
@@ -40,6 +41,7 @@ use crate::peers;
 use host::Host;
 use rhapsody_api::conditions::Condition;
 use rhapsody_api::messages;
+use rhapsody_readiness::Candidate;
 use rhapsody_rest::Nothing;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -105,6 +107,21 @@ pub async fn container_doubts(ctx: &Ctx, id: String) -> Done<Vec<Condition>> {
         Some(container.doubts(candidate).into_iter().chain(local_data).collect())
     };
     Ok(on_host(ctx, find).await?.unwrap_or_default())
+}
+
+/// The harms of the containers that these units would run on this node. It reads only the units and what they name.
+pub async fn container_harms(ctx: &Ctx, candidates: Vec<Candidate>) -> Done<Harms> {
+    let kills_leftovers = ctx.app.engine().capabilities().kills_leftovers;
+    let find = move || {
+        let host = Host { candidates, kills_leftovers, reader: reader::Reader::new(&[]), ..Host::default() };
+        containers::harms::find(&host)
+    };
+    match tokio::time::timeout(STEP_TIMEOUT, blocking(find)).await {
+        Ok(harms) => harms.map_err(|error| cluster::refused(ctx, &error)),
+        Err(_) => {
+            Ok(Harms { unknown: ["reading the units takes too long".to_owned()].into(), ..Harms::default() })
+        }
+    }
 }
 
 /// Reads the facts about this node and runs `work` on them, on a blocking thread and within [`STEP_TIMEOUT`].

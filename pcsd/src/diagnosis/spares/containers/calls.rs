@@ -11,6 +11,12 @@ const PREFIXES: [&str; 15] = [
     "else", "do", "!",
 ];
 
+/// The options of `run` and `create` that take no value.
+const SWITCHES: &str = "--detach --interactive --tty --rm --rmi --replace --init --privileged --read-only \
+    --read-only-tmpfs --publish-all --quiet --no-healthcheck --no-hosts --no-hostname --oom-kill-disable --sig-proxy \
+    --env-host --http-proxy --rootfs --tls-verify --passwd --unsetenv-all --disable-content-trust";
+const SWITCH_LETTERS: &str = "ditPq";
+
 /// One call of a container runtime.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Call {
@@ -125,6 +131,30 @@ impl Call {
         values_in(&self.after, names)
     }
 
+    /// The position of the image among the words of `run` or `create`. The container's own command follows it.
+    fn image_at(&self) -> Option<usize> {
+        let mut at = 0;
+        while let Some(letters) = self.after.get(at)?.strip_prefix('-') {
+            let word = &self.after[at];
+            let is_switch = SWITCHES.split_whitespace().any(|switch| switch == word)
+                || letters.chars().all(|letter| SWITCH_LETTERS.contains(letter));
+            at += if is_switch || word.contains('=') { 1 } else { 2 };
+        }
+        (!self.is_compose && (self.runs() || self.creates())).then_some(at)
+    }
+
+    /// The image, if the call names it without a variable, and takes it from the runtime's usual storage.
+    pub fn image(&self) -> Option<&str> {
+        let is_usual =
+            self.before.iter().all(|word| word == "container") && file_name(&self.program) != "nerdctl";
+        Some(self.after[self.image_at()?].as_str()).filter(|image| is_usual && !image.contains(['$', '`']))
+    }
+
+    /// Like [`Call::values`], but only those that are sure to be no arguments of the container's command.
+    pub fn own_values<'a>(&'a self, names: &'a [&str]) -> impl Iterator<Item = &'a str> {
+        values_in(&self.after[..self.image_at().unwrap_or(0)], names)
+    }
+
     pub fn compose_files(&self) -> impl Iterator<Item = &str> {
         values_in(&self.before, &["-f", "--file"])
     }
@@ -178,10 +208,27 @@ mod tests {
     }
 
     #[test]
+    fn the_image_is_the_first_word_that_is_no_option() {
+        for (line, image) in [
+            ("podman run -itd --rm --name a --pull=never -e B=c shop serve -v /d", Some("shop")),
+            ("docker container create -p 80:80 shop", Some("shop")),
+            ("docker run $OPTIONS shop", None),
+            ("podman --root /srv run shop", None),
+            ("docker start shop", None),
+            ("docker run --name", None),
+        ] {
+            let call = &in_command(line)[0];
+            assert_eq!((call.image(), call.own_values(&["-v"]).count()), (image, 0), "{line}");
+        }
+    }
+
+    #[test]
     fn no_call_both_starts_and_ends() {
         let pieces = ["docker ", "podman ", "play ", "--down ", "rm ", "-f", "=", " ", ";", "\\\n", "é", "-"];
         for text in crate::diagnosis::spares::random_texts(&pieces) {
             assert!(in_command(&text).iter().all(|call| !(call.starts() && call.ends())), "{text}");
+            let run = in_command(&format!("podman run {text}"));
+            assert!(run.iter().filter_map(Call::image).all(|image| !image.starts_with('-')), "{text}");
         }
     }
 }

@@ -6,7 +6,7 @@ use rhapsody_readiness::Candidate;
 use std::collections::BTreeMap;
 
 const PROPERTIES: &str = "--property=Id,ExecStartPre,ExecStart,ExecStartPost,ExecStop,ExecStopPost,KillMode,\
-    RemainAfterExit,WorkingDirectory";
+    User,WorkingDirectory";
 
 #[derive(Default)]
 pub struct Commands {
@@ -18,8 +18,8 @@ pub struct Commands {
     pub directory: String,
     /// A stop does not kill all processes of the unit's cgroup.
     pub spares_processes: bool,
-    /// The unit stays active without a process, so that no killed client can end it.
-    pub remains: bool,
+    /// They do not run as root, so Podman has other images for them.
+    pub is_rootless: bool,
 }
 
 pub fn is_unit(candidate: &Candidate) -> bool {
@@ -64,7 +64,7 @@ fn parse(output: &str) -> Vec<Commands> {
             // systemd marks a directory that may be missing with `!`.
             "WorkingDirectory" => unit.directory = value.trim_start_matches(['!', '-']).to_owned(),
             "KillMode" => unit.spares_processes = ["none", "process"].contains(&value),
-            "RemainAfterExit" => unit.remains = value == "yes",
+            "User" => unit.is_rootless = !["", "root", "0"].contains(&value),
             _ => {}
         }
     }

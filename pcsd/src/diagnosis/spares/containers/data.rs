@@ -2,31 +2,35 @@
 
 use super::Container;
 use super::mount_table::MountTable;
-use super::options::Mount;
+use super::options::{Mount, Options};
 use crate::diagnosis::spares::collect::paths::{has_id, is_configuration, is_packaged};
 use crate::diagnosis::spares::files::is_below;
 use crate::diagnosis::spares::local_data::{may_be_data, may_move};
 use crate::diagnosis::spares::{Host, processes};
 use std::collections::BTreeSet;
 
-/// The directories and volumes that a process in a container has from the host, except those that move with the service.
-pub fn mounts_of(host: &Host, id: &str, pid: u32) -> Vec<Mount> {
+/// Adds the directories and volumes that a process in a container has from the host, except those that move with the
+/// service.
+pub fn add_mounts_of(host: &Host, id: &str, pid: u32, options: &mut Options) {
     let (own, table) = (MountTable::read("self"), MountTable::read(pid));
-    let mut mounts = Vec::new();
+    let Options { mounts, anonymous, .. } = options;
     for entry in table.0.iter().filter(|it| !it.is_virtual && it.point != "/") {
         let names = own.names_of(entry, &entry.point);
-        // The runtime makes the paths that have an id, such as that of /etc/hosts or of an anonymous volume.
-        let Some(path) = names.first().filter(|path| !has_id(path)) else { continue };
+        let Some(path) = names.first() else { continue };
         let volume =
             path.strip_suffix("/_data").and_then(|it| it.rsplit_once("/volumes/")).map(|(_, name)| name);
         let moves =
             |path: &String| host.reader.avoids(path) || (volume.is_some() && may_move(host, id, path));
-        if !names.iter().any(moves) {
+        let (target, is_read_only) = (entry.point.clone(), entry.is_read_only);
+        if volume.is_some_and(has_id) {
+            // The next container gets another one, even if this one is on storage that moves.
+            anonymous.extend((!is_read_only).then_some(target));
+        // The other paths with an id are the runtime's own, such as that of /etc/hosts.
+        } else if !has_id(path) && !names.iter().any(moves) {
             let source = volume.unwrap_or(path).to_owned();
-            mounts.push(Mount { source, target: entry.point.clone(), is_read_only: entry.is_read_only });
+            mounts.push(Mount { source, target, is_read_only, ..Mount::default() });
         }
     }
-    mounts
 }
 
 /// The local data that a process in a container has open for writing. A file of the host has the host's path.
@@ -64,6 +68,15 @@ impl Container {
             false => is_local_directory(&mount.source).then(|| mount.source.clone()),
         };
         let writable = self.options.mounts.iter().filter(|it| !it.is_read_only && may_be_data(&it.target));
-        writable.filter_map(describe).collect()
+        let anonymous = self.options.anonymous.iter().filter(|path| may_keep_data(path));
+        writable
+            .filter_map(describe)
+            .chain(anonymous.map(|path| format!("an anonymous volume at {path}")))
+            .collect()
     }
+}
+
+/// Whether an anonymous volume at this path is for data. One at `node_modules` only shields files of the image.
+pub fn may_keep_data(path: &str) -> bool {
+    may_be_data(path) && !path.ends_with("/node_modules")
 }

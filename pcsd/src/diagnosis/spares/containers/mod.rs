@@ -1,16 +1,17 @@
 //! Judges a unit that runs a container: whether a stop ends the container, and whether anything else starts it.
 //!
-//! It never calls a runtime, because a query of Docker's socket can start the daemon and its containers.
+//! Only [`harms`] calls a runtime, because a query of Docker's socket can start the daemon and its containers.
 
 mod calls;
 pub mod commands;
 pub mod data;
+pub mod harms;
 mod mount_table;
 mod options;
 
 use super::files::parent;
 use super::{Host, processes};
-use crate::diagnosis::probes::units::unit_name;
+use crate::diagnosis::probes::units::{unit_name, wants_leftovers_killed};
 use calls::Call;
 use commands::Commands;
 use options::Options;
@@ -40,8 +41,8 @@ pub struct Container {
 #[derive(Debug, Clone, Copy, PartialEq)]
 enum Ending {
     Always,
-    /// systemd skips `ExecStop` if the main process has failed.
-    UnlessKilled,
+    /// systemd skips `ExecStop` if the start or the main process has failed, also with `RemainAfterExit=yes`.
+    UnlessFailed,
     Never,
 }
 
@@ -85,10 +86,12 @@ impl Container {
             true => !starts.is_empty() && starts.iter().all(Call::stays_in_cgroup),
             false => is_podman && contained.iter().all(|pid| host.processes.is_in_unit(*pid, &unit)),
         };
+        let is_emptied =
+            !commands.spares_processes || (host.kills_leftovers && wants_leftovers_killed(candidate));
         let mut container = Container {
             is_podman,
             is_inside,
-            ending: calls.ending(commands, is_inside),
+            ending: calls.ending(is_inside && is_emptied),
             removal: calls.removal(is_podman),
             options: Options::default(),
             compose_files: Vec::new(),
@@ -100,7 +103,8 @@ impl Container {
         starts.iter().for_each(|call| container.add_options(host, call, &directory));
         if is_inside && !contained.is_empty() {
             let first = contained.iter().filter(|pid| !contained.contains(&host.processes.parent(**pid)));
-            container.options.mounts = first.flat_map(|pid| data::mounts_of(host, id, *pid)).collect();
+            container.options.mounts.clear();
+            first.for_each(|pid| data::add_mounts_of(host, id, *pid, &mut container.options));
         }
         Some(container)
     }
@@ -137,9 +141,9 @@ impl Container {
         if self.ending != Ending::Always {
             let twice = if candidate.is_single { "on two nodes" } else { "after its stop" };
             let text = match self.ending {
-                Ending::UnlessKilled => format!(
-                    "Only ExecStop of {unit} ends its container, and systemd skips that if the main process is \
-                     killed, so {id} can run {twice}"
+                Ending::UnlessFailed => format!(
+                    "Only ExecStop of {unit} ends its container, and systemd skips that if the start fails or the \
+                     main process is killed, so {id} can run {twice}"
                 ),
                 _ => format!(
                     "systemd does not kill the container of {unit}, and no command of the unit ends it, so {id} \
@@ -192,18 +196,16 @@ impl Calls {
         self.start.iter().flat_map(|call| call.values(&["--name"]))
     }
 
-    fn ending(&self, commands: &Commands, is_inside: bool) -> Ending {
+    fn ending(&self, ends_with_cgroup: bool) -> Ending {
         let is_ours =
             |call: &&Call| self.names().next().is_none() || self.names().any(|name| call.may_mean(name));
         let end = |calls: &[Call]| calls.iter().filter(is_ours).any(Call::ends);
-        if (is_inside && !commands.spares_processes) || end(&self.after_stop) {
+        if ends_with_cgroup || end(&self.after_stop) {
             Ending::Always
-        } else if !end(&self.stop) {
-            Ending::Never
-        } else if commands.remains && self.start.iter().filter(|call| call.starts()).all(Call::detaches) {
-            Ending::Always
+        } else if end(&self.stop) {
+            Ending::UnlessFailed
         } else {
-            Ending::UnlessKilled
+            Ending::Never
         }
     }
 
@@ -238,10 +240,10 @@ fn script_of(host: &Host, line: &str) -> String {
 mod tests {
     use super::*;
 
-    fn ending(start: &str, stop: &str, after_stop: &str, commands: &Commands) -> Ending {
+    fn ending(start: &str, stop: &str, after_stop: &str) -> Ending {
         let [start, stop, after_stop] = [start, stop, after_stop].map(calls::in_command);
         let is_inside = start.iter().all(Call::stays_in_cgroup);
-        Calls { start, stop, after_stop }.ending(commands, is_inside)
+        Calls { start, stop, after_stop }.ending(is_inside)
     }
 
     #[test]
@@ -253,21 +255,13 @@ mod tests {
             ("docker run --name a i", "", "docker rm -f ${NAME}", Ending::Always),
             ("docker run --name a i", "", "docker rm -f b", Ending::Never),
             ("docker run --name a i", "", "docker rm a", Ending::Never),
-            ("docker run --name a i", "docker stop a", "", Ending::UnlessKilled),
+            ("docker run --name a i", "docker stop a", "", Ending::UnlessFailed),
             ("docker compose up", "", "docker compose down", Ending::Always),
+            ("docker compose up -d", "docker compose down", "", Ending::UnlessFailed),
             ("docker compose up", "", "", Ending::Never),
         ] {
-            let found = ending(start, stop, after_stop, &Commands::default());
+            let found = ending(start, stop, after_stop);
             assert_eq!(found, expected, "{start}; {stop}; {after_stop}");
         }
-    }
-
-    #[test]
-    fn the_settings_of_the_unit_count() {
-        let remains = Commands { remains: true, ..Commands::default() };
-        assert_eq!(ending("docker compose up -d", "docker compose down", "", &remains), Ending::Always);
-        assert_eq!(ending("docker compose up", "docker compose down", "", &remains), Ending::UnlessKilled);
-        let spares = Commands { spares_processes: true, ..Commands::default() };
-        assert_eq!(ending("podman run --cgroups=split i", "", "", &spares), Ending::Never);
     }
 }

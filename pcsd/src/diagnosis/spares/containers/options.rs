@@ -2,6 +2,9 @@
 
 use super::calls::Call;
 use crate::diagnosis::spares::settings;
+use std::collections::BTreeSet;
+
+const SHORT_MOUNT: [&str; 2] = ["-v", "--volume"];
 
 /// A path of the host or a named volume, as a container has it.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -10,29 +13,29 @@ pub struct Mount {
     pub source: String,
     pub target: String,
     pub is_read_only: bool,
+    /// It is declared as a volume, and so is an anonymous one if it has no source.
+    pub has_volume_type: bool,
 }
 
 #[derive(Debug, Default, PartialEq)]
 pub struct Options {
     pub restart_policy: Option<String>,
     pub mounts: Vec<Mount>,
+    /// The paths at which the container writes to anonymous volumes.
+    pub anonymous: BTreeSet<String>,
 }
 
 impl Options {
     /// Relative paths begin at `directory`.
     pub fn add_call(&mut self, call: &Call, directory: &str) {
         call.values(&["--restart"]).for_each(|policy| self.add_policy(policy));
-        for text in call.values(&["-v", "--volume"]) {
-            self.add_mount(Mount::short(text), directory);
-        }
-        for text in call.values(&["--mount"]) {
-            let mut mount = Mount::default();
-            for field in text.split(',') {
-                let (name, value) = field.split_once('=').unwrap_or((field, "true"));
-                mount.set(name, value);
-            }
-            self.add_mount(mount, directory);
-        }
+        let mounts =
+            call.values(&SHORT_MOUNT).map(Mount::short).chain(call.values(&["--mount"]).map(Mount::long));
+        mounts.for_each(|mount| self.add_mount(mount, directory));
+        // `-v PATH` may also be an argument of the container's own command.
+        let own =
+            call.own_values(&SHORT_MOUNT).map(Mount::short).chain(call.values(&["--mount"]).map(Mount::long));
+        self.anonymous.extend(own.filter_map(Mount::anonymous_path));
     }
 
     /// Goes by lines, and so also finds the settings that a service takes from an anchor.
@@ -61,6 +64,7 @@ impl Options {
                 _ => {}
             }
         }
+        self.anonymous.extend(mounts.iter().cloned().filter_map(Mount::anonymous_path));
         mounts.into_iter().for_each(|mount| self.add_mount(mount, directory));
     }
 
@@ -83,18 +87,55 @@ impl Options {
     }
 }
 
+/// The paths at which the call mounts something. `None` if a variable or another option may cover more of the image's
+/// volumes.
+pub fn covered_paths(call: &Call) -> Option<Vec<String>> {
+    let is_open = call.values(&["--volumes-from"]).next().is_some()
+        || call.values(&["--image-volume"]).any(|mode| !["bind", "anonymous"].contains(&mode))
+        || call.values(&["-v", "--volume", "--mount", "--tmpfs"]).any(|text| text.contains(['$', '`']));
+    let mounts =
+        call.values(&SHORT_MOUNT).map(Mount::short).chain(call.values(&["--mount"]).map(Mount::long));
+    let in_memory = call.values(&["--tmpfs"]).filter_map(|text| text.split(':').next()).map(str::to_owned);
+    (!is_open).then(|| mounts.map(|mount| mount.target).chain(in_memory).collect())
+}
+
 impl Mount {
-    /// Reads `SOURCE:TARGET[:OPTIONS]`.
+    /// Reads `SOURCE:TARGET[:OPTIONS]`, or a lone `TARGET`.
     fn short(text: &str) -> Mount {
+        if !text.contains(':') {
+            return Mount { target: text.to_owned(), has_volume_type: true, ..Mount::default() };
+        }
         let mut parts = text.split(':');
         let mut next = || parts.next().unwrap_or_default().to_owned();
-        Mount { source: next(), target: next(), is_read_only: next().split(',').any(|option| option == "ro") }
+        let (source, target) = (next(), next());
+        Mount {
+            source,
+            target,
+            is_read_only: next().split(',').any(|option| option == "ro"),
+            ..Mount::default()
+        }
+    }
+
+    /// Reads `NAME=VALUE,...`.
+    fn long(text: &str) -> Mount {
+        let mut mount = Mount { has_volume_type: true, ..Mount::default() };
+        for field in text.split(',') {
+            let (name, value) = field.split_once('=').unwrap_or((field, "true"));
+            mount.set(name, value);
+        }
+        mount
+    }
+
+    fn anonymous_path(self) -> Option<String> {
+        let is_anonymous = self.has_volume_type && self.source.is_empty() && !self.is_read_only;
+        Some(self.target).filter(|path| is_anonymous && path.starts_with('/') && !path.contains(['$', '`']))
     }
 
     fn set(&mut self, name: &str, value: &str) {
         match name {
             "source" | "src" => value.clone_into(&mut self.source),
             "target" | "dst" | "destination" => value.clone_into(&mut self.target),
+            "type" => self.has_volume_type = value == "volume",
             "read_only" | "readonly" | "ro" => self.is_read_only = value == "true",
             _ => {}
         }
@@ -121,6 +162,19 @@ mod tests {
         options.add_call(&super::super::calls::in_command(line)[0], "/opt");
         assert_eq!(mounts(&options), [("/a", "/b", true), ("c", "/d", false), ("/opt/g", "/h", true)]);
         assert_eq!(options.restart_policy, None);
+        assert_eq!(Vec::from_iter(options.anonymous), ["/anonymous"]);
+    }
+
+    #[test]
+    fn only_a_volume_without_a_source_is_anonymous() {
+        let line =
+            "podman run --mount type=volume,dst=/a --mount type=tmpfs,dst=/b --tmpfs /c:size=1m shop -v /d";
+        let (mut options, call) = (Options::default(), &super::super::calls::in_command(line)[0]);
+        options.add_call(call, "/");
+        options.add_compose_file(" volumes:\n - /e\n - type: tmpfs\n   target: /f\n - g:/h\n", "/");
+        assert_eq!(Vec::from_iter(options.anonymous), ["/a", "/e"]);
+        assert!(covered_paths(call).unwrap().contains(&"/c".to_owned()));
+        assert_eq!(covered_paths(&super::super::calls::in_command("podman run -v $DATA shop")[0]), None);
     }
 
     #[test]
