@@ -160,8 +160,7 @@ impl Context {
         // A harm that has passed the review was accepted by one of the commands.
         live.accepts_harm |= findings.iter().any(|it| rhapsody_ops::guards::is_harm(&it.message));
         // Only the difference is pushed, so concurrent changes are preserved.
-        let force_flags = self.force_flags();
-        let request = cib_push::Request { cib: after, scope: None, diff_against: Some(before), force_flags };
+        let request = cib_push::Request::of_edits(before, after, self.force_flags());
         let response = self.push(&mut live, &request, &removed, wait);
         self.origin = Some(live);
         let response = response?;
@@ -182,6 +181,20 @@ impl Context {
         let Some(live) = &mut self.origin else { return Ok(()) };
         let response = live.run_raw(rest::CONFIG_WAIT, &rest::wait::Idle { wait_value })?;
         self.handle_response(response).map(drop)
+    }
+
+    /// Asks pcsd whether the push of a saved file would undo later changes, which a copy of the live CIB cannot show.
+    pub(crate) fn review_held_push(&mut self, request: &cib_push::Request) -> Result<(), Failure> {
+        let Some(live) = &mut self.origin else { return Ok(()) };
+        let push = table::CLUSTER_CIB_PUSH;
+        let mut params = push.params(request);
+        params["dry_run"] = true.into();
+        let mut found = live.run_command(push.name, params)?.reports;
+        found.retain(|it| {
+            ["CIB_PUSH_UNCHECKED", "CIB_PUSH_UNDOES_CHANGE"].contains(&it.message.code.as_str())
+        });
+        reports::print(&found, false);
+        if found.iter().any(|it| it.is_error()) { Err(Failure::Reported) } else { Ok(()) }
     }
 
     fn write_file(&mut self, cib_xml: &str) -> Result<(), Failure> {

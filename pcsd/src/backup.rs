@@ -92,6 +92,22 @@ pub fn create_minimal(cib: &Cib, corosync_conf: &str) -> anyhow::Result<Vec<u8>>
     tar.finish()
 }
 
+/// The tarball with another CIB.
+pub fn with_cib(tarball: &[u8], cib: &Cib) -> anyhow::Result<Vec<u8>> {
+    let (plain, mut tar) = (decompress(tarball)?, Tar::new());
+    for entry in tar::Archive::new(plain.as_slice()).entries()? {
+        let mut entry = entry?;
+        let name = entry.path()?.to_string_lossy().trim_start_matches("./").to_owned();
+        if entry.header().entry_type().is_file() && name != CIB {
+            let mut content = Vec::new();
+            entry.read_to_end(&mut content)?;
+            tar.add(&name, &content, 0o600)?;
+        }
+    }
+    tar.add(CIB, cib.to_xml().as_bytes(), 0o600)?;
+    tar.finish()
+}
+
 fn uidgid_files(paths: &Paths) -> anyhow::Result<BTreeMap<String, Vec<u8>>> {
     let directory = paths.corosync_uidgid();
     let mut by_name = BTreeMap::new();

@@ -6,8 +6,10 @@ use super::cib_file::{self, shadow_path};
 use super::crm_error::errno_text;
 use super::exit::{Exit, Outcome, Problem};
 use super::patchset::{self, AttributeOrder};
+use super::store::push::Source;
 use super::store::{Store, parse_cib};
 use super::xml::{self, add, add_text, print_xml_result_with};
+use rhapsody_cib::data_state::Replacement;
 use rhapsody_cib::{Cib, Document, Element};
 
 const TOOL: &str = "crm_shadow";
@@ -251,7 +253,9 @@ impl Call<'_> {
         };
         let (mut store, _) = open_real_cib()?;
         super::store::guards::Override::of_second_force(self.args.count("force")).set();
-        store.change(|cib| {
+        let path = shadow_path(name);
+        let source = Source { cib: shadow.clone(), path: Some(&path), scope: None };
+        store.push(Replacement::Copy, Some(source), |cib| {
             replace_section(cib, &shadow, Cib::configuration);
             Ok(())
         })?;

@@ -28,6 +28,7 @@ pub fn name_origin(cib: &mut Cib, path: &Path) {
 /// A file that is about to be pushed.
 pub struct SavedCopy {
     settings: Digests,
+    scope: String,
     written: String,
     /// The settings as the file's author knows them. `None` if the checkpoint is gone.
     known: Option<Digests>,
@@ -37,11 +38,13 @@ pub struct SavedCopy {
 }
 
 impl SavedCopy {
-    /// Returns `None` for a file that no cluster has written. `visible` filters a checkpoint as `present` is filtered.
+    /// `scope` is the only section to push. Returns `None` for a file that no cluster has written.
+    ///
+    /// `visible` filters a checkpoint as `present` is filtered.
     pub fn new(
         storage: &dyn Storage,
         paths: &Paths,
-        file: &Cib,
+        (file, scope): (&Cib, Option<&str>),
         present: &Cib,
         user: &str,
         visible: impl Fn(Cib) -> Option<Cib>,
@@ -61,7 +64,8 @@ impl SavedCopy {
         // Without the memory, the file's own pushes count as later changes. That errs towards a refusal.
         let remembered = || serde_json::from_slice(&std::fs::read(&memory).ok()?).ok();
         let known = originals.into_iter().next().map(|original| remembered().unwrap_or(original));
-        Some(SavedCopy { settings, written: written.to_owned(), known, is_edited, memory })
+        let scope = scope.unwrap_or("configuration").to_owned();
+        Some(SavedCopy { settings, scope, written: written.to_owned(), known, is_edited, memory })
     }
 
     /// Whether the configuration from which the file was saved is known.
@@ -84,8 +88,13 @@ impl SavedCopy {
         (!objects.is_empty()).then(|| Report::unless_forced(is_forced, message()))
     }
 
-    /// Records that the cluster has taken `scope` from the file.
-    pub fn remember(self, scope: &str) -> io::Result<()> {
+    /// Records that the cluster has taken the file. A failure can only make its next push need `--force`.
+    pub fn remember(self) -> Option<Report> {
+        Some(Report::warning(messages::push_is_not_remembered(self.write_memory().err()?)))
+    }
+
+    fn write_memory(self) -> io::Result<()> {
+        let scope = self.scope.as_str();
         let (Some(mut known), Some(directory)) = (self.known, self.memory.parent()) else { return Ok(()) };
         known.retain(|path, _| !undone::is_in_scope(path, scope));
         known.extend(self.settings.into_iter().filter(|(path, _)| undone::is_in_scope(path, scope)));
@@ -136,7 +145,7 @@ mod tests {
         let storage = Embedded::new(&paths);
         let copy = |name: &str, mut file: Cib, present: &Cib| {
             name_origin(&mut file, Path::new(name));
-            SavedCopy::new(&storage, &paths, &file, present, "root", Some).unwrap()
+            SavedCopy::new(&storage, &paths, (&file, None), present, "root", Some).unwrap()
         };
         let verdict = |name, file: Cib, present: &Cib| {
             copy(name, file.clone(), present).review(present, &file, false).map(|report| report.is_error())
@@ -144,7 +153,7 @@ mod tests {
         let (saved, pushed) = (cib(1, "a"), cib(2, "ab"));
         storage.store_cib(&saved.to_xml()).unwrap();
         assert_eq!(verdict("mine", cib(1, "ab"), &saved), None);
-        copy("mine", cib(1, "ab"), &saved).remember("configuration").unwrap();
+        assert!(copy("mine", cib(1, "ab"), &saved).remember().is_none());
         storage.store_cib(&pushed.to_xml()).unwrap();
 
         assert_eq!(verdict("mine", cib(1, "ac"), &pushed), None);

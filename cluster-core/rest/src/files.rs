@@ -122,6 +122,10 @@ pub struct Restore {
     /// Restore only this node.
     #[serde(default)]
     pub local: bool,
+    /// `DATA_RESTORED` takes DRBD's bars and the agents' records from the backup; otherwise the present ones stay.
+    /// `FORCE` goes on although a node may have newer ones.
+    #[serde(default, skip_serializing_if = "has_no_flags")]
+    pub force_flags: ForceFlags,
 }
 
 /// Replaces the cluster's configuration.

@@ -3,6 +3,7 @@
 
 use super::cib::{self, current};
 use super::commit::{self, Attempt};
+use super::config::push::{self, Operated};
 use super::preview::Scenario;
 use super::resource::awaited::Expectation;
 use super::resource::{Step, check_change};
@@ -13,6 +14,7 @@ use rhapsody_agents_run::installed::Installed;
 use rhapsody_api::messages;
 use rhapsody_cib::Cib;
 use rhapsody_engine::node_state;
+use rhapsody_engine::saved_copy::SavedCopy;
 use rhapsody_host::unix_seconds;
 use rhapsody_ops::guards::Consent;
 use rhapsody_ops::work::NodeNames;
@@ -69,7 +71,8 @@ impl Request {
             } else {
                 current(ctx).await?
             };
-            let (new, outcome) = operate(ctx, name, params.clone(), old.clone()).await?;
+            let Operated { new, outcome, pushed } =
+                Box::pin(push::operate(ctx, name, params.clone(), &old)).await?;
             let expectation =
                 (self.wait != Wait::No).then(|| Expectation::of_command(&self.step, &old, &new));
             if outcome.done && !is_read {
@@ -84,6 +87,7 @@ impl Request {
             ctx.report_all(outcome.reports);
             stop_unless(outcome.done)?;
             if !self.dry_run {
+                ctx.report_all(Vec::from_iter(pushed.and_then(SavedCopy::remember)));
                 after_change.await?;
                 if let Some(expectation) = expectation {
                     expectation.wait(ctx, self.wait).await?;
@@ -129,7 +133,7 @@ pub async fn run(ctx: &Ctx, name: &str, params: Value) -> Done<Value> {
 /// The dry run of every operation.
 pub async fn preview(ctx: &Ctx, name: &str, old: &Cib, params: Value) -> Done<Scenario> {
     let (forced, tries_checks) = (accepts_values(&params), false);
-    let (new, outcome) = operate(ctx, name, params, old.clone()).await?;
+    let Operated { new, outcome, .. } = Box::pin(push::operate(ctx, name, params, old)).await?;
     ctx.report_all(outcome.reports);
     stop_unless(outcome.done)?;
     guards::review(ctx, old, &new, forced, tries_checks).await?;

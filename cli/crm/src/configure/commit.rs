@@ -50,6 +50,11 @@ pub fn refresh(shell: &mut Shell, _: &[String]) -> CommandResult {
 /// Checks the working copy, stops the resources that it removes, and writes it. `force` overrides the errors of the
 /// checks, except schema violations.
 fn commit_changes(shell: &mut Shell, force: bool) -> CommandResult {
+    if shell.host.file().is_none()
+        && let Some(kept) = shell.work()?.keep_data_state()
+    {
+        say::warning(kept.to_string());
+    }
     check_changed_objects(shell, force)?;
     let (work, host) = work_and_host(shell)?;
     ensure_no_new_errors(work, force)?;

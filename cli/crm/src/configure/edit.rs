@@ -9,6 +9,7 @@ use crate::scratch::Scratch;
 use crate::shell::{CommandResult, Failure, Shell};
 use crate::work::{Existing, name_in};
 use crate::{say, script};
+use rhapsody_cib::data_state::Replacement;
 use std::io::{self, Write};
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
@@ -98,6 +99,7 @@ fn apply(shell: &mut Shell, original: &Original, edited: &str) -> CommandResult 
     if original.text == edited {
         return Ok(());
     }
+    shell.work()?.replacement.get_or_insert(Replacement::Patch);
     match original.format {
         Format::Commands => apply_commands(shell, &original.text, edited),
         Format::Xml => apply_xml(shell, &original.text, edited),

@@ -6,6 +6,7 @@ use crate::language::{Fragment, Kind};
 use crate::say;
 use crate::shell::{CommandResult, Shell};
 use crate::work::{Existing, Object, WorkingCopy, name_of, objects};
+use rhapsody_cib::data_state::Replacement;
 use rhapsody_cib::{Cib, Document};
 use rhapsody_text::input;
 use rustc_hash::FxHashSet;
@@ -53,6 +54,7 @@ pub fn run(shell: &mut Shell, words: &[String]) -> CommandResult {
         }
         Ok(())
     })?;
+    shell.work()?.replacement = Some(Replacement::Copy);
     Ok(())
 }
 

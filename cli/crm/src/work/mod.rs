@@ -23,6 +23,7 @@ pub use update::Existing;
 
 use crate::language::{Kind, RenderContext, Shown, show};
 use normalize::normalize;
+use rhapsody_cib::data_state::{self, Kept, Replacement};
 use rhapsody_cib::merge::merge;
 use rhapsody_cib::{Cib, patch};
 use rustc_hash::FxHashSet;
@@ -37,6 +38,8 @@ pub struct WorkingCopy {
     pub cib: Cib,
     /// The kind and name of each object that was created or changed since the last commit.
     pub touched: FxHashSet<(Kind, String)>,
+    /// Set once a command has replaced objects that it did not name.
+    pub replacement: Option<Replacement>,
 }
 
 impl WorkingCopy {
@@ -44,11 +47,16 @@ impl WorkingCopy {
         let mut cib = before.clone();
         normalize(&mut cib);
         cib.index_for_edits();
-        WorkingCopy { before, baseline: cib.clone(), cib, touched: FxHashSet::default() }
+        WorkingCopy { before, baseline: cib.clone(), cib, touched: FxHashSet::default(), replacement: None }
     }
 
     pub fn is_changed(&self) -> bool {
         patch::diff(&self.baseline, &self.cib).is_some()
+    }
+
+    /// Puts back the bars of DRBD and the records of agents that a replacement has changed.
+    pub fn keep_data_state(&mut self) -> Option<Kept> {
+        data_state::keep(&self.baseline, &mut self.cib, self.replacement?)
     }
 
     /// Merges the changes of the working copy into `current`, the cluster's current CIB. Fails on a conflict.

@@ -5,6 +5,7 @@ use super::object::{find_of_kind, members};
 use super::{Object, WorkingCopy, find, name_of, references};
 use crate::language::Kind;
 use rhapsody_cib::Cib;
+use rhapsody_cib::data_state::Replacement;
 
 impl WorkingCopy {
     /// Deletes objects, and returns the names that were not found. The members of a group, clone or bundle remain
@@ -35,6 +36,7 @@ impl WorkingCopy {
 
     /// Deletes everything but nodes.
     pub fn erase(&mut self) {
+        self.replacement = Some(Replacement::Copy);
         let sections = self.cib.configuration().into_iter().flat_map(|top| self.cib.children(top));
         for section in sections.collect::<Vec<_>>() {
             match self.cib.name(section) {

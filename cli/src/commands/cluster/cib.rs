@@ -5,6 +5,8 @@ use crate::commands::{usage, wait};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::grammar;
+use rhapsody_cib::Cib;
+use rhapsody_engine::saved_copy;
 use rhapsody_ops::cluster::cib_push::{Request, SCOPES};
 use rhapsody_ops::table;
 use rhapsody_rest as rest;
@@ -50,7 +52,7 @@ fn local_text(context: &Context, scope: Option<&str>) -> Result<Option<String>, 
 
 /// Returns the section `scope` of `text`, or all of it, formatted as a change would write it. `source` names the text
 /// in errors.
-fn extract(text: &str, source: &str, scope: Option<&str>) -> Result<String, Failure> {
+pub fn extract(text: &str, source: &str, scope: Option<&str>) -> Result<String, Failure> {
     let cib = Document::parse(text)
         .map_err(|error| Failure::Message(format!("'{source}' is not a CIB: {error}")))?;
     let Some(scope) = scope else { return Ok(cib.write(cib.root())) };
@@ -74,8 +76,16 @@ pub fn push(context: &mut Context, words: &[String]) -> Done {
         )));
     }
     let diff_against = diff_against.map(|path| read_file(&path)).transpose()?;
-    let request = Request { cib, scope, diff_against, force_flags: context.force_flags() };
+    let mut request = Request { cib, scope, diff_against, force_flags: context.force_flags() };
     wait::check_option(context)?;
+    if request.diff_against.is_none()
+        && !context.options.has("-f")
+        && let Ok(mut file) = Cib::parse(&request.cib)
+    {
+        saved_copy::name_origin(&mut file, path.as_ref());
+        request.cib = file.to_xml();
+        context.review_held_push(&request)?;
+    }
     let pushed = context.change(table::CLUSTER_CIB_PUSH, &request)?;
     if pushed && !context.options.has("--dry-run") {
         eprintln!("CIB updated");

@@ -5,8 +5,10 @@ use super::editor::{Editor, Subject};
 use crate::Done;
 use crate::commands::usage;
 use crate::context::Context;
-use rhapsody_ops::cluster::cib_push::Request;
+use rhapsody_cib::Cib;
+use rhapsody_ops::cluster::cib_push::{self, Request};
 use rhapsody_ops::table;
+use rhapsody_xml::Document;
 
 const CIB: Subject = Subject { title: "CIB", stem: "cib", extension: "xml" };
 
@@ -15,14 +17,35 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         return Err(usage());
     };
     let editor = Editor::from_env()?;
-    let original = format!("{}\n", cib::scoped_text(context, scope.as_deref())?.trim_end());
-    editor.edit(&CIB, &original, |edited| push(context, scope, &original, edited))
+    let whole = cib::cib_text(context)?;
+    let original = match &scope {
+        Some(_) => cib::extract(&whole, "the CIB", scope.as_deref())?,
+        None => whole.clone(),
+    };
+    editor.edit(&CIB, &format!("{}\n", original.trim_end()), |edited| push(context, scope, whole, edited))
 }
 
-/// Without a scope only the difference is pushed, so concurrent changes are preserved.
-fn push(context: &mut Context, scope: Option<String>, original: &str, edited: String) -> Done {
-    let diff_against = scope.is_none().then(|| original.to_owned());
-    let request = Request { cib: edited, scope, diff_against, force_flags: context.force_flags() };
+/// The whole CIB with an edited section. `None` if that is not such a section.
+fn with_section(whole: &str, scope: &str, edited: &str) -> Option<String> {
+    let section = Document::parse(edited).ok().filter(|it| it.name(it.root()) == scope)?;
+    let mut cib = Cib::parse(whole).ok()?;
+    cib_push::replace_section(&mut cib, scope, &section, section.root());
+    Some(cib.to_xml())
+}
+
+/// Only the difference is pushed, so concurrent changes are preserved.
+fn push(context: &mut Context, scope: Option<String>, whole: String, edited: String) -> Done {
+    let force_flags = context.force_flags();
+    let request = match scope.as_deref().map(|scope| with_section(&whole, scope, &edited)) {
+        // The push says what is wrong with the text.
+        Some(None) => Request { cib: edited, scope, diff_against: None, force_flags },
+        cib => Request {
+            cib: cib.flatten().unwrap_or(edited),
+            scope: None,
+            diff_against: Some(whole),
+            force_flags,
+        },
+    };
     if context.change(table::CLUSTER_CIB_PUSH, &request)? {
         eprintln!("CIB updated");
     }

@@ -10,7 +10,8 @@ use crate::target::Target;
 use crate::target_file::FileTarget;
 use rhapsody_cib::time::format_local;
 use rhapsody_cib::{Cib, Version};
-use rhapsody_ops::cluster::cib_push::Request;
+use rhapsody_engine::saved_copy;
+use rhapsody_ops::cluster::cib_push::{self, Request};
 use rhapsody_ops::table;
 use rhapsody_rest as rest;
 use rhapsody_rest::Nothing;
@@ -209,20 +210,15 @@ pub fn restore(context: &mut Context, words: &[String]) -> Done {
     let [number] = words else { return Err(usage()) };
     let mut cib = parse(&read_checkpoint(context, number)?)?;
     let current = parse(&cluster::cib_text(context)?)?;
-    // A push is refused if it would undo changes, which it detects by comparing the last-write attributes with those of
-    // the live CIB. A restore is meant to undo changes, so the checkpoint gets the current attributes. A change that is
-    // made between this read and the push is still detected.
-    let root = cib.root();
-    for name in Cib::LAST_WRITE {
-        match current.attr(current.root(), name) {
-            Some(value) => cib.set_attr(root, name, value),
-            None => _ = cib.remove_attr(root, name),
-        }
+    // A restore is meant to undo changes. One that is made between this read and the push is still detected.
+    cib_push::mark_as_current(&mut cib, &current);
+    if !context.options.has("-f") {
+        saved_copy::name_origin(&mut cib, format!("checkpoint {number}").as_ref());
     }
     let epochs = |version: Version| (version.admin_epoch, version.epoch);
     let (admin_epoch, epoch) = epochs(cib.version()).max(epochs(current.version()));
     cib.set_version(Version { admin_epoch, epoch: epoch + 1, num_updates: 0 });
-    let request = Request { cib: cib.to_xml(), ..Request::default() };
+    let request = Request { cib: cib.to_xml(), force_flags: context.force_flags(), ..Request::default() };
     context.change(table::CLUSTER_CIB_PUSH, &request).map(drop)
 }
 

@@ -25,6 +25,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         return Err(Failure::message("unable to read the tarball: empty file"));
     }
     let local = context.options.has("--local");
-    let request = Restore { tarball: BASE64_STANDARD.encode(tarball), local };
+    let request =
+        Restore { tarball: BASE64_STANDARD.encode(tarball), local, force_flags: context.force_flags() };
     context.run(rest::CONFIG_RESTORE, &request)
 }

@@ -1,18 +1,21 @@
 //! The commands of `cibadmin` that change the CIB. Those that take an element as input are in [`super::edit`].
 
-use super::{HELP, call_failed, edit, input_document, input_text, select};
+use super::{HELP, call_failed, edit, input_document, input_text, is_section, scope, select};
 use crate::compat::args::Args;
 use crate::compat::exit::{Exit, Problem};
 use crate::compat::patchset;
 use crate::compat::store::Store;
-use rhapsody_cib::Cib;
+use crate::compat::store::push::Source;
+use rhapsody_cib::data_state::Replacement;
+use rhapsody_cib::{Cib, Document};
+use std::path::Path;
 
 pub fn run(store: &mut Store, args: &Args) -> Result<(), Problem> {
     if args.has("bump") {
         change_infallibly(store, bump_epoch)
     } else if args.has("patch") {
         let patch = input_text(args)?;
-        store.change(|cib| apply_patch(cib, &patch))
+        store.push(Replacement::Patch, None, |cib| apply_patch(cib, &patch))
     } else if args.has("erase") {
         change_infallibly(store, erase)
     } else if args.has("upgrade") {
@@ -23,10 +26,31 @@ pub fn run(store: &mut Store, args: &Args) -> Result<(), Problem> {
         store.change(|cib| delete_by_xpath(cib, path, args))
     } else if args.has_any(&["create", "modify", "replace", "delete", "delete-all"]) {
         let input = input_document(args)?;
-        store.change(|cib| edit::apply(cib, &input, args))
+        let change = |cib: &mut Cib| edit::apply(cib, &input, args);
+        match replacement(&input, args) {
+            Some(replacement) => store.push(replacement, source(&input, args), change),
+            None => store.change(change),
+        }
     } else {
         Err(Problem::usage(HELP))
     }
+}
+
+/// How the input replaces the configuration. `None` if it names the element that it changes, which may then be one of
+/// DRBD's bars or an agent's record.
+fn replacement(input: &Document, args: &Args) -> Option<Replacement> {
+    let name = input.name(input.root());
+    let is_list = name == "cib" || is_section(name);
+    if args.has("replace") {
+        (is_list || ["node", "instance_attributes"].contains(&name)).then_some(Replacement::Copy)
+    } else {
+        (is_list && args.has_any(&["create", "modify"])).then_some(Replacement::Patch)
+    }
+}
+
+fn source<'a>(input: &Document, args: &'a Args) -> Option<Source<'a>> {
+    let cib = Cib::try_from(input.clone()).ok().filter(|_| args.has("replace"))?;
+    Some(Source { cib, path: args.value("xml-file").map(Path::new), scope: scope(args) })
 }
 
 /// [`Store::change`] for an edit that has no errors of its own.

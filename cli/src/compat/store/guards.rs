@@ -41,6 +41,10 @@ impl Override {
         Override { is_given: count > 1, usage: "--force twice" }
     }
 
+    pub(super) fn current() -> Override {
+        OVERRIDE.get()
+    }
+
     /// Applies to all changes until the next call, which every tool makes when it has parsed its options.
     pub fn set(self) {
         OVERRIDE.set(self);
@@ -49,9 +53,8 @@ impl Override {
 
 /// Refuses a change of the live cluster that adds a harm, and prints the other objections as warnings.
 pub(super) fn review(old: &Cib, new: &Cib) -> Result<(), Problem> {
-    let Override { is_given, usage } = OVERRIDE.get();
     // A refusal of DRBD's handlers would let a stale copy be promoted, or suspend the writes.
-    let is_accepted = is_given || is_called_by_drbd();
+    let is_accepted = Override::current().is_given || is_called_by_drbd();
     let mut harms = Vec::new();
     for objection in objections(old, new) {
         if guards::is_harm(&objection) && !is_accepted {
@@ -63,11 +66,16 @@ pub(super) fn review(old: &Cib, new: &Cib) -> Result<(), Problem> {
     if harms.is_empty() {
         return Ok(());
     }
-    Err(Problem::new(Exit::Unsafe, format!("{}, use {usage} to override", harms.join("\n"))))
+    Err(refusal(&harms.join("\n")))
+}
+
+/// The error for a harm, with the override of the running tool.
+pub(super) fn refusal(harm: &str) -> Problem {
+    Problem::new(Exit::Unsafe, format!("{harm}, use {} to override", Override::current().usage))
 }
 
 /// DRBD names its resource to its handlers.
-fn is_called_by_drbd() -> bool {
+pub(super) fn is_called_by_drbd() -> bool {
     std::env::var_os("DRBD_RESOURCE").is_some()
 }
 
@@ -130,8 +138,7 @@ pub(super) fn send_secrets(old: &Cib, new: &Cib) {
 fn ask_pcsd(old: &Cib, new: &Cib) -> Option<Vec<Message>> {
     let push = table::CLUSTER_CIB_PUSH;
     let force_flags = vec!["FORCE"].into();
-    let request =
-        cib_push::Request { cib: new.to_xml(), scope: None, diff_against: Some(old.to_xml()), force_flags };
+    let request = cib_push::Request::of_edits(old.to_xml(), new.to_xml(), force_flags);
     let mut params = push.params(&request);
     params["dry_run"] = true.into();
     params["try_checks"] = true.into();

@@ -5,6 +5,7 @@
 pub mod audit;
 mod change;
 pub mod guards;
+pub mod push;
 
 pub use super::cib_file::shadow_path;
 

@@ -117,8 +117,8 @@ pub fn cib_push_error_scope_missing(scope: &str) -> Message {
 pub fn cib_push_error_older(pushed: &str, existing: &str) -> Message {
     let text = format!(
         "Unable to push the CIB: its version ({pushed}) is older than the cluster's ({existing}). Repeat \
-         your change on a fresh copy from 'rhapsody cluster cib', or add --config to overwrite the \
-         configuration regardless of its version"
+         your change on a fresh copy from 'rhapsody cluster cib', or add --config to roll back to \
+         an unedited copy"
     );
     Message::new(code::CIB_PUSH_ERROR, text).with("pushed_version", pushed).with("current_version", existing)
 }
@@ -128,7 +128,7 @@ pub fn cib_push_error_changed_meanwhile(last_written: &str, copy_written: &str) 
     let text = format!(
         "Unable to push the CIB: the cluster's configuration changed ({last_written}) after this copy was \
          taken ({copy_written}), and the push would undo that. Push only your changes with \
-         diff-against=ORIGINAL, or add --config to overwrite the configuration anyway"
+         diff-against=ORIGINAL, or add --config to roll back to an unedited copy"
     );
     Message::new(code::CIB_PUSH_ERROR, text)
         .with("last_written", last_written)

@@ -25,3 +25,19 @@ pub fn push_is_unchecked(written: &str) -> Message {
     );
     Message::new(code::CIB_PUSH_UNCHECKED, text).with("last_written_in_copy", written)
 }
+
+/// Each of the `doubts` is a clause that names its node.
+pub fn data_state_unknown(doubts: &[String]) -> Message {
+    let text = format!(
+        "This restore may promote a stale copy, because another node may know better which has the newest data: {}. \
+         Repair that first, or add --data-restored if you have restored the data too",
+        doubts.join("; ")
+    );
+    Message::new(code::DATA_STATE_UNKNOWN, text).with("reasons", doubts)
+}
+
+pub fn push_is_not_remembered(reason: impl std::fmt::Display) -> Message {
+    let text =
+        format!("A further push of this file may be refused, because this one cannot be recorded: {reason}");
+    Message::new(code::CIB_PUSH_UNCHECKED, text)
+}

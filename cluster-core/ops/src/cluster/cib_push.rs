@@ -3,6 +3,7 @@
 use crate::sections;
 use crate::work::{ForceFlags, Stop, Work};
 use rhapsody_api::{Message, Report, messages};
+use rhapsody_cib::data_state::{self, Replacement};
 use rhapsody_cib::{Cib, Version, constraints, ids, patch};
 use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
@@ -37,8 +38,23 @@ pub struct Request {
     pub scope: Option<String>,
     /// The text that `cib` was made from: only the difference is pushed.
     pub diff_against: Option<String>,
-    /// `FORCE` allows a whole CIB that is older than the current one, or would undo later changes.
+    /// `FORCE` allows a push that undoes later changes. `DATA_RESTORED` takes DRBD's bars and the agents' records from
+    /// `cib`; otherwise the present ones stay.
     pub force_flags: ForceFlags,
+}
+
+impl Request {
+    /// Carries over what operations have made of the present CIB, including their changes of bars and records.
+    pub fn of_edits(before: String, after: String, mut force_flags: ForceFlags) -> Request {
+        force_flags.0.push(ForceFlags::DATA_RESTORED.to_owned());
+        Request { cib: after, scope: None, diff_against: Some(before), force_flags }
+    }
+}
+
+/// [`data_state::keep`], with the warning that says what it has done.
+pub fn keep_data_state(present: &Cib, new: &mut Cib, replacement: Replacement) -> Option<Report> {
+    let kept = data_state::keep(present, new, replacement)?;
+    Some(Report::warning(messages::data_state_kept(kept.to_string(), &kept.kept, &kept.left_out)))
 }
 
 /// Pushes the CIB. Returns false if it does not differ from `diff_against`.
@@ -60,6 +76,14 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<bool, Stop> {
     };
     if work.env.live {
         drop_stale_temporary_constraints(&mut work.cib, &old);
+    }
+    // A difference may delete a bar by its id. Only DRBD's handler knows when to write one.
+    let deletes_a_bar = request.diff_against.is_some()
+        && data_state::only_changed_bar(&old, &work.cib)
+            .is_some_and(|id| ids::find(&work.cib, &id).is_none());
+    if !request.force_flags.is_data_restored() && !deletes_a_bar {
+        let warning = keep_data_state(&old, &mut work.cib, Replacement::Copy);
+        work.report_all(warning);
     }
     check_structure(work, &old)?;
     Ok(has_pushed)
@@ -173,6 +197,19 @@ fn refuse_to_undo(work: &mut Work<'_>, new: &Cib) -> Result<(), Stop> {
     stop_as_forceable(work, messages::cib_push_error_changed_meanwhile(&live_written, &copy_written))
 }
 
+/// Makes `copy` pass for one that was saved from `present`, so that a push of all of it is not refused for its age.
+pub fn mark_as_current(copy: &mut Cib, present: &Cib) {
+    let root = copy.root();
+    for name in Cib::LAST_WRITE {
+        match present.attr(present.root(), name) {
+            Some(value) => copy.set_attr(root, name, value),
+            None => _ = copy.remove_attr(root, name),
+        }
+    }
+    let version = copy.version();
+    copy.set_version(Version { epoch: version.epoch.max(present.version().epoch), ..version });
+}
+
 /// Ends an unforced push with an error that forcing would avoid.
 fn stop_as_forceable(work: &mut Work<'_>, message: Message) -> Result<(), Stop> {
     work.forceable(false, message);
@@ -206,7 +243,7 @@ fn section_of(document: &Document, scope: &str) -> Option<Element> {
 }
 
 /// Replaces the section `scope` with a copy of `source`, an element of `from`.
-fn replace_section(cib: &mut Cib, scope: &str, from: &Document, source: Element) {
+pub fn replace_section(cib: &mut Cib, scope: &str, from: &Document, source: Element) {
     let (parent, position) = match section_of(cib, scope) {
         Some(old) => remove_and_locate(cib, old),
         None if scope == "configuration" => (cib.root(), 0),

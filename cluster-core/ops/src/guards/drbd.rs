@@ -1,11 +1,10 @@
 //! The guard of the constraints with which DRBD's fence handler bars a stale copy.
 
-use crate::plan::operator::is_drbd_constraint;
 use crate::resource::tree;
 use rhapsody_api::{Message, messages};
 use rhapsody_cib::Cib;
-use rhapsody_cib::constraints::{self, Location};
-use std::collections::BTreeMap;
+use rhapsody_cib::constraints::Location;
+use rhapsody_cib::data_state::{bars, meaning};
 
 /// The warnings about such constraints that `new` removes, adds or points at another node.
 pub fn changes(old: &Cib, new: &Cib) -> Vec<Message> {
@@ -22,14 +21,4 @@ pub fn changes(old: &Cib, new: &Cib) -> Vec<Message> {
         .filter(|(id, bar)| before.get(*id).is_none_or(|was| meaning(old, *was) != meaning(new, **bar)));
     let removed = removed.map(|(id, _)| messages::drbd_constraint_removed(id));
     removed.chain(written.map(|(id, _)| messages::drbd_constraint_written(id))).collect()
-}
-
-fn bars(cib: &Cib) -> BTreeMap<&str, Location<'_>> {
-    constraints::locations(cib).map(|bar| (bar.id(), bar)).filter(|(id, _)| is_drbd_constraint(id)).collect()
-}
-
-/// Leaves out the ids and the spelling of the role, which an editor or an upgrade of the schema may change.
-fn meaning<'a>(cib: &'a Cib, bar: Location<'a>) -> Vec<[Option<&'a str>; 4]> {
-    let parts = bar.rules().flat_map(|rule| cib.descendants(rule));
-    parts.map(|part| ["score", "attribute", "operation", "value"].map(|name| cib.attr(part, name))).collect()
 }

@@ -9,6 +9,8 @@ use crate::resource::move_constraints;
 use std::collections::HashMap;
 use std::fmt;
 
+pub use rhapsody_cib::data_state::{is_agents_node_attribute, is_agents_property_set, is_drbd_constraint};
+
 /// The cluster properties that operators set.
 pub const PROPERTIES: &[&str] = &["maintenance-mode"];
 /// The node attributes that operators set.
@@ -51,26 +53,10 @@ pub fn is_temporary_constraint(id: &str) -> bool {
         || rhapsody_cib::ids::for_now_by(id).is_some()
 }
 
-/// Whether the id is that of a constraint with which DRBD's fence handler bars a stale copy from promotion.
-pub fn is_drbd_constraint(id: &str) -> bool {
-    id.starts_with("drbd-fence-by-handler-")
-}
-
 /// Removes and returns DRBD's constraints. No input can know whether a copy is stale now, so no plan compares them.
 pub fn take_drbd_constraints(configuration: &mut Configuration) -> Vec<Location> {
     let Some(constraints) = &mut configuration.constraints else { return Vec::new() };
     constraints.location.extract_if(.., |it| is_drbd_constraint(&it.attributes.constraint_id)).collect()
-}
-
-/// Whether the id is that of a property set in which agents record their state, such as `redis_replication`.
-pub fn is_agents_property_set(id: &str) -> bool {
-    id.ends_with("_replication") || id == "SAPHanaSR"
-}
-
-/// Matches promotion scores, the replication state of the PostgreSQL and SAP HANA agents, and pcsd's own attributes.
-pub fn is_agents_node_attribute(name: &str) -> bool {
-    ["master-", "hana_", "lpa_", "rhapsody-"].iter().any(|prefix| name.starts_with(prefix))
-        || name.ends_with("-data-status")
 }
 
 /// Removes from `current` the state of operators and agents that `wanted` does not name. A comparison of the two then

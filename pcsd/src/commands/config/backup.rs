@@ -10,8 +10,12 @@ use anyhow::anyhow;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
+use rhapsody_cib::data_state::Replacement;
 use rhapsody_conf::Conf;
+use rhapsody_ops::cluster::cib_push;
 use rhapsody_ops::guards;
+use rhapsody_ops::resource::tree;
+use rhapsody_ops::work::ForceFlags;
 use rhapsody_procedures::files::{Ledger, Plan};
 use rhapsody_rest::declared;
 use rhapsody_rest::files::{self, Restore};
@@ -54,24 +58,63 @@ pub async fn restore(ctx: &Ctx, params: Restore) -> Done {
     };
     let backup = Backup::parse(&bytes).map_err(failed)?;
     if params.local {
-        warn_of_drbd(ctx, &backup, &[]).await;
-        return backup.restore(&ctx.app, backup::Scope::Node).map_err(failed);
+        return restore_here(ctx, bytes, backup::Scope::Node, &params.force_flags).await.map_err(failed);
     }
     let nodes = nodes_of(&backup);
     let seen = runner::nodes::require_stopped(ctx, &nodes).await?;
-    warn_of_drbd(ctx, &backup, &nodes).await;
+    let (bytes, doubts) = with_present_data_state(ctx, bytes, &params.force_flags).await.map_err(failed)?;
+    if !doubts.is_empty() {
+        let is_forced = params.force_flags.force();
+        ctx.report(Report::unless_forced(is_forced, messages::data_state_unknown(&doubts)));
+        stop_unless(is_forced)?;
+    }
     // A restore is the last resort, so it goes on even if no node can store its record.
     let command = runner::command(ctx, &declared::CONFIG_RESTORE, &[], true, false)?;
     let admitted = Ledger::read(ctx, command, &nodes).await.admit(ctx).await?;
     admitted.run(ctx, Plan::restore(&nodes, bytes), seen).await
 }
 
-/// Compares the backup with the newest configuration on this node and on `nodes`. The node with the stale copy was away
-/// when DRBD's handler barred it, so its own configuration would not show that.
-async fn warn_of_drbd(ctx: &Ctx, backup: &Backup, nodes: &[String]) {
-    let Ok(restored) = Cib::parse(&backup.cib()) else { return };
-    let Ok(Newest { cib: newest, .. }) = newest::configuration(ctx, nodes).await else { return };
-    ctx.report_all(guards::mirror_warnings(&newest.unwrap_or_else(Cib::empty), &restored));
+/// Restores a tarball on this node. The other nodes may be down or half restored, so they need not answer.
+pub async fn restore_here(
+    ctx: &Ctx,
+    tarball: Vec<u8>,
+    scope: backup::Scope,
+    flags: &ForceFlags,
+) -> anyhow::Result<()> {
+    let (tarball, doubts) = with_present_data_state(ctx, tarball, flags).await?;
+    Backup::parse(&tarball)?.restore(&ctx.app, scope)?;
+    if !doubts.is_empty() {
+        ctx.warning(messages::data_state_unknown(&doubts));
+    }
+    Ok(())
+}
+
+/// Gives the tarball the bars and records of the newest configuration of all its nodes. The node with the stale copy was
+/// away when DRBD's handler barred it, so its own configuration would not do. Also returns why a newer one may exist.
+async fn with_present_data_state(
+    ctx: &Ctx,
+    tarball: Vec<u8>,
+    flags: &ForceFlags,
+) -> anyhow::Result<(Vec<u8>, Vec<String>)> {
+    let backup = Backup::parse(&tarball)?;
+    let mut restored = Cib::parse(&backup.cib())?;
+    let Ok(Newest { cib, mut doubts }) = newest::configuration(ctx, &nodes_of(&backup)).await else {
+        anyhow::bail!("the present configuration cannot be examined");
+    };
+    let present = cib.unwrap_or_else(Cib::empty);
+    let is_promotable = |it| restored.name(it) == "bundle" || tree::is_promotable(&restored, it);
+    let has_replicas = restored.resources().is_some_and(|all| restored.children(all).any(is_promotable));
+    if flags.is_data_restored() || !has_replicas {
+        doubts.clear();
+    }
+    let kept = if flags.is_data_restored() {
+        None
+    } else {
+        cib_push::keep_data_state(&present, &mut restored, Replacement::Copy)
+    };
+    let tarball = if kept.is_some() { backup::with_cib(&tarball, &restored)? } else { tarball };
+    ctx.report_all(kept.into_iter().chain(guards::mirror_warnings(&present, &restored)).collect());
+    Ok((tarball, doubts))
 }
 
 /// The nodes in the backup's corosync.conf.

@@ -5,3 +5,4 @@ pub mod backup;
 pub mod checkpoint;
 mod cib_file;
 pub mod newest;
+pub mod push;

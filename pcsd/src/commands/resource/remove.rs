@@ -56,8 +56,7 @@ pub async fn stop_and_apply(ctx: &Ctx, removed: Removed, old: &Cib, new: &Cib) -
     ctx.reports.versions().check(old).map_err(|mismatch| ctx.stop(mismatch))?;
     ctx.reports.versions().required = None;
     stop_before_removal(ctx, removed).await?;
-    let request =
-        cib_push::Request { cib: new.to_xml(), diff_against: Some(old.to_xml()), ..Default::default() };
+    let request = cib_push::Request::of_edits(old.to_xml(), new.to_xml(), Default::default());
     let push = table::CLUSTER_CIB_PUSH;
     // The caller's guards have judged this difference.
     let mut params = push.params(&request);

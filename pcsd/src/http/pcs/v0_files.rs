@@ -2,6 +2,7 @@
 
 use crate::backup::{Backup, Scope};
 use crate::cluster_files::{self, Overwrite, Target};
+use crate::commands::config::backup::restore_here;
 use crate::http::{Call, Reply};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use rhapsody_host::files;
@@ -162,7 +163,14 @@ pub async fn config_restore(call: Call) -> Reply {
     let Some(tarball) = call.form_bytes("tarball") else {
         return Reply::text("No backup file provided");
     };
-    match Backup::parse(&tarball).and_then(|backup| backup.restore(&call.app, Scope::Cluster)) {
+    // Our own restore has decided about DRBD's bars and the agents' records. pcs sends the backup as it is.
+    let restored = if call.form_bytes("as_is").is_some() {
+        Backup::parse(&tarball).and_then(|backup| backup.restore(&call.app, Scope::Cluster))
+    } else {
+        let ctx = super::v0_command::context(&call);
+        restore_here(&ctx, tarball, Scope::Cluster, &Default::default()).await
+    };
+    match restored {
         Ok(()) => Reply::text("Succeeded"),
         Err(error) => Reply::text(format!("unable to restore the cluster: {error:#}")),
     }

@@ -180,7 +180,7 @@ async fn control_sbd(ctx: &Ctx, nodes: &[String], action: ServiceAction) -> Outc
 }
 
 async fn restore(ctx: &Ctx, nodes: &[String], tarball: &[u8]) -> Outcome {
-    let form = http::encode_bytes(&[("tarball", tarball)]);
+    let form = http::encode_bytes(&[("tarball", tarball), ("as_is", b"1")]);
     let request = PeerRequest { form: Some(form), ..PeerRequest::get("remote/config_restore", &ctx.user) };
     let judge = |text: &str| match text.trim() {
         "Succeeded" => Ok(Some(messages::config_restore_success())),
