@@ -38,5 +38,7 @@ fn set_maintenance_mode(shell: &mut Shell, enabled: bool) -> CommandResult {
 /// `ssh`, is accepted and ignored: the action never runs on other nodes.
 fn action(shell: &mut Shell, words: &[String]) -> CommandResult {
     let (id, action) = (&words[1], &words[2]);
-    run(shell, &["resource", &format!("debug-{action}"), id], &[])
+    let is_forced = shell.settings.force || words.get(3).is_some_and(|word| word == "--force");
+    let force = (is_forced && matches!(action.as_str(), "start" | "promote")).then(|| "--force".to_owned());
+    run(shell, &["resource", &format!("debug-{action}"), id], force.as_slice())
 }

@@ -2,6 +2,7 @@
 //! this node, bypassing the cluster, and print its output.
 
 use super::configured::{self, ResourceKind};
+use super::second_copy;
 use crate::Done;
 use crate::context::Context;
 use crate::failure::Failure;
@@ -34,6 +35,9 @@ pub fn run(context: &mut Context, words: &[String], action: &str) -> Done {
 pub fn run_agent(context: &mut Context, id: &str, action: &str, check_level: Option<&str>) -> Done {
     let resources = configured::resources(context)?;
     let resource = debuggable_primitive(&resources, id, action)?;
+    if !is_called_by_agent(id) {
+        second_copy::check(context, id, action)?;
+    }
     let agent = AgentName {
         standard: resource.agent_name.standard.clone(),
         provider: resource.agent_name.provider.clone(),
@@ -124,10 +128,14 @@ fn prepare_surroundings(context: &Context, check_level: Option<&str>) -> Surroun
     surroundings
 }
 
+fn is_called_by_agent(id: &str) -> bool {
+    std::env::var("OCF_RESOURCE_INSTANCE").is_ok_and(|instance| instance == id)
+}
+
 /// Waits for the core's permit to run the resource's agent. Returns `None` if no permit is needed.
 fn acquire_permit(id: &str, timeout_ms: u64) -> Result<Option<Permit>, Failure> {
     // An agent that runs this command for its own resource already holds the permit.
-    if std::env::var("OCF_RESOURCE_INSTANCE").is_ok_and(|instance| instance == id) {
+    if is_called_by_agent(id) {
         return Ok(None);
     }
     Permit::acquire(&Paths::from_env(), Kind::Manual, id, timeout_ms)

@@ -19,6 +19,7 @@ mod moving;
 mod relations;
 mod relocate;
 pub mod remove;
+pub mod second_copy;
 pub mod selection;
 pub mod status;
 pub mod switch;
@@ -321,7 +322,7 @@ pub const NOUN: Noun = Noun {
         Verb {
             words: "debug-start",
             acts: Acts::Machine,
-            options: &["--full"],
+            options: &["--force", "--full"],
             run: |context, words| debug::run(context, words, "start"),
         },
         Verb {
@@ -339,7 +340,7 @@ pub const NOUN: Noun = Noun {
         Verb {
             words: "debug-promote",
             acts: Acts::Machine,
-            options: &["--full"],
+            options: &["--force", "--full"],
             run: |context, words| debug::run(context, words, "promote"),
         },
         Verb {

@@ -3,10 +3,12 @@
 use super::placement::{Role, active_nodes};
 use super::{Call, find_resource};
 use crate::commands::resource::debug::run_agent;
+use crate::commands::resource::second_copy::UNSAFE;
 use crate::compat::exit::{Exit, Outcome, Problem};
 use crate::compat::now;
 use crate::compat::store::Store;
 use crate::context::Context;
+use crate::failure::Failure;
 use crate::options::Options;
 use rhapsody_api::core::{REPORT_FAILURE, Request};
 use rhapsody_cib::{Cib, duration};
@@ -18,15 +20,17 @@ const WAIT_DEFAULT_MS: u64 = 24 * 3600 * 1000;
 /// Runs an action of the resource's agent on this node, as `rhapsody resource debug-start` does.
 pub(super) fn run_agent_action(call: &Call, action: &str) -> Outcome {
     call.args.warn_ignored(&["timeout"], "the configured timeout of the operation applies");
-    let words = match &call.store {
+    let mut words = match &call.store {
         Store::File(path) => vec!["-f".to_owned(), path.to_string_lossy().into_owned()],
         Store::Engine(_) | Store::Pcsd(_) => Vec::new(),
     };
+    words.extend(call.args.has("force").then(|| "--force".to_owned()));
     let (options, _) = Options::parse(words).map_err(Problem::usage)?;
     let mut context = Context::new(options);
     let check_level = call.args.value("force-check").or(call.args.value("validate"));
     match run_agent(&mut context, call.resource()?, action, check_level).and(context.flush()) {
         Ok(()) => Ok(Exit::Ok),
+        Err(Failure::Code(UNSAFE)) => Ok(Exit::Unsafe),
         Err(failure) => Ok(Exit::from_ocf_status(failure.report())),
     }
 }
