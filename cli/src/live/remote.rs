@@ -186,6 +186,10 @@ impl Remote {
         self.source == Source::HostOption && !self.is_list()
     }
 
+    pub fn is_from_variable(&self) -> bool {
+        self.source == Source::Variable
+    }
+
     /// Where the hosts come from, for a message.
     pub fn source(&self) -> &'static str {
         match self.source {

@@ -14,6 +14,15 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         return Err(usage());
     }
     let all = context.options.has("--all");
+    // The variable may be left over from work on another cluster, and neither the line nor `--yes` shows that.
+    if let Some(remote) = context.remote.as_ref().filter(|remote| remote.is_from_variable()) {
+        let (variable, hosts) = (remote.source(), remote.list().escape_debug());
+        return Err(Failure::Message(format!(
+            "{variable} is set to '{hosts}', so this could destroy another cluster than you mean, and nothing was \
+             changed. To destroy the cluster of those hosts, name them with --host. To destroy that of this machine, \
+             unset {variable}"
+        )));
+    }
     let chosen = match &context.remote {
         Some(remote) => remote.allow_change().and_then(|()| remote.stored_choice())?,
         None => None,
