@@ -60,9 +60,20 @@ pub fn show(context: &mut Context, words: &[String]) -> Done {
 
 pub fn ticket_add(context: &mut Context, words: &[String]) -> Done {
     let [name, options @ ..] = words else { return Err(usage()) };
-    let options = grammar::pairs(options)?;
-    let force = context.options.force();
-    edit(context, |conf, reports| booth::ticket::add(conf, name, options, force, reports))
+    let mut options = grammar::pairs(options)?;
+    let (force, is_live) = (context.options.force(), !context.options.has("--booth-conf"));
+    let mut has_default = false;
+    edit(context, |conf, reports| {
+        has_default = is_live && booth::ticket::add_acquire_after(conf, &mut options);
+        booth::ticket::add(conf, name, options, force, reports)
+    })?;
+    if has_default && !context.options.has("--dry-run") {
+        let seconds = booth::ticket::ACQUIRE_AFTER_S;
+        eprintln!(
+            "The ticket has acquire-after={seconds}, so its services must stop within {seconds} seconds."
+        );
+    }
+    Ok(())
 }
 
 pub fn ticket_remove(context: &mut Context, words: &[String]) -> Done {

@@ -102,6 +102,12 @@ impl BoothConf {
     }
 }
 
+impl Ticket {
+    pub(super) fn has_option(&self, name: &str) -> bool {
+        self.lines.iter().any(|line| matches!(line, Line::Option(key, _) if key == name))
+    }
+}
+
 impl Line {
     /// Parses a trimmed line that is not empty.
     fn parse(line: &str) -> Result<Line, BoothConfError> {

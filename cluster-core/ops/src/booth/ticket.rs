@@ -36,6 +36,22 @@ const GLOBAL_OPTIONS: &[&str] = &[
     "transport",
 ];
 
+/// How long another site waits for the services of a lost ticket to stop. By booth's default it does not wait at all.
+pub const ACQUIRE_AFTER_S: u32 = 120;
+/// The options of the ticket with this name apply to the tickets after it.
+const DEFAULTS: &str = "__defaults__";
+
+/// Gives a new ticket an `acquire-after`, unless its options or the file's defaults have one. Returns whether it did.
+pub fn add_acquire_after(conf: &BoothConf, options: &mut Options) -> bool {
+    const NAME: &str = "acquire-after";
+    let is_missing =
+        !options.contains_key(NAME) && !conf.ticket(DEFAULTS).is_some_and(|it| it.has_option(NAME));
+    if is_missing {
+        options.insert(NAME.to_owned(), ACQUIRE_AFTER_S.to_string());
+    }
+    is_missing
+}
+
 /// Validates and adds a ticket. `force` allows unknown options and modes.
 pub fn add(
     conf: &mut BoothConf,
@@ -88,5 +104,25 @@ fn check_options(options: &Options, force: bool, reports: &mut Reports) {
     }
     if let Some(mode) = options.get("mode").filter(|mode| !mode.is_empty()) {
         Kind::OneOf(&["auto", "manual"]).check_forceable("mode", mode, force, reports);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_acquire_after_is_added_unless_the_site_has_chosen_one() {
+        for (file, given, expected) in [
+            ("ticket = other\nacquire-after = 5", None, Some("120")),
+            ("ticket = \"__defaults__\"\nexpire = 5", None, Some("120")),
+            ("ticket = \"__defaults__\"\nacquire-after = 5", None, None),
+            ("", Some("0"), Some("0")),
+        ] {
+            let mut options =
+                Options::from_iter(given.map(|it: &str| ("acquire-after".to_owned(), it.to_owned())));
+            add_acquire_after(&BoothConf::parse(file).unwrap(), &mut options);
+            assert_eq!(options.get("acquire-after").map(String::as_str), expected, "{file}");
+        }
     }
 }
