@@ -7,6 +7,7 @@ use crate::peers::PeerError;
 use crate::{cluster_files, peers};
 use anyhow::Context;
 use base64::prelude::{BASE64_STANDARD, Engine};
+use rhapsody_api::{Message, messages};
 use rhapsody_cib::Cib;
 use rhapsody_rest::workstation::{Answer, HostSummary, newest};
 use rhapsody_rest::{self as rest, Nothing, files};
@@ -152,6 +153,24 @@ impl Copies {
         holder
     }
 
+    /// Why the newest CIB may be lost if the `leaving` nodes are erased.
+    pub fn loss_without(&mut self, leaving: &[String]) -> Option<Message> {
+        if self.answers.iter().any(|it| has_quorum(it) && !leaving.contains(&it.host)) {
+            return None;
+        }
+        let holders = self.holders_of_cib();
+        if !holders.is_empty() && holders.iter().all(|it| leaving.contains(&it.host)) {
+            let names: Vec<&String> = holders.iter().map(|it| &it.host).collect();
+            return Some(messages::nodes_to_remove_have_changes(&names, None));
+        }
+        // A doubt about a node that stays is no reason if the leaving ones have nothing of their own.
+        let (gone, kept): (Vec<_>, Vec<_>) = self.answers.iter().partition(|it| leaving.contains(&it.host));
+        let is_kept = |digest: &str| digest.is_empty() || kept.iter().any(|it| digest_of(it) == Some(digest));
+        let is_safe = gone.len() == leaving.len() && gone.iter().all(|it| digest_of(it).is_none_or(is_kept));
+        let doubt = self.doubts.first().filter(|_| !is_safe)?;
+        Some(messages::nodes_to_remove_have_changes(leaving, Some(doubt)))
+    }
+
     /// A node whose corosync.conf differs from this node's.
     pub fn with_other_conf(&self) -> Option<&str> {
         let own = &self.answers.iter().find(|it| it.host == self.here)?.summary.conf_digest;
@@ -223,6 +242,27 @@ mod tests {
             assert_eq!(copies.holder_of_files().unwrap().host, holder, "{nodes:?}");
             assert_eq!(copies.doubts.len(), usize::from(!doubt.is_empty()), "{:?}", copies.doubts);
             assert!(copies.doubts.concat().starts_with(doubt), "{:?}", copies.doubts);
+        }
+    }
+
+    #[test]
+    fn a_removal_must_leave_the_newest_cib() {
+        let unreadable = || json!({"stored": {"Err": "bad"}});
+        for (nodes, expected) in [
+            (vec![stored(1, "a"), stored(2, "b")], Some("The newest configuration is only on 'n2'")),
+            (vec![stored(0, ""), stored(2, "b")], Some("The newest")),
+            (vec![stored(1, "a"), unreadable()], Some("Removing 'n2' may erase")),
+            (vec![stored(2, "a"), stored(2, "b")], Some("Removing")),
+            (vec![stored(2, "b"), stored(1, "a")], None),
+            (vec![stored(1, "a"), stored(2, "b"), stored(2, "b")], None),
+            (vec![stored(1, "a"), stored(1, "a"), unreadable()], None),
+            (vec![stored(1, "a"), json!({"cluster_name": null})], None),
+            (vec![stored(0, ""), stored(0, "")], None),
+            (vec![quorate(&[1]), stored(9, "b")], None),
+        ] {
+            let loss = copies(&nodes).loss_without(&["n2".to_owned()]).map(|it| it.message);
+            assert_eq!(loss.is_some(), expected.is_some(), "{nodes:?}: {loss:?}");
+            assert!(loss.unwrap_or_default().starts_with(expected.unwrap_or_default()), "{nodes:?}");
         }
     }
 

@@ -3,7 +3,8 @@
 use super::run_on_copy;
 use crate::cluster_files;
 use crate::commands::conf::{self, version};
-use crate::commands::{Ctx, Done, Stop, cib, cluster, lifecycle, live, runner, sbd};
+use crate::commands::config::newest::Copies;
+use crate::commands::{Ctx, Done, Stop, cib, cluster, lifecycle, live, runner, sbd, stop_unless};
 use rhapsody_api::{Report, messages};
 use rhapsody_host::unix_seconds;
 use rhapsody_ops::cluster::{node_forget, nodes};
@@ -59,6 +60,8 @@ async fn check_removal(
         if !forced {
             return Err(Stop);
         }
+    } else if !leaving.reached.is_empty() && !staying.reached.is_empty() {
+        Box::pin(check_newest_stays(ctx, &leaving.reached, &staying.reached, forced)).await?;
     }
     if !staying.running.is_empty() && !forced {
         lifecycle::check_quorum_survives(ctx, removed).await?;
@@ -68,6 +71,15 @@ async fn check_removal(
         return Err(ctx.stop(messages::nodes_to_remove_unreachable_as_all_others()));
     }
     Ok(())
+}
+
+/// Refuses to erase the only copies of the newest configuration. The node that stopped last has changes that the others
+/// lack, also if those run again and wait for it.
+async fn check_newest_stays(ctx: &Ctx, leaving: &[String], staying: &[String], forced: bool) -> Done {
+    let mut copies = Copies::of(ctx, &[leaving, staying].concat()).await?;
+    let Some(message) = copies.loss_without(leaving) else { return Ok(()) };
+    ctx.report(Report::unless_forced(forced, message));
+    stop_unless(forced)
 }
 
 /// Refuses to remove a node that runs resources that are unmanaged or in maintenance. Those do not stop with the
