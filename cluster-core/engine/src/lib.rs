@@ -184,6 +184,10 @@ pub trait Storage {
     fn stored_cib_with_state(&self) -> anyhow::Result<Option<(String, Option<Vec<u8>>)>> {
         Ok(self.stored_cib()?.map(|xml| (xml, None)))
     }
+    /// Whether `cib.xml` certainly has a change that the next start would not use. The engine must be stopped.
+    fn has_edited_file(&self) -> bool {
+        false
+    }
     /// Replaces the stored configuration. The engine must be stopped.
     fn store_cib(&self, xml: &str) -> anyhow::Result<()>;
     /// Replaces the stored configuration with an older copy. The copy keeps its version, so a newer configuration on

@@ -1,10 +1,12 @@
 //! The copy of the embedded core's configuration in `/var/lib/pacemaker/cib/cib.xml`, where automation reads it.
 
+use crate::reset::StopRecord;
 use crate::{Paths, files};
 use std::fs;
 use std::io::{ErrorKind, Result};
 use std::os::unix::fs::{MetadataExt, lchown};
 use std::path::{Path, PathBuf};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 const NAME: &str = "cib.xml";
 const SIGNATURE_NAME: &str = "cib.xml.sig";
@@ -42,6 +44,27 @@ pub fn is_own(text: &str) -> bool {
 pub fn is_foreign(paths: &Paths) -> bool {
     let has_other_text = || !read(paths).is_ok_and(|text| text.is_some_and(|text| is_own(&text)));
     path(paths).exists() && (is_signed_by_pacemaker(paths) || has_other_text())
+}
+
+/// Whether the file's `text` differs from the stored configuration only because a crash has kept it from being renewed.
+/// `is_older` compares their versions. `stored_at` is the time of the stored one, and `history` has the earlier ones.
+pub fn lags_since_crash(
+    paths: &Paths,
+    text: &str,
+    is_older: bool,
+    stored_at: Option<SystemTime>,
+    mut history: impl Iterator<Item = String>,
+) -> bool {
+    if StopRecord::read(paths).is_some() {
+        return false;
+    }
+    // Unlike the time of its content, that of the inode shows when a file was put back.
+    let touched = path(paths).metadata().ok().and_then(|file| {
+        Some(UNIX_EPOCH + Duration::new(file.ctime().try_into().ok()?, file.ctime_nsec().try_into().ok()?))
+    });
+    let is_untouched = touched.is_some() && touched < stored_at;
+    (is_untouched && ((is_older && is_own(text)) || is_signed_by_pacemaker(paths)))
+        || history.any(|earlier| text == render(&earlier))
 }
 
 pub(crate) fn signature_path(paths: &Paths) -> PathBuf {

@@ -3,7 +3,7 @@
 use super::hosts::unreachable_report;
 use super::quorum_view::{self, QuorumView};
 use super::start_progress::until_overdue;
-use super::{Ctx, Done, runner, sbd, stop_unless, unstored};
+use super::{Ctx, Done, edited_cib, runner, sbd, stop_unless, unstored};
 use crate::peers::{self, PeerError, PeerRequest};
 use crate::{cluster_files, local_node};
 use futures_util::StreamExt;
@@ -51,7 +51,7 @@ pub async fn enable_and_start(ctx: &Ctx, nodes: &[String], enable: bool, start: 
     }
     if start {
         ctx.info(messages::cluster_start_started(nodes));
-        all_ok &= start_nodes(ctx, nodes, wait).await.is_ok();
+        all_ok &= start_nodes(ctx, nodes, wait, false).await.is_ok();
     }
     stop_unless(all_ok)
 }
@@ -107,10 +107,12 @@ fn report_all(
 pub async fn start(ctx: &Ctx, params: Where) -> Done {
     let nodes = selected_nodes(ctx, &params)?;
     runner::entry::unfinished(&ctx.app).into_iter().for_each(|message| ctx.warning(message));
+    let forced = params.force_flags.force();
+    edited_cib::check(ctx, &nodes, forced).await?;
     if nodes.is_empty() {
         return start_locally(ctx, params.wait).await;
     }
-    start_nodes(ctx, &nodes, params.wait).await
+    start_nodes(ctx, &nodes, params.wait, forced).await
 }
 
 async fn start_locally(ctx: &Ctx, wait: Wait) -> Done {
@@ -141,13 +143,22 @@ async fn warn_if_apart(ctx: &Ctx, wait: Wait) {
     }
 }
 
+/// With `forced`, the node starts even if its `cib.xml` was edited.
+pub(super) fn start_request(ctx: &Ctx, forced: bool) -> PeerRequest {
+    const PATH: &str = "remote/cluster_start";
+    if forced {
+        PeerRequest::post(PATH, &ctx.user, &[("force", "1")])
+    } else {
+        PeerRequest::get(PATH, &ctx.user)
+    }
+}
+
 /// Starts the nodes, and waits for those that started.
-pub async fn start_nodes(ctx: &Ctx, nodes: &[String], wait: Wait) -> Done {
+async fn start_nodes(ctx: &Ctx, nodes: &[String], wait: Wait, forced: bool) -> Done {
     let nodes: IndexSet<String> = nodes.iter().cloned().collect();
     let groups = nodes.len().div_ceil(START_GROUP) as u32;
     let timeout = ctx.request_timeout(START_TIMEOUT_PER_GROUP * groups);
-    let request = PeerRequest::get("remote/cluster_start", &ctx.user)
-        .with_timeout(timeout + rhapsody_engine::systemd::START_TIME);
+    let request = start_request(ctx, forced).with_timeout(timeout + rhapsody_engine::systemd::START_TIME);
     let reports = join_all(nodes.iter().map(|node| start_node(ctx, node, &request, wait, timeout))).await;
     let mut started = Vec::new();
     for (node, report) in nodes.iter().zip(reports) {

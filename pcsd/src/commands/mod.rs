@@ -21,6 +21,7 @@ pub mod copy;
 mod core;
 mod diagnose;
 mod dr;
+pub mod edited_cib;
 pub mod engine;
 mod fence_history;
 pub mod fence_test;

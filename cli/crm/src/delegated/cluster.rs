@@ -14,7 +14,7 @@ pub static CLUSTER: Level = Level {
 };
 
 static COMMANDS: [Command; 16] = [
-    command("start", (0, MANY), "[--all|<node> ...]", "start cluster services", forward),
+    command("start", (0, MANY), "[--all|<node> ...]", "start cluster services", start),
     command("stop", (0, MANY), "[--all|<node> ...]", "stop cluster services", stop),
     command("restart", (0, MANY), "[--all|<node> ...]", "stop and start cluster services", restart),
     command("enable", (0, MANY), "[--now] [--all|<node> ...]", "start at boot", enable_or_disable),
@@ -62,16 +62,25 @@ fn forward(shell: &mut Shell, words: &[String]) -> CommandResult {
     run(shell, &["cluster"], words)
 }
 
+/// With `-F`, starts the nodes even if that discards a change of their `cib.xml`.
+fn start(shell: &mut Shell, words: &[String]) -> CommandResult {
+    run_forceable(shell, "start", words)
+}
+
 /// With `-F`, stops the nodes even if the remaining ones lose quorum.
 fn stop(shell: &mut Shell, words: &[String]) -> CommandResult {
+    run_forceable(shell, "stop", words)
+}
+
+fn run_forceable(shell: &mut Shell, verb: &str, words: &[String]) -> CommandResult {
     let mut arguments = words[1..].to_vec();
     arguments.extend(shell.settings.force.then(|| "--force".to_owned()));
-    run(shell, &["cluster", "stop"], &arguments)
+    run(shell, &["cluster", verb], &arguments)
 }
 
 fn restart(shell: &mut Shell, words: &[String]) -> CommandResult {
     stop(shell, words)?;
-    run(shell, &["cluster", "start"], &words[1..])
+    start(shell, words)
 }
 
 /// `enable` and `disable`. With `--now`, the cluster is also started or stopped.

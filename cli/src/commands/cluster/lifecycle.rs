@@ -11,6 +11,7 @@ use rhapsody_rest::cluster::Where;
 pub fn start(context: &mut Context, words: &[String]) -> Done {
     let mut request = select_nodes(context, words)?;
     request.wait = context.wait()?;
+    request.force_flags = context.force_flags();
     context.run(rest::CLUSTER_START, &request)
 }
 

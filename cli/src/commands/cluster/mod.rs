@@ -60,7 +60,12 @@ pub const NOUN: Noun = Noun {
             run: join::list_tokens,
         },
         Verb { words: "join-token revoke", acts: Acts::Node, options: &[], run: join::revoke_token },
-        Verb { words: "start", acts: Acts::Nodes, options: &["--all", "--wait"], run: lifecycle::start },
+        Verb {
+            words: "start",
+            acts: Acts::Nodes,
+            options: &["--all", "--force", "--wait"],
+            run: lifecycle::start,
+        },
         Verb {
             words: "stop",
             acts: Acts::Nodes,

@@ -2,17 +2,16 @@
 //! program has prepared; any other node keeps it as [unused](super::unused).
 
 use super::cib::{Recovered, Store};
-use super::unused::Settings;
 use crate::log;
 use anyhow::{Context, anyhow, bail};
+use rhapsody_cib::settings::Settings;
 use rhapsody_cib::{Cib, VALIDATE_WITH, Version, unsupported};
 use rhapsody_host::reset::StopRecord;
 use rhapsody_host::{Paths, cib_copy, text_file, unused_cib};
 use rhapsody_node::Document;
 use rhapsody_node::membership::view::ViewId;
 use rhapsody_node::replica::config::{Configuration, PersistentState};
-use std::os::unix::fs::MetadataExt;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::SystemTime;
 
 /// No real view lacks a proposer.
 const BEFORE_FIRST_VIEW: ViewId = ViewId { counter: 1, proposer: 0 };
@@ -107,23 +106,22 @@ fn keep(paths: &Paths) -> Result<String, String> {
 /// Whether the file has the stored configuration, or merely was not brought up to date before a crash.
 fn is_known(paths: &Paths, store: &Store, stored: Option<&Document>) -> bool {
     let Ok(text) = text_file::read(&cib_copy::path(paths)) else { return false };
-    let is_copy_of = |document: &Document| text == cib_copy::render(&document.xml);
     let Some(stored) = stored else { return text.is_empty() };
-    if text.is_empty() || is_copy_of(stored) || Settings::of(&text) == Settings::of(&stored.xml) {
+    if text.is_empty()
+        || text == cib_copy::render(&stored.xml)
+        || Settings::of(&text) == Settings::of(&stored.xml)
+    {
         return true;
     }
-    if StopRecord::read(paths).is_some() {
-        return false;
-    }
-    // Unlike the time of its content, that of the inode shows when a file was put back.
-    let touched = cib_copy::path(paths).metadata().ok().and_then(|file| {
-        Some(UNIX_EPOCH + Duration::new(file.ctime().try_into().ok()?, file.ctime_nsec().try_into().ok()?))
-    });
-    let is_untouched = touched.is_some() && touched < store.written();
-    let is_older_copy = cib_copy::is_own(&text)
-        && Cib::parse(&text).is_ok_and(|cib| cib.version().base() < (stored.admin_epoch, stored.epoch));
-    (is_untouched && (is_older_copy || cib_copy::is_signed_by_pacemaker(paths)))
-        || store.history().any(|earlier| is_copy_of(&earlier))
+    let is_older =
+        Cib::parse(&text).is_ok_and(|cib| cib.version().base() < (stored.admin_epoch, stored.epoch));
+    cib_copy::lags_since_crash(
+        paths,
+        &text,
+        is_older,
+        store.written(),
+        store.history().map(|earlier| earlier.xml),
+    )
 }
 
 /// Gives another program's file the frame of our own.

@@ -9,7 +9,7 @@ use std::fs::DirEntry;
 use std::path::PathBuf;
 use std::time::UNIX_EPOCH;
 
-fn path(paths: &Paths, number: u64) -> PathBuf {
+pub(super) fn path(paths: &Paths, number: u64) -> PathBuf {
     paths.cib().join(format!("{number}.xml"))
 }
 
@@ -40,7 +40,7 @@ pub fn read(paths: &Paths, number: u64) -> anyhow::Result<Option<String>> {
     Ok(read_stored(paths, number)?.map(|stored| stored.xml))
 }
 
-fn read_stored(paths: &Paths, number: u64) -> anyhow::Result<Option<Stored>> {
+pub(super) fn read_stored(paths: &Paths, number: u64) -> anyhow::Result<Option<Stored>> {
     let path = path(paths, number);
     let context = || format!("cannot read {}", path.display());
     let Some(bytes) = files::read_optional(&path).with_context(context)? else { return Ok(None) };

@@ -4,6 +4,7 @@
 
 mod checkpoints;
 mod connection;
+mod edited_copy;
 mod join_refusals;
 mod leftovers;
 mod process;

@@ -1,6 +1,6 @@
 //! Implements [`Storage`] for the embedded core: its checkpoints, state and journal.
 
-use super::{Embedded, checkpoints, leftovers};
+use super::{Embedded, checkpoints, edited_copy, leftovers};
 use crate::files::remove_tree;
 use crate::{Checkpoint, Storage, journal};
 use rhapsody_api::core::Event;
@@ -22,6 +22,10 @@ impl Storage for Embedded {
 
     fn stored_cib_with_state(&self) -> anyhow::Result<Option<(String, Option<Vec<u8>>)>> {
         Ok(checkpoints::current(&self.paths)?.map(|stored| (stored.xml, Some(stored.meta))))
+    }
+
+    fn has_edited_file(&self) -> bool {
+        edited_copy::is_edited(&self.paths)
     }
 
     fn store_cib(&self, xml: &str) -> anyhow::Result<()> {

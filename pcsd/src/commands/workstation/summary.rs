@@ -1,7 +1,7 @@
 //! What a client with a list of hosts needs to know about this one.
 
 use crate::app::App;
-use crate::commands::{Ctx, Done};
+use crate::commands::{Ctx, Done, edited_cib};
 use crate::{cluster_files, corosync};
 use rhapsody_engine::{EngineKind, corosync_conf, systemd};
 use rhapsody_node::Document;
@@ -52,8 +52,11 @@ pub async fn summary(ctx: &Ctx, _: Nothing) -> Done<HostSummary> {
     }
     if summary.quorate != Some(true) && !summary.is_limited {
         let app = ctx.app.clone();
-        let stored = tokio::task::spawn_blocking(move || stored_copy(&app)).await;
-        let stored = stored.unwrap_or_else(|error| Err(error.into())).map_err(|error| format!("{error:#}"));
+        let read =
+            tokio::task::spawn_blocking(move || (stored_copy(&app), edited_cib::refusal(&app).is_some()));
+        let (stored, is_edited) = read.await.unwrap_or_else(|error| (Err(error.into()), false));
+        summary.has_edited_file = is_edited;
+        let stored = stored.map_err(|error| format!("{error:#}"));
         // A node that has lost its corosync.conf can still have the newest CIB.
         let has_cib = stored.as_ref().is_ok_and(|copy| !copy.digest.is_empty());
         summary.stored = (has_cib || ctx.app.paths.corosync_conf().exists()).then_some(stored);

@@ -65,7 +65,13 @@ async fn set_enabled(call: &Call, enabled: bool) -> Reply {
     }
 }
 
+/// Without `force`, a node whose `cib.xml` was edited is not started.
 pub async fn start(call: Call) -> Reply {
+    if call.form().get("force").is_none()
+        && let Some(refusal) = crate::commands::edited_cib::refusal(&call.app)
+    {
+        return Reply::refused(format!("{} with 'rhapsody cluster start --force'", refusal.message));
+    }
     // The response is one text, which clients print.
     let missing = crate::diagnosis::warnings::addresses::own_missing(&call.app);
     let note = missing.map(|missing| format!(" ({})", missing.message)).unwrap_or_default();

@@ -3,8 +3,9 @@
 
 use super::STACK_BYTES;
 use crate::store::prepared::Found;
-use crate::store::unused::{Settings, Unused};
+use crate::store::unused::Unused;
 use crate::{log, threads};
+use rhapsody_cib::settings::Settings;
 use rhapsody_host::reset::{self, StopRecord};
 use rhapsody_host::{Paths, cib_copy, unused_cib};
 use rhapsody_story::unused_cib::UnusedCib;

@@ -47,8 +47,9 @@ pub async fn stop(ctx: &Ctx, nodes: &[String], forced: bool) -> Outcome {
 }
 
 pub async fn start(ctx: &Ctx, nodes: &[String]) -> Outcome {
+    // A step returns nodes that its procedure has stopped, so it must not be refused.
     let request =
-        PeerRequest::get("remote/cluster_start", &ctx.user).with_timeout(ctx.timeout_at_least(STOP_TIMEOUT));
+        crate::commands::lifecycle::start_request(ctx, true).with_timeout(ctx.timeout_at_least(STOP_TIMEOUT));
     send_each(
         ctx,
         nodes,
