@@ -12,8 +12,8 @@ thread_local! {
 }
 
 /// Plants the bug of this name in all nodes on the current thread during `run`.
-pub fn with_bug<T>(bug: impl Into<&'static str>, run: impl FnOnce() -> T) -> T {
-    let outer = PLANTED.replace(Some(bug.into()));
+pub fn with_bug<T>(bug: &'static str, run: impl FnOnce() -> T) -> T {
+    let outer = PLANTED.replace(Some(bug));
     let result = run();
     PLANTED.set(outer);
     result
@@ -33,7 +33,7 @@ pub(crate) fn is_planted(config: Option<&Config>, bug: &'static str) -> bool {
         return false;
     }
     REACHED.with_borrow_mut(|reached| reached.as_mut().map(|reached| reached.insert(bug)));
-    config.and_then(|config| config.bug).map(Into::into).or(PLANTED.get()) == Some(bug)
+    config.and_then(|config| config.bug).or(PLANTED.get()) == Some(bug)
 }
 
 /// Whether a test has planted this bug, by [`with_bug`] or in a node's [`Config`]. Ask only where the answer matters, so

@@ -1,7 +1,7 @@
 //! The settings that a node is started with.
 
 use crate::format::Versions;
-use crate::{Bug, Incarnation, NodeId};
+use crate::{Incarnation, NodeId};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -23,8 +23,8 @@ pub struct Config {
     pub speaks: Versions,
     /// The number of processors.
     pub cores: u32,
-    /// A deliberate defect, for the simulation only.
-    pub bug: Option<Bug>,
+    /// The name of a planted bug, for the simulation only.
+    pub bug: Option<&'static str>,
 }
 
 /// The settings that may change at run time; see [`crate::membership::corosync_conf`].

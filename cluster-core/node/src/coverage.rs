@@ -9,8 +9,8 @@ thread_local! {
 }
 
 /// Whether a node hits the mark of this name on the current thread during `run`.
-pub fn is_hit_by(mark: impl Into<&'static str>, run: impl FnOnce()) -> bool {
-    WATCHED.set(Some(mark.into()));
+pub fn is_hit_by(mark: &'static str, run: impl FnOnce()) -> bool {
+    WATCHED.set(Some(mark));
     run();
     WATCHED.take().is_none()
 }

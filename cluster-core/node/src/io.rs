@@ -8,7 +8,7 @@ use rhapsody_transition::ActionResource;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-pub use crate::replica::snapshot::{CibSnapshot, Picture};
+pub use crate::replica::snapshot::CibSnapshot;
 pub use crate::transition::basis::Basis;
 pub use crate::transition::runner::Runner;
 pub use rhapsody_cib::Cib;

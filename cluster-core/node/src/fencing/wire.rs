@@ -6,9 +6,6 @@ use serde::{Deserialize, Serialize};
 
 pub use rhapsody_fencing::FenceAction;
 
-/// The released name of [`FenceAction`].
-pub type Word = FenceAction;
-
 /// Asks the delegate to run a device.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Call {

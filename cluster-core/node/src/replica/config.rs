@@ -124,11 +124,6 @@ pub struct Configuration {
     pub lineage: Lineage,
 }
 
-/// The released name of [`Configuration`].
-pub type Held = Configuration;
-/// The released name of [`PersistentState`].
-pub type Beside = PersistentState;
-
 impl Configuration {
     /// Computes the identity of a configuration. `before` is the lineage of the one that it was made from.
     pub fn new(mut cib: Cib, made_in: ViewId, before: Option<&Lineage>) -> Configuration {

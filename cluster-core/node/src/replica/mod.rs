@@ -32,9 +32,6 @@ pub mod unconfirmed;
 mod view_change;
 pub mod watchdogs;
 
-// The released names of these modules.
-pub use {snapshot as picture, unconfirmed as witnesses};
-
 use crate::context::{ComponentContext, Env, extends};
 use crate::fencing::devices::{Device, device, devices};
 use crate::invariant::{Checked, ensure};

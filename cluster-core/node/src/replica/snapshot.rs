@@ -21,9 +21,6 @@ pub struct CibSnapshot {
     pub(crate) reader: Reader,
 }
 
-/// The released name of [`CibSnapshot`].
-pub type Picture = CibSnapshot;
-
 impl CibSnapshot {
     /// Whether both have the same content. It compares the sources, which is much faster than comparing the XML.
     pub fn is_like(&self, other: &CibSnapshot) -> bool {

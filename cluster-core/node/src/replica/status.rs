@@ -298,9 +298,6 @@ impl History {
     }
 }
 
-/// The released name of [`NodeState`].
-pub type Part = NodeState;
-
 impl NodeState {
     /// Puts an operation into the history. With `failed`, it also becomes the resource's last failure.
     pub fn record(&mut self, resource: &ActionResource, record: OpRecord, failed: bool) {

@@ -5,7 +5,7 @@ mod basic;
 use crate::tally::Fault;
 use crate::world::{Rack, Watchdogs, World};
 use rhapsody_node::config::CorosyncConf;
-use rhapsody_node::{Bug, Peer, QuorumConfig};
+use rhapsody_node::{Peer, QuorumConfig};
 use rhapsody_witness::Algorithm;
 use std::fmt;
 use std::sync::Arc;
@@ -36,7 +36,7 @@ pub struct Plan {
     /// The times at which a client changes the configuration.
     pub clients: Vec<u64>,
     /// A bug that is planted in the nodes, to show that the checks find it.
-    pub bug: Option<Bug>,
+    pub bug: Option<&'static str>,
     /// The events that the [`topics`](crate::topics) have added.
     pub injections: Vec<Injection>,
     /// The fence devices.

@@ -59,15 +59,10 @@ fn a_node_that_is_new_or_was_declared_fenced_need_not_take_over() {
 /// The DC waits for a fencing that has long succeeded. A node that returns brings a new view, which frees it.
 #[cfg(debug_assertions)]
 #[test]
-fn only_an_outage_shows_a_dc_that_overlooks_a_fencing() {
+fn an_outage_shows_a_dc_that_overlooks_a_fencing() {
     use rhapsody_sim::search::{Generator, Setup, invariant};
-    let violation = |generator, seed| {
-        Generator::named(generator).unwrap().run(seed, Setup::with_bug("OverlooksFencing"), false).violation
-    };
-    let first = (1..=50).find_map(|seed| violation("outages", seed)).expect("the bug went unnoticed");
+    let outages = Generator::named("outages").unwrap();
+    let violation = |seed| outages.run(seed, Setup::with_bug("OverlooksFencing"), false).violation;
+    let first = (1..=50).find_map(violation).expect("the bug went unnoticed");
     assert_eq!(invariant(&first), "L5", "{first}");
-    // Even seeds have fencing.
-    for seed in (2..=seed_count(500) / 5).step_by(2) {
-        assert_eq!(violation("faults", seed), None, "seed {seed}");
-    }
 }

@@ -70,7 +70,7 @@ fn an_instance_that_is_being_started_does_not_look_promoted() {
         let report = run(seed, plan, true);
         must(&report, after(&report, 20.0, "demote").is_empty(), "no instance is demoted")
     }
-    check(scenario, Cover::PendingOperationIsNewest);
+    check(scenario, "PendingOperationIsNewest");
 }
 
 #[test]
@@ -85,7 +85,7 @@ fn notification_about_a_lost_node_does_not_delay_promotion() {
         let report = run(seed, plan, true);
         must(&report, after(&report, 12.0, "EXEC promote").first().is_some_and(|at| *at < 20.0), "soon")
     }
-    check(scenario, Cover::ObsoleteNotificationCancelled);
+    check(scenario, "ObsoleteNotificationCancelled");
 }
 
 #[test]
@@ -102,7 +102,7 @@ fn shutdown_of_promoted_node_notifies_once() {
         let times = notifications.map(|kind| after(&report, 12.0, &format!("notify database {kind}")).len());
         must(&report, times == [3, 3, 3, 2, 2, 2], &format!("once for each instance: {times:?}"))
     }
-    check(scenario, Cover::ShutdownAwaitsOthers);
+    check(scenario, "ShutdownAwaitsOthers");
 }
 
 /// The resources are stopped as `resource delete` does it. The order within the group is checked in every run.
@@ -132,7 +132,7 @@ fn resources_stop_in_order_before_deletion() {
             ["EXEC demote", "post-demote", "EXEC stop g"].map(|words| after(&report, 12.0, words).len());
         must(&report, times == [1, 3, 3], "demoted with notifications")
     }
-    check(scenario, Cover::StoppedBeforeRemoval);
+    check(scenario, "StoppedBeforeRemoval");
 }
 
 #[test]
@@ -151,7 +151,7 @@ fn failed_resource_is_retried_after_failure_timeout() {
         let is_back = there("EXEC start shy").any(|(at, _)| (4.0..7.5).contains(&(at - failed)));
         must(&report, is_back, "it is back in time")
     }
-    check(scenario, Cover::RecheckScheduled);
+    check(scenario, "RecheckScheduled");
 }
 
 #[test]
@@ -175,7 +175,7 @@ fn resource_starts_after_failed_probe_is_cleared() {
         let starts = seen(&report, "EXEC start shy");
         must(&report, starts.iter().any(|(at, _)| (4.0..7.5).contains(&(at - failed))), "it starts in time")
     }
-    check(scenario, Cover::FailedProbeRetried);
+    check(scenario, "FailedProbeRetried");
 }
 
 #[test]
@@ -190,7 +190,7 @@ fn a_reloadable_parameter_restarts_nothing() {
         let times = ["EXEC stop r1", "EXEC reload-agent r1"].map(|words| after(&report, 8.0, words).len());
         must(&report, times == [1, 1], "one restart, one reload")
     }
-    check(scenario, Cover::RestartDigestRecorded);
+    check(scenario, "RestartDigestRecorded");
 }
 
 /// The monitor fails before the loss of the DC is detected, during the view change, or afterwards.
@@ -220,7 +220,7 @@ fn failure_counts_once_despite_dc_loss() {
             "counted once",
         )
     }
-    check(scenario, Cover::FailCountFlushed);
+    check(scenario, "FailCountFlushed");
 }
 
 #[test]
@@ -372,7 +372,7 @@ fn late_monitor_is_refused_after_quorum_loss() {
         });
         no_violation(&run(seed, plan, true))
     }
-    check(scenario, Cover::MonitorRefusedWithoutQuorum);
+    check(scenario, "MonitorRefusedWithoutQuorum");
 }
 
 #[test]

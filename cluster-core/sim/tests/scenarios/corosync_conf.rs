@@ -40,7 +40,7 @@ fn conf_from_a_stopped_node_removes_no_member() {
         let report = run(seed, plan, true);
         must(&report, fenced(&report).is_empty(), "no node is fenced")
     }
-    check(scenario, Cover::UnagreedConfRolledBack);
+    check(scenario, "UnagreedConfRolledBack");
 }
 
 #[test]
@@ -59,7 +59,7 @@ fn first_heartbeats_do_not_mark_a_conf_as_agreed() {
         let report = run(seed, plan, true);
         must(&report, fenced(&report).is_empty(), "no node is fenced")
     }
-    check(scenario, Cover::FirstHeartbeatIsUnagreed);
+    check(scenario, "FirstHeartbeatIsUnagreed");
 }
 
 #[test]
@@ -96,7 +96,7 @@ fn file_of_a_minority_does_not_replace_the_majoritys() {
         end_by(&mut plan, 2);
         no_violation(&run(seed, plan, true))
     }
-    check(scenario, Cover::UnagreedConfRolledBack);
+    check(scenario, "UnagreedConfRolledBack");
 }
 
 #[test]
@@ -117,7 +117,7 @@ fn nodes_with_the_same_unagreed_file_all_roll_back() {
         let report = run(seed, plan, true);
         must(&report, seen(&report, "version 9 is applied").len() == 2, "each takes it once")
     }
-    check(scenario, Cover::RolledBackConfRefused);
+    check(scenario, "RolledBackConfRefused");
 }
 
 #[test]
@@ -140,7 +140,7 @@ fn restored_old_conf_gives_no_quorum() {
         let is_in_period = |(at, node): &(f64, &str)| *node == "n1" && (8.0..16.0).contains(at);
         must(&report, !seen(&report, "quorum: quorum").iter().any(is_in_period), "n1 has no quorum")
     }
-    check(scenario, Cover::OlderConfDistrusted);
+    check(scenario, "OlderConfDistrusted");
 }
 
 #[test]
@@ -178,7 +178,7 @@ fn conf_edited_on_a_stopped_node_gives_no_second_quorum() {
         let is_in_period = |(at, node): &(f64, &str)| *node == "n1" && (9.0..16.0).contains(at);
         must(&report, !seen(&report, "quorum: quorum").iter().any(is_in_period), "n1 has no quorum")
     }
-    check(scenario, Cover::EditedConfDistrusted);
+    check(scenario, "EditedConfDistrusted");
 }
 
 #[test]

@@ -13,7 +13,7 @@ fn node_rejoining_during_fencing_is_fenced_once() {
         let report = run(seed, plan, true);
         must(&report, fenced(&report) == ["n3"], "n3 is fenced once")
     }
-    check(scenario, Cover::FencedMemberSkipped);
+    check(scenario, "FencedMemberSkipped");
 }
 
 #[test]
@@ -28,7 +28,7 @@ fn reboot_loop_is_broken() {
         let report = run(seed, plan, true);
         must(&report, fenced(&report).len() <= 3, "n3 is fenced at most three times")
     }
-    check(scenario, Cover::RebootLoopBacksOff);
+    check(scenario, "RebootLoopBacksOff");
 }
 
 #[test]
@@ -48,7 +48,7 @@ fn late_on_between_two_offs_does_not_defeat_fencing() {
         });
         no_violation(&run(seed, plan, true))
     }
-    check(scenario, Cover::PowerOffRepeated);
+    check(scenario, "PowerOffRepeated");
 }
 
 #[test]
@@ -71,7 +71,7 @@ fn refresh_keeps_the_history_of_a_leaving_node() {
         plan.inject(16_000, "start", |world| start_again(world, 2));
         no_violation(&run(seed, plan, true))
     }
-    check(scenario, Cover::RefreshSkipsDismissedNode);
+    check(scenario, "RefreshSkipsDismissedNode");
 }
 
 #[test]

@@ -15,7 +15,7 @@ fn level_powers_all_devices_off_before_any_on() {
             Err(format!("off: {:?}\n{}", fenced(&report), log_tail(&report)))
         }
     }
-    check(scenario, Cover::LevelPowersAllOffFirst);
+    check(scenario, "LevelPowersAllOffFirst");
 }
 
 #[test]
@@ -27,7 +27,7 @@ fn level_with_a_missing_device_fails() {
         cut_off(&mut plan, 8000 + seed, 8000);
         no_violation(&run(seed, plan, true))
     }
-    check(scenario, Cover::MissingDeviceFailsLevel);
+    check(scenario, "MissingDeviceFailsLevel");
 }
 
 #[test]
@@ -38,7 +38,7 @@ fn late_report_confirms_only_the_fenced_incarnation() {
         cut_off(&mut plan, 17_000, 8000);
         no_violation(&run(seed, plan, true))
     }
-    check(scenario, Cover::LateReportSparesNewIncarnation);
+    check(scenario, "LateReportSparesNewIncarnation");
 }
 
 #[test]
@@ -51,7 +51,7 @@ fn power_on_does_not_count_as_fencing() {
         cut_off(&mut plan, 8200 + seed, 10_000);
         no_violation(&run(seed, plan, true))
     }
-    check(scenario, Cover::PowerOnIsNotFencing);
+    check(scenario, "PowerOnIsNotFencing");
 }
 
 #[test]
@@ -64,7 +64,7 @@ fn node_is_unfenced_once() {
         let on = report.log.iter().filter(|line| line.contains("FENCE") && line.contains(" on by ")).count();
         if on == 3 { Ok(()) } else { Err(format!("{on} times for 3 nodes\n{}", log_tail(&report))) }
     }
-    check(scenario, Cover::UnfencingRecorded);
+    check(scenario, "UnfencingRecorded");
 }
 
 #[test]
@@ -83,7 +83,7 @@ fn fencing_is_delegated_to_the_member_that_reaches_the_device() {
         let known = report.log.iter().any(|line| line.ends_with("fenced: n3 is fenced"));
         if known { Ok(()) } else { Err(format!("n3 was not fenced\n{}", log_tail(&report))) }
     }
-    check(scenario, Cover::FencingDelegated);
+    check(scenario, "FencingDelegated");
 }
 
 /// A node that has not been seen yet may still be booting, so it is awaited for `dc-deadtime`.
@@ -102,7 +102,7 @@ fn node_that_boots_late_is_not_fenced() {
         let wanted = report.log.iter().any(|line| line.contains(" FENCE n3"));
         if wanted == waits { Err(format!("waits {waits}\n{}", log_tail(&report))) } else { Ok(()) }
     }
-    check(scenario, Cover::BootingNodeAwaited);
+    check(scenario, "BootingNodeAwaited");
 }
 
 #[test]
@@ -187,7 +187,7 @@ fn node_declared_fenced_stops_its_resources() {
         let gone = did("n3", "start") == 1 && did("n3", "stop") == 1;
         if healthy && gone { Ok(()) } else { Err(log_tail(&report)) }
     }
-    check(scenario, Cover::FencedNodeStopsEverything);
+    check(scenario, "FencedNodeStopsEverything");
 }
 
 /// The processes of all other nodes exit together, by chance or because those nodes are upgraded together.
@@ -216,7 +216,7 @@ fn detached_node_is_awaited_across_restarts() {
         no_violation(&report)?;
         if fenced(&report).is_empty() { Ok(()) } else { Err(format!("off: {:?}", fenced(&report))) }
     }
-    check(scenario, Cover::DetachedNodeRestored);
+    check(scenario, "DetachedNodeRestored");
 }
 
 #[test]
@@ -235,7 +235,7 @@ fn tie_breaker_half_keeps_a_slowly_reconnecting_member() {
         let report = run(seed, plan, true);
         must(&report, seen(&report, ": n1, n3, n4").is_empty(), "n2 stays a member")
     }
-    check(scenario, Cover::QuorateHalfStaysTogether);
+    check(scenario, "QuorateHalfStaysTogether");
 }
 
 /// The node's resources are left alone while it runs. When it dies, they are recovered elsewhere.
@@ -255,7 +255,7 @@ fn maintenance_ends_with_the_node() {
         }];
         no_violation(&run(seed, plan, true))
     }
-    check(scenario, Cover::ScheduledAfterFencing);
+    check(scenario, "ScheduledAfterFencing");
 }
 
 #[test]
@@ -277,7 +277,7 @@ fn a_minority_that_comes_back_is_not_fenced_again() {
         let report = run(seed, plan, true);
         must(&report, fenced(&report).len() == 2, "each is fenced once")
     }
-    check(scenario, Cover::ReportedIncarnationAwaited);
+    check(scenario, "ReportedIncarnationAwaited");
 }
 
 #[test]
@@ -299,7 +299,7 @@ fn healed_even_split_causes_no_fencing() {
         no_violation(&report)?;
         if fenced(&report).is_empty() { Ok(()) } else { Err(format!("off: {:?}", fenced(&report))) }
     }
-    check(scenario, Cover::JoiningNodeAwaited);
+    check(scenario, "JoiningNodeAwaited");
 }
 
 /// Like `fence_scsi`, the device does not cut the power.
@@ -315,7 +315,7 @@ fn fabric_fenced_node_is_unfenced_before_starts() {
         let too_soon = |(at, node): &(f64, &str)| *node == "n3" && (8.0..unfenced).contains(at);
         must(&report, !seen(&report, "EXEC start r").iter().any(too_soon), "n3 is unfenced first")
     }
-    check(scenario, Cover::UnfencedFlagCleared);
+    check(scenario, "UnfencedFlagCleared");
 }
 
 #[test]
@@ -328,7 +328,7 @@ fn dc_rebooted_by_two_switches_is_powered_on() {
         let report = run(seed, plan, true);
         must(&report, seen(&report, "FENCE n1 on").len() >= 2, "both switch it on")
     }
-    check(scenario, Cover::DelegatePowersOwnerOn);
+    check(scenario, "DelegatePowersOwnerOn");
 }
 
 #[test]
@@ -409,7 +409,7 @@ fn unseen_node_cannot_be_removed_before_fencing() {
         });
         no_violation(&run(seed, plan, true))
     }
-    check(scenario, Cover::UnfencedNodeStaysListed);
+    check(scenario, "UnfencedNodeStaysListed");
 }
 
 #[test]
@@ -427,5 +427,5 @@ fn partial_level_is_undone_on_rejoin() {
             |word| seen(&report, &format!("FENCE n{nodes} {word} by switch-a")).last().map(|(at, _)| *at);
         must(&report, last("off").is_some() && last("on") > last("off"), "it is on again")
     }
-    check(scenario, Cover::PartialLevelUndone);
+    check(scenario, "PartialLevelUndone");
 }

@@ -14,7 +14,7 @@ fn a_failed_migration_raises_no_fail_count() {
         let report = run(seed, plan, true);
         must(&report, seen(&report, "fail-count-guest").is_empty(), "no count")
     }
-    check(scenario, Cover::FailedMigrationNotCounted);
+    check(scenario, "FailedMigrationNotCounted");
 }
 
 #[test]
@@ -31,7 +31,7 @@ fn update_during_migration_causes_no_failure() {
         let report = run(seed, plan, true);
         must(&report, seen(&report, "fail-count-guest").is_empty(), "no count")
     }
-    check(scenario, Cover::StaleParametersAbort);
+    check(scenario, "StaleParametersAbort");
 }
 
 #[test]
@@ -48,7 +48,7 @@ fn refresh_during_migration_causes_no_failure() {
         let report = run(seed, plan, true);
         must(&report, seen(&report, "fail-count-guest").is_empty(), "no count")
     }
-    check(scenario, Cover::RefreshSparesMigrationTarget);
+    check(scenario, "RefreshSparesMigrationTarget");
 }
 
 #[test]
@@ -63,7 +63,7 @@ fn unmanage_during_migration_causes_no_failure() {
         let report = run(seed, plan, true);
         must(&report, seen(&report, "fail-count-guest").is_empty(), "no count")
     }
-    check(scenario, Cover::MonitorSkippedDuringMigration);
+    check(scenario, "MonitorSkippedDuringMigration");
 }
 
 #[test]
@@ -84,7 +84,7 @@ fn migration_waits_until_its_target_expects_it() {
             "it begins when the target is connected again",
         )
     }
-    check(scenario, Cover::MigrationAwaitsTarget);
+    check(scenario, "MigrationAwaitsTarget");
 }
 
 /// A source that is cut off from the cluster may keep sending until it is fenced.
@@ -116,7 +116,7 @@ fn migration_target_is_stopped_when_the_source_rejoins_quickly() {
         });
         no_violation(&run(seed, plan, true))
     }
-    check(scenario, Cover::ArrivalRecorded);
+    check(scenario, "ArrivalRecorded");
 }
 
 #[test]
@@ -141,7 +141,7 @@ fn resource_that_needs_a_restart_is_not_migrated() {
 #[test]
 fn migration_waits_for_unfencing_of_its_target() {
     // The planted bug is the simplest way to get a node that is not unfenced and needs no probes.
-    let mut plan = Plan { bug: Some(rhapsody_node::Bug::UnfencesLazily), ..quiet(1, 3, Rack::storage()) };
+    let mut plan = Plan { bug: Some("UnfencesLazily"), ..quiet(1, 3, Rack::storage()) };
     add_guest(&mut plan);
     plan.inject(5000, "migrate", |world| drop(world.change(1, |cib| prefer(cib, 2))));
     cut_off(&mut plan, 8000, 4000);

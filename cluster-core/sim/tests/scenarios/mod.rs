@@ -23,7 +23,7 @@ mod unfencing;
 mod watchdogs;
 mod witness;
 
-use rhapsody_node::{Cover, QuorumConfig, is_hit_by};
+use rhapsody_node::{QuorumConfig, is_hit_by};
 use rhapsody_protocol::{FenceAction, Request};
 use rhapsody_sim::plan::{Plan, PlannedFault};
 use rhapsody_sim::tally::Fault;
@@ -44,8 +44,7 @@ fn further_seeds(last: u64) -> std::ops::RangeInclusive<u64> {
 }
 
 /// The scenario must pass with every seed and, in a debug build, hit its coverage mark with at least one.
-fn check(scenario: fn(u64) -> Result<(), String>, mark: impl Into<&'static str>) {
-    let mark = mark.into();
+fn check(scenario: fn(u64) -> Result<(), String>, mark: &'static str) {
     let hits = |seed| is_hit_by(mark, || scenario(seed).unwrap_or_else(|why| panic!("seed {seed}: {why}")));
     let is_hit = seeds().filter(|seed| hits(*seed)).count() > 0 || (seeds().end() + 1..=SEEDS).any(hits);
     assert!(is_hit || !cfg!(debug_assertions), "the scenario no longer reaches {mark:?}");

@@ -88,7 +88,7 @@ fn a_peer_that_is_found_off_after_the_pause_is_not_awaited() {
         let report = run(seed, plan, true);
         must(&report, fencing_delay_s(&report) < 1.5, "it is fenced at once")
     };
-    check(scenario, Cover::PowerOffEndsWait);
+    check(scenario, "PowerOffEndsWait");
 }
 
 #[test]

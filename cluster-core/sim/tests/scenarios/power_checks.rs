@@ -8,8 +8,7 @@ const FAULT_MS: u64 = 8000;
 const FAULT_S: f64 = 8.0;
 
 /// Each scenario varies only by the target and one more choice, so a few seeds cover it.
-fn check_each(scenario: fn(u64) -> Result<(), String>, mark: impl Into<&'static str>) {
-    let mark = mark.into();
+fn check_each(scenario: fn(u64) -> Result<(), String>, mark: &'static str) {
     let all = || (1..=12).for_each(|seed| scenario(seed).unwrap_or_else(|why| panic!("seed {seed}: {why}")));
     assert!(is_hit_by(mark, all) || !cfg!(debug_assertions), "the scenario no longer reaches {mark:?}");
 }
@@ -47,7 +46,7 @@ fn a_node_that_is_off_is_fenced_at_once_whatever_the_token() {
         must(&report, seen(&report, "misses heartbeats").len() == 1, "one member asks")?;
         must(&report, seen(&report, "the power is off").len() == 2, "both survivors log the reason")
     }
-    check_each(scenario, Cover::PowerOffEndsWait);
+    check_each(scenario, "PowerOffEndsWait");
 }
 
 #[test]
@@ -60,7 +59,7 @@ fn two_nodes_that_lose_power_together_are_both_found() {
         let report = run(seed, plan, true);
         must(&report, delay_s(&report, "FENCE n") < 0.6, "the first is fenced at once")
     }
-    check_each(scenario, Cover::PowerOffEndsWait);
+    check_each(scenario, "PowerOffEndsWait");
 }
 
 #[test]
@@ -79,7 +78,7 @@ fn a_new_boot_ends_the_wait_without_a_device() {
             "recovery follows the boot",
         )
     }
-    check_each(scenario, Cover::NewBootEndsWait);
+    check_each(scenario, "NewBootEndsWait");
 }
 
 #[test]
@@ -95,7 +94,7 @@ fn any_other_answer_means_the_full_wait_and_no_more() {
         must(&report, queries == expected, "only an `on` is followed by more queries")?;
         must(&report, waits_in_full(&report), "fencing at the timeout")
     }
-    check_each(scenario, Cover::PowerQueryYieldsToFencing);
+    check_each(scenario, "PowerQueryYieldsToFencing");
 }
 
 #[test]
@@ -137,7 +136,7 @@ fn a_requested_fencing_does_not_wait_for_a_hung_query() {
         let report = run(seed, plan, true);
         must(&report, delay_s(&report, "FENCE n") < 0.05, "the device is called at once")
     }
-    check_each(scenario, Cover::PowerQueryYieldsToFencing);
+    check_each(scenario, "PowerQueryYieldsToFencing");
 }
 
 #[test]
@@ -149,7 +148,7 @@ fn a_device_that_reports_a_running_node_as_off_is_not_trusted() {
         let report = run(seed, plan, true);
         must(&report, after(&report, FAULT_S, "view_installed").is_empty(), "the pause changes nothing")
     }
-    check_each(scenario, Cover::WrongPowerStateDistrusted);
+    check_each(scenario, "WrongPowerStateDistrusted");
 }
 
 #[test]
@@ -163,7 +162,7 @@ fn a_late_answer_is_not_held_against_the_next_boot() {
         let report = run(seed, plan, true);
         must(&report, fenced(&report).is_empty(), "no node is fenced")
     }
-    check_each(scenario, Cover::NewBootEndsWait);
+    check_each(scenario, "NewBootEndsWait");
 }
 
 #[test]
@@ -178,7 +177,7 @@ fn both_supplies_must_be_off() {
             if supplies == [false; 2] { delay_s(&report, "FENCE n") < 0.5 } else { waits_in_full(&report) };
         must(&report, holds, "only two outlets that are off end the wait")
     }
-    check_each(scenario, Cover::PowerCheckInconclusive);
+    check_each(scenario, "PowerCheckInconclusive");
 }
 
 #[test]
@@ -206,7 +205,7 @@ fn a_node_that_keeps_stalling_causes_few_queries() {
             "three queries",
         )
     }
-    check_each(scenario, Cover::PowerQueriesLimited);
+    check_each(scenario, "PowerQueriesLimited");
 }
 
 #[test]
@@ -221,7 +220,7 @@ fn either_of_two_nodes_takes_over_within_one_time_slot() {
         let slot_s = if seed.is_multiple_of(2) { 1.7 + 2.0 * latency_s } else { 0.0 };
         must(&report, delay_s(&report, "FENCE n") < 0.5 + latency_s + slot_s, "an early slot is used")
     }
-    check_each(scenario, Cover::RaceUsesEarlySlot);
+    check_each(scenario, "RaceUsesEarlySlot");
 }
 
 #[test]
@@ -238,7 +237,7 @@ fn fence_race_has_one_survivor_if_the_device_lies_to_both() {
         let report = run(seed, plan, true);
         must(&report, fenced(&report).len() == 1, "one is fenced")
     }
-    check(scenario, Cover::RaceUsesEarlySlot);
+    check(scenario, "RaceUsesEarlySlot");
 }
 
 #[test]
@@ -273,7 +272,7 @@ fn a_detached_node_is_recovered_as_fast_as_a_member() {
         let range = if is_checked { 0.0..0.8 } else { 6.4..7.0 };
         must(&report, range.contains(&delay_s(&report, "FENCE n")), "no more than a member's wait")
     }
-    check_each(scenario, Cover::PowerOffEndsWait);
+    check_each(scenario, "PowerOffEndsWait");
 }
 
 #[test]

@@ -17,7 +17,7 @@ fn request_during_a_join_is_answered() {
         let report = run(seed, plan, true);
         must(&report, seen(&report, "response: Done").len() == 400, "all are answered")
     }
-    check(scenario, Cover::CrossedRequestResent);
+    check(scenario, "CrossedRequestResent");
 }
 
 #[test]
@@ -66,7 +66,7 @@ fn change_succeeds_during_a_node_shutdown() {
         let report = run(seed, plan, true);
         must(&report, seen(&report, "ACKNOWLEDGED").len() == 1, "it is acknowledged")
     }
-    check(scenario, Cover::LostChangeRetried);
+    check(scenario, "LostChangeRetried");
 }
 
 #[test]
@@ -78,7 +78,7 @@ fn change_adopted_by_a_new_dc_is_acknowledged() {
         let report = run(seed, plan, true);
         must(&report, seen(&report, "ACKNOWLEDGED").len() == 1, "it is acknowledged")
     }
-    check(scenario, Cover::AdoptedChangeRetried);
+    check(scenario, "AdoptedChangeRetried");
 }
 
 #[test]
@@ -90,7 +90,7 @@ fn change_during_a_short_two_node_split_is_acknowledged() {
         let report = run(seed, plan, true);
         must(&report, seen(&report, "ACKNOWLEDGED").len() == 1, "it is acknowledged")
     }
-    check(scenario, Cover::AdoptedChangeRetried);
+    check(scenario, "AdoptedChangeRetried");
 }
 
 fn grant(world: &mut World, granted: bool) {
@@ -121,7 +121,7 @@ fn acknowledged_ticket_revocation_is_not_lost() {
             "it stops",
         )
     }
-    check(scenario, Cover::TicketAwaitsReceipts);
+    check(scenario, "TicketAwaitsReceipts");
 }
 
 #[test]
@@ -133,7 +133,7 @@ fn a_ticket_outlives_the_processes_of_all_nodes() {
         let times = |task: &str| seen(&report, &format!("EXEC {task} site")).len();
         must(&report, (times("start"), times("stop")) == (1, 0), "it runs on")
     }
-    check(scenario, Cover::TicketsRestored);
+    check(scenario, "TicketsRestored");
 }
 
 #[test]
@@ -184,7 +184,7 @@ fn temporary_ban_is_removed_when_its_originating_node_is_lost() {
         let is_back = seen(&report, "far_start_0 on n3").iter().any(|(at, _)| (10.0..20.0).contains(at));
         must(&report, is_back, "it runs on n3 again")
     }
-    check(scenario, Cover::OrphanedBanRemoved);
+    check(scenario, "OrphanedBanRemoved");
 }
 
 #[test]
@@ -212,7 +212,7 @@ fn empty_change_beats_a_lost_nodes_prepared_change() {
         });
         no_violation(&run(seed, plan, true))
     }
-    check(scenario, Cover::EmptyChangeWritten);
+    check(scenario, "EmptyChangeWritten");
 }
 
 #[test]

@@ -132,7 +132,7 @@ fn a_refused_change_stays_refused_where_a_process_dies_before_its_disk_knows() {
         });
         no_violation(&run(seed, plan, true))
     }
-    check(scenario, Cover::RollbackRestored);
+    check(scenario, "RollbackRestored");
 }
 
 #[test]
@@ -158,7 +158,7 @@ fn rebooted_node_has_no_quorum_with_dropped_nodes() {
         let quorate = seen(&report, "quorum: quorum").iter().any(is_in_period);
         must(&report, !quorate, "n1 alone has quorum")
     }
-    check(scenario, Cover::UnknownStandingWaitsForAll);
+    check(scenario, "UnknownStandingWaitsForAll");
 }
 
 #[test]
@@ -199,7 +199,7 @@ fn rebooted_node_distrusts_an_outdated_standing_set() {
         let quorate = seen(&report, "quorum: quorum").iter().any(is_in_period);
         must(&report, !quorate, "n1, n4 and n5 alone have quorum")
     }
-    check(scenario, Cover::RestoredVotesPersisted);
+    check(scenario, "RestoredVotesPersisted");
 }
 
 #[test]
@@ -220,7 +220,7 @@ fn power_loss_while_dropping_votes_gives_no_second_quorum() {
         plan.inject(18_000, "healed", |world| world.network.heal());
         no_violation(&run(seed, plan, true))
     }
-    check(scenario, Cover::StandingAwaitsDisks);
+    check(scenario, "StandingAwaitsDisks");
 }
 
 #[test]
@@ -239,7 +239,7 @@ fn rebooted_node_does_not_help_a_former_tie_breaker() {
         let quorate = seen(&report, "quorum: quorum").iter().any(is_in_period);
         must(&report, !quorate, "n2 and n3 alone have quorum")
     }
-    check(scenario, Cover::UnknownTieBreakerIgnored);
+    check(scenario, "UnknownTieBreakerIgnored");
 }
 
 #[test]
@@ -261,7 +261,7 @@ fn node_with_an_outdated_incarnation_joins() {
         }
         no_violation(&run(seed, plan, true))
     }
-    check(scenario, Cover::IncarnationRaised);
+    check(scenario, "IncarnationRaised");
 }
 
 #[test]
@@ -281,7 +281,7 @@ fn refused_change_stays_rolled_back_after_a_missed_view() {
         plan.inject(15_000, "heal", |world| world.network.heal());
         no_violation(&run(seed, plan, true))
     }
-    check(scenario, Cover::FormerDcReportsRollback);
+    check(scenario, "FormerDcReportsRollback");
 }
 
 #[test]
@@ -309,7 +309,7 @@ fn dropped_change_does_not_return_from_a_slow_disk() {
         });
         no_violation(&run(seed, plan, true))
     }
-    check(scenario, Cover::DroppedChangeRemembered);
+    check(scenario, "DroppedChangeRemembered");
 }
 
 #[test]
@@ -327,7 +327,7 @@ fn split_while_dropping_votes_gives_no_second_quorum() {
         let report = run(seed, plan, true);
         must(&report, report.acknowledged <= 1, "one side at most takes changes")
     }
-    check(scenario, Cover::StandingChangesInTwoSteps);
+    check(scenario, "StandingChangesInTwoSteps");
 }
 
 #[test]
@@ -348,7 +348,7 @@ fn node_that_recovered_without_quorum_votes_again() {
         let is_lost = seen(&report, "quorum: no quorum").iter().any(|(at, _)| (18.0..21.0).contains(at));
         must(&report, !is_lost, "n1 and n3 have quorum")
     }
-    check(scenario, Cover::RecoveredNodeVotesAgain);
+    check(scenario, "RecoveredNodeVotesAgain");
 }
 
 #[test]
@@ -369,7 +369,7 @@ fn added_nodes_do_not_form_their_own_cluster() {
         let is_early = seen(&report, "quorum: quorum").iter().any(|(at, _)| (8.0..14.0).contains(at));
         must(&report, !is_early, "they wait for n1")
     }
-    check(scenario, Cover::AddedNodesDoNotVote);
+    check(scenario, "AddedNodesDoNotVote");
 }
 
 /// Each new process of n1 uses a higher view number, and the slow disk of n2 stores none of them.
@@ -397,7 +397,7 @@ fn with_numbers_that_one_disk_lacks(seed: u64) -> Result<(), String> {
 
 #[test]
 fn prepared_change_does_not_win_by_an_unpersisted_view_number() {
-    check(with_numbers_that_one_disk_lacks, Cover::ViewAwaitsDisks);
+    check(with_numbers_that_one_disk_lacks, "ViewAwaitsDisks");
 }
 
 #[test]

@@ -4,9 +4,9 @@ use super::*;
 use rhapsody_sim::topics::slowness::{change, healthy, narrow, rejoin, stall_disks};
 use rhapsody_sim::topics::watchdogs::arm;
 
-fn reaches(mark: Cover, plan: Plan) -> Report {
+fn reaches(mark: &'static str, plan: Plan) -> Report {
     let mut report = None;
-    let is_hit = mark.is_hit_by(|| report = Some(passes(plan)));
+    let is_hit = is_hit_by(mark, || report = Some(passes(plan)));
     assert!(is_hit || !cfg!(debug_assertions), "the scenario no longer reaches {mark:?}");
     report.unwrap()
 }
@@ -41,7 +41,7 @@ fn members_stay_in_their_view_while_a_node_catches_up() {
         rejoin(&mut plan, 8000, 400_000);
         narrow(&mut plan, 7000, 512, queue_ms);
         change(&mut plan, 10_000, 1, 10);
-        let report = reaches(Cover::ViewAwaitsCatchUp, plan);
+        let report = reaches("ViewAwaitsCatchUp", plan);
         let views = after(&report, 8.0, "view_installed");
         assert!(views.len() == 3 && views[2] < views[0] + 0.5, "{views:?}");
         assert!(after(&report, 10.0, "ACKNOWLEDGED")[0] < 11.0);
@@ -57,7 +57,7 @@ fn a_join_that_stalls_is_logged_and_holds_up_no_view() {
         world.machines[2].busy_until = Some(20_000);
     });
     plan.inject(14_000, "the core of n2 crashes", |world| restart(world, 1));
-    let report = reaches(Cover::LaggingJoinerLeftOut, plan);
+    let report = reaches("LaggingJoinerLeftOut", plan);
     assert!(after(&report, 8.0, "n3 has not joined")[0] < 11.0);
     assert!((14.0..14.5).contains(&after(&report, 8.0, "view_installed")[0]));
 }
@@ -70,7 +70,7 @@ fn a_view_change_without_quorum_lasts_as_long_as_its_transfer() {
     plan.inject(6000, "n1 stops", |world| _ = world.request(0, Request::Stop));
     plan.inject(9000, "n1 starts", |world| rhapsody_sim::faults::start_again(world, 0));
     narrow(&mut plan, 8000, 512, 200);
-    reaches(Cover::ProgressExtendsViewChange, plan);
+    reaches("ProgressExtendsViewChange", plan);
 }
 
 #[test]
@@ -88,7 +88,7 @@ fn a_long_view_change_does_not_starve_the_watchdogs() {
     change(&mut plan, 7000, 0, 220_000);
     // The new view's messages queue behind the change.
     plan.inject(7100, "n3 stalls for over a token", |world| world.pause_machine(2, 1200));
-    reaches(Cover::LeaseRenewedBetweenViews, plan);
+    reaches("LeaseRenewedBetweenViews", plan);
 }
 
 #[test]
@@ -111,7 +111,7 @@ fn a_change_behind_another_is_stale_and_not_uncertain_when_the_dc_crashes() {
     change(&mut plan, 7000, 2, 10);
     plan.inject(7700, "a second change", |world| _ = world.change(2, |_| {}));
     plan.inject(8000, "the core of n1 crashes", |world| restart(world, 0));
-    let report = reaches(Cover::OvertakenChangeResent, plan);
+    let report = reaches("OvertakenChangeResent", plan);
     assert_eq!(
         (seen(&report, "Stale").len(), seen(&report, "Uncertain").len()),
         (1, 0),

@@ -19,7 +19,7 @@ fn fence_race_has_one_survivor() {
             Err(format!("off: {:?}\n{}", fenced(&report), log_tail(&report)))
         }
     }
-    check(scenario, Cover::RaceDelaysFencing);
+    check(scenario, "RaceDelaysFencing");
     further_seeds(100).for_each(|seed| scenario(seed).unwrap());
 }
 
@@ -39,7 +39,7 @@ fn fence_race_survives_one_way_failure_and_busy_device() {
         let report = run(seed, plan, true);
         must(&report, fenced(&report).len() == 1, "one is fenced")
     }
-    check(scenario, Cover::RaceAwaitsTimeSlot);
+    check(scenario, "RaceAwaitsTimeSlot");
     further_seeds(200).for_each(|seed| scenario(seed).unwrap());
 }
 
@@ -63,7 +63,7 @@ fn fence_race_survives_earlier_stall_or_packet_loss() {
         let report = run(seed, plan, true);
         must(&report, fenced(&report).len() == 1, "one is fenced")
     }
-    check(scenario, Cover::HeartbeatGapSmoothed);
+    check(scenario, "HeartbeatGapSmoothed");
     further_seeds(200).for_each(|seed| scenario(seed).unwrap());
 }
 
@@ -84,7 +84,7 @@ fn short_split_does_not_fence_both_nodes() {
         let last = seen(&report, "POWER OFF (fenced)").into_iter().filter(|(at, _)| *at > 26.0);
         must(&report, last.count() <= 1, "one survives")
     }
-    check(scenario, Cover::UntrustedLinkNotCounted);
+    check(scenario, "UntrustedLinkNotCounted");
     further_seeds(100).for_each(|seed| scenario(seed).unwrap());
 }
 
@@ -127,7 +127,7 @@ fn node_shutting_down_yields_the_fence_race() {
         let report = run(seed, plan, true);
         must(&report, !fenced(&report).contains(&stays), "the one that stays is not fenced")
     }
-    check(scenario, Cover::LeavingNodeYieldsRace);
+    check(scenario, "LeavingNodeYieldsRace");
     further_seeds(200).for_each(|seed| scenario(seed).unwrap());
 }
 
@@ -146,7 +146,7 @@ fn fence_race_loses_no_acknowledged_change() {
         no_violation(&report)?;
         if report.acknowledged > 5 { Ok(()) } else { Err(format!("{} changes", report.acknowledged)) }
     }
-    check(scenario, Cover::ChangeAwaitsRace);
+    check(scenario, "ChangeAwaitsRace");
 }
 
 /// n1 has the tie breaker. n2 resumes from a freeze, and assumes that it has had quorum all along.
@@ -166,7 +166,7 @@ fn stalled_node_does_not_undo_the_tie_breakers_change() {
         let report = run(seed, plan, true);
         must(&report, seen(&report, "ACKNOWLEDGED").iter().any(|(_, by)| *by == "n1"), "n1 acknowledges")
     }
-    check(scenario, Cover::UnequalPairMergesByQuorum);
+    check(scenario, "UnequalPairMergesByQuorum");
 }
 
 #[test]
@@ -294,7 +294,7 @@ fn detached_node_returning_into_a_split_waits() {
         let report = run(seed, plan, true);
         must(&report, fenced(&report).is_empty() && report.acknowledged == 1, "n1 goes on alone")
     }
-    check(scenario, Cover::DetachedPeerWaitsForAll);
+    check(scenario, "DetachedPeerWaitsForAll");
 }
 
 #[test]
@@ -319,7 +319,7 @@ fn delays_and_priorities_choose_the_survivor() {
         let report = run(seed, plan, true);
         must(&report, fenced(&report) == [loser], &format!("{loser} alone is fenced"))
     }
-    check(scenario, Cover::DeviceDelayApplied);
+    check(scenario, "DeviceDelayApplied");
 }
 
 #[test]
@@ -332,7 +332,7 @@ fn equal_delays_leave_one_survivor() {
         let report = run(seed, plan, true);
         must(&report, fenced(&report).len() == 1, "one is fenced")
     }
-    check(scenario, Cover::EqualDelaysUseTimeSlots);
+    check(scenario, "EqualDelaysUseTimeSlots");
     further_seeds(100).for_each(|seed| scenario(seed).unwrap());
 }
 

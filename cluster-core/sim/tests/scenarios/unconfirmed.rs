@@ -23,7 +23,7 @@ fn fencing_without_quorum_is_not_trusted_later() {
         });
         no_violation(&run(seed, plan, true))
     }
-    check(scenario, Cover::UnwitnessedDownDistrusted);
+    check(scenario, "UnwitnessedDownDistrusted");
 }
 
 #[test]
@@ -50,7 +50,7 @@ fn shutdown_without_quorum_is_not_trusted_later() {
         });
         no_violation(&run(seed, plan, true))
     }
-    check(scenario, Cover::UnwitnessedDownDistrusted);
+    check(scenario, "UnwitnessedDownDistrusted");
 }
 
 #[test]
@@ -78,5 +78,5 @@ fn relayed_shutdown_is_not_trusted_after_a_later_quorum() {
         });
         no_violation(&run(seed, plan, true))
     }
-    check(scenario, Cover::OutdatedDownDistrusted);
+    check(scenario, "OutdatedDownDistrusted");
 }

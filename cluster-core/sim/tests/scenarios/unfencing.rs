@@ -27,7 +27,7 @@ fn fabric_fencing_is_remembered_across_reboots() {
         });
         is_unfenced_again(&run(seed, plan, true))
     }
-    check(scenario, Cover::FabricFencingPersisted);
+    check(scenario, "FabricFencingPersisted");
 }
 
 #[test]
@@ -50,7 +50,7 @@ fn late_or_failed_fabric_fencing_is_undone() {
         }
         is_unfenced_again(&run(seed, plan, true))
     }
-    check(scenario, Cover::PartialLevelUndone);
+    check(scenario, "PartialLevelUndone");
 }
 
 #[test]
@@ -61,7 +61,7 @@ fn fabric_fenced_node_does_not_fence_its_peer() {
         let report = run(seed, plan, true);
         must(&report, seen(&report, "STORAGE off").len() == 1, "one is shut out")
     }
-    check(scenario, Cover::FabricFencedNodeYieldsRace);
+    check(scenario, "FabricFencedNodeYieldsRace");
 }
 
 #[test]
@@ -73,7 +73,7 @@ fn loser_of_a_fence_race_is_unfenced_only_when_it_reaches_its_peer() {
         let unfencings = after(&report, 8.0, "STORAGE on");
         must(&report, unfencings.first().is_some_and(|at| *at >= 26.0), "the link is back first")
     }
-    check(scenario, Cover::FabricFencedNodeYieldsRace);
+    check(scenario, "FabricFencedNodeYieldsRace");
 }
 
 #[test]
@@ -92,7 +92,7 @@ fn loser_of_a_fence_race_shuts_down_without_unfencing_itself() {
         let report = run(seed, plan, true);
         must(&report, after(&report, 8.0, "STORAGE on").is_empty(), "it stays fenced")
     }
-    check(scenario, Cover::FabricFencedNodeYieldsRace);
+    check(scenario, "FabricFencedNodeYieldsRace");
 }
 
 #[test]
@@ -155,7 +155,7 @@ fn failed_unfencing_blocks_no_other_node() {
             "r9 goes back",
         )
     }
-    check(scenario, Cover::FailedUnfencingMeansStandby);
+    check(scenario, "FailedUnfencingMeansStandby");
 }
 
 #[test]
@@ -209,7 +209,7 @@ fn blind_probes_and_hung_unfencing_block_no_other_node() {
         )?;
         must(&report, after("EXEC monitor stays") && after("EXEC start r9"), "it is probed again, and works")
     }
-    check(scenario, Cover::BlindProbeErrorIgnored);
+    check(scenario, "BlindProbeErrorIgnored");
 }
 
 #[test]
@@ -227,7 +227,7 @@ fn slow_stops_on_a_fenced_node_cause_no_view_changes() {
         let views = views.iter().filter(|(at, node)| (12.0..16.4).contains(at) && *node == "n1");
         must(&report, views.count() <= 1, "one view is enough to find that out")
     }
-    check(scenario, Cover::FencedPeerLeftOut);
+    check(scenario, "FencedPeerLeftOut");
 }
 
 #[test]
@@ -238,5 +238,5 @@ fn fabric_fenced_node_is_unfenced_on_rejoin() {
         cut_off(&mut plan, 8000, 4000);
         is_unfenced_again(&run(seed, plan, true))
     }
-    check(scenario, Cover::UnfencedFlagCleared);
+    check(scenario, "UnfencedFlagCleared");
 }

@@ -47,13 +47,13 @@ fn a_lost_node_is_down_before_its_resources_move() {
         let report = run(seed, plan, true);
         must(&report, reset(&report) == ["n3"] && moves_by(&report, 22.0), "only n3 is reset, and far moves")
     }
-    check(scenario, Cover::WatchdogWaitFences);
+    check(scenario, "WatchdogWaitFences");
 }
 
 #[test]
 #[cfg(debug_assertions)]
 fn feeding_without_quorum_is_noticed() {
-    let mut plan = Plan { bug: Some(rhapsody_node::Bug::FeedsWithoutQuorum), ..armed(1, 3, 0) };
+    let mut plan = Plan { bug: Some("FeedsWithoutQuorum"), ..armed(1, 3, 0) };
     cut_off(&mut plan, 8000, 15_000);
     assert!(no_violation(&run(1, plan, false)).unwrap_err().contains("S1"));
 }
@@ -72,7 +72,7 @@ fn a_short_cut_a_crash_or_an_upgrade_resets_nothing() {
         let has_detached = !seen(&report, "leaves its resources running").is_empty();
         must(&report, has_detached && reset(&report).is_empty() && !moves_by(&report, 30.0), "far stays")
     }
-    check(scenario, Cover::RejoinEndsWatchdogWait);
+    check(scenario, "RejoinEndsWatchdogWait");
 }
 
 #[test]
@@ -85,7 +85,7 @@ fn a_stalled_dc_does_not_fence_a_node_that_has_regained_quorum() {
         let report = run(seed, plan, true);
         must(&report, seen(&report, "n3 is fenced").is_empty(), "n3 is not fenced")
     }
-    check(scenario, Cover::RejoinEndsWatchdogWait);
+    check(scenario, "RejoinEndsWatchdogWait");
 }
 
 #[test]
@@ -98,7 +98,7 @@ fn an_unseen_node_is_fenced_only_if_it_has_ever_announced_a_watchdog() {
         let report = run(seed, plan, true);
         must(&report, moves_by(&report, 29.0) == has_announced, "the announcement decides")
     }
-    check(scenario, Cover::StoredAnnouncementCounts);
+    check(scenario, "StoredAnnouncementCounts");
 }
 
 #[test]
@@ -113,7 +113,7 @@ fn a_detached_node_is_awaited_after_power_cuts() {
         plan.inject(8000 + 15 * seed, "the others boot", others_boot);
         no_violation(&run(seed, plan, true))
     }
-    check(scenario, Cover::DetachedWatchdogAwaited);
+    check(scenario, "DetachedWatchdogAwaited");
 }
 
 /// Fences a member, which may be the DC, on request while it has lost its disks.
@@ -135,12 +135,12 @@ fn fence_a_member(seed: u64, disks: usize) -> Result<(), String> {
 
 #[test]
 fn a_member_resets_itself_on_request() {
-    check(|seed| fence_a_member(seed, 0), Cover::MemberResetsItself);
+    check(|seed| fence_a_member(seed, 0), "MemberResetsItself");
 }
 
 #[test]
 fn a_pill_does_not_count_against_a_quorate_member_without_disks() {
-    check(|seed| fence_a_member(seed, 1), Cover::UnreadPillDoesNotCount);
+    check(|seed| fence_a_member(seed, 1), "UnreadPillDoesNotCount");
 }
 
 #[test]
@@ -152,7 +152,7 @@ fn the_disk_decides_between_two_nodes() {
         let report = run(seed, plan, true);
         must(&report, reset(&report).len() == 1, "one node survives")
     }
-    check(scenario, Cover::RaceDelaysFencing);
+    check(scenario, "RaceDelaysFencing");
 }
 
 #[test]
@@ -165,7 +165,7 @@ fn an_unarmed_node_runs_nothing_and_is_not_fenced_by_waiting() {
         let runs_nothing = seen(&report, "EXEC start").iter().all(|(_, node)| *node != "n3");
         must(&report, runs_nothing && seen(&report, "n3 is fenced").is_empty(), "nothing relies on n3")
     }
-    check(scenario, Cover::UnarmedNodeGetsNothing);
+    check(scenario, "UnarmedNodeGetsNothing");
 }
 
 #[test]
@@ -181,7 +181,7 @@ fn shutdowns_that_end_the_quorum_wait_for_a_slow_stop() {
         let report = run(seed, plan, true);
         must(&report, reset(&report).is_empty() && after(&report, 8.0, "left cleanly").len() >= 2, "no reset")
     }
-    check(scenario, Cover::LastNodeIsNotReset);
+    check(scenario, "LastNodeIsNotReset");
 }
 
 /// Asks n1 to change the value of an nvpair.
@@ -215,7 +215,7 @@ fn a_node_that_stops_with_an_unmanaged_resource_is_reset() {
         let (down, moved) = (after(&report, 8.0, "POWER OFF"), after(&report, 8.0, "EXEC start left"));
         must(&report, reset(&report) == ["n3"] && down.first() < moved.first(), "n3 is down before it moves")
     }
-    check(scenario, Cover::UnmanagedResourceKeepsWatchdogArmed);
+    check(scenario, "UnmanagedResourceKeepsWatchdogArmed");
 }
 
 #[test]
@@ -308,7 +308,7 @@ fn an_idle_node_does_not_trust_an_old_stop() {
     });
     plan.inject(23_000, "n1 reaches the witness", |world| world.witness.cut.clear());
     plan.inject(25_000, "n2 hangs", |world| world.pause_process(1, 9000));
-    let is_hit = Cover::PossibleHoldersDistrusted.is_hit_by(|| {
+    let is_hit = is_hit_by("PossibleHoldersDistrusted", || {
         let report = run(1, plan, true);
         must(&report, moves_by(&report, 25.0) && reset(&report) == ["n2"], "far runs on n2 while n1 idles")
             .unwrap();

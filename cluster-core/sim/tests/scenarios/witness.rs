@@ -7,8 +7,8 @@ use rhapsody_sim::world::witness::device;
 use rhapsody_witness::{Algorithm, Settings};
 
 /// Like `check`, with fewer seeds: little here depends on chance.
-fn check_briefly(mark: Cover, scenario: impl Fn(u64) -> Result<(), String>) {
-    let is_hit = mark.is_hit_by(|| {
+fn check_briefly(mark: &'static str, scenario: impl Fn(u64) -> Result<(), String>) {
+    let is_hit = is_hit_by(mark, || {
         (1..=8).for_each(|seed| scenario(seed).unwrap_or_else(|why| panic!("seed {seed}: {why}")))
     });
     assert!(is_hit || !cfg!(debug_assertions), "the scenario no longer reaches {mark:?}");
@@ -65,7 +65,7 @@ fn set_device(world: &mut World, device: Option<Settings>) {
 
 #[test]
 fn the_winner_of_a_split_keeps_its_resources_and_fences_at_once() {
-    check_briefly(Cover::ResourcesHeldForVote, |seed| {
+    check_briefly("ResourcesHeldForVote", |seed| {
         let mut plan = witnessed(seed, 2);
         plan.inject(8000, "split", move |world| {
             world.isolate(1);
@@ -103,7 +103,7 @@ fn a_complete_cluster_is_unaffected_by_witness_faults() {
 
 #[test]
 fn the_wait_for_a_vote_is_bounded() {
-    check_briefly(Cover::WaitForVoteEnds, |seed| {
+    check_briefly("WaitForVoteEnds", |seed| {
         let mut plan = witnessed(2 * seed, 2);
         add_unfenced_resource(&mut plan);
         plan.inject(5000, "the witness restarts, and cannot reserve view numbers", |world| {
@@ -138,7 +138,7 @@ fn orphaned_change(seed: u64, witness_is_stateless: bool) -> Plan {
 
 #[test]
 fn a_node_that_missed_a_change_needs_an_administrator() {
-    check_briefly(Cover::StalePartitionRefused, |seed| {
+    check_briefly("StalePartitionRefused", |seed| {
         let mut plan = orphaned_change(seed, false);
         plan.inject(15_000, "restart", |world| restart(world, 1));
         expect(&mut plan, 20_000, "n2 has no quorum", |world| !is_quorate(world, 1));
@@ -150,7 +150,7 @@ fn a_node_that_missed_a_change_needs_an_administrator() {
 
 #[test]
 fn with_a_witness_that_forgets_the_active_node_wins_the_merge() {
-    check_briefly(Cover::UnorderedViewsMerged, |seed| {
+    check_briefly("UnorderedViewsMerged", |seed| {
         let mut plan = orphaned_change(seed, true);
         plan.inject(20_000, "change", |world| drop(world.change(1, |_| {})));
         let report = run(seed, plan, true);
@@ -164,7 +164,7 @@ fn with_a_witness_that_forgets_the_active_node_wins_the_merge() {
 
 #[test]
 fn the_witness_stands_in_for_a_failing_disk() {
-    check_briefly(Cover::ChangeAwaitsWitness, |seed| {
+    check_briefly("ChangeAwaitsWitness", |seed| {
         let mut plan = witnessed(2 * seed, 2);
         plan.inject(8000, "change", |world| {
             world.machines[1].disk.refuses_until = 30_000;
@@ -182,7 +182,7 @@ fn the_witness_stands_in_for_a_failing_disk() {
 
 #[test]
 fn the_device_changes_without_a_stop_and_stays_while_it_is_needed() {
-    check_briefly(Cover::DeviceChangeRefused, |seed| {
+    check_briefly("DeviceChangeRefused", |seed| {
         let mut plan = witnessed(seed, 2);
         plan.inject(8000, "remove", |world| set_device(world, None));
         plan.inject(10_000, "add", |world| set_device(world, Some(device(Algorithm::FiftyFiftySplit, 2))));
@@ -198,7 +198,7 @@ fn the_device_changes_without_a_stop_and_stays_while_it_is_needed() {
 
 #[test]
 fn the_device_does_not_count_beside_older_nodes() {
-    check_briefly(Cover::DeviceIgnoredByMember, |seed| {
+    check_briefly("DeviceIgnoredByMember", |seed| {
         let mut plan = witnessed(seed, 3);
         plan.inject(1, "n2 and n3 are older", |world| {
             for machine in &mut world.machines[1..] {
@@ -217,7 +217,7 @@ fn the_device_does_not_count_beside_older_nodes() {
 
 #[test]
 fn only_a_shutdown_that_a_member_saw_spares_a_node_after_a_gap_in_quorum() {
-    check_briefly(Cover::PossibleHoldersDistrusted, |seed| {
+    check_briefly("PossibleHoldersDistrusted", |seed| {
         let (mut plan, is_lost) = (witnessed(seed, 3), seed > 4);
         add_unfenced_resource(&mut plan);
         plan.inject(8000, "n3 leaves", |world| _ = world.request(2, Request::Stop));
@@ -238,7 +238,7 @@ fn only_a_shutdown_that_a_member_saw_spares_a_node_after_a_gap_in_quorum() {
 
 #[test]
 fn a_cluster_is_whole_again_after_a_node_is_removed() {
-    check_briefly(Cover::VoteNoLongerNeeded, |seed| {
+    check_briefly("VoteNoLongerNeeded", |seed| {
         let mut plan = witnessed(seed, 3);
         let original = plan.corosync();
         plan.inject(8000, "n3 leaves", |world| _ = world.request(2, Request::Stop));
@@ -265,7 +265,7 @@ fn a_cluster_is_whole_again_after_a_node_is_removed() {
 
 #[test]
 fn a_lone_node_does_not_stake_its_quorum_on_a_new_device() {
-    check_briefly(Cover::DeviceChangeRefused, |seed| {
+    check_briefly("DeviceChangeRefused", |seed| {
         let mut plan = quiet(seed, 2, Rack::default());
         plan.inject(8000, "n2 leaves", |world| _ = world.request(1, Request::Stop));
         plan.inject(12_000, "add", |world| {
@@ -279,7 +279,7 @@ fn a_lone_node_does_not_stake_its_quorum_on_a_new_device() {
 
 #[test]
 fn the_last_node_outlasts_a_silent_witness_only_with_fencing() {
-    check_briefly(Cover::SilentWitnessAwaited, |seed| {
+    check_briefly("SilentWitnessAwaited", |seed| {
         let mut plan = Plan { fencing: seed > 2, ..witnessed(seed, 2) };
         plan.inject(6000, "n2 stops", |world| _ = world.request(1, Request::Stop));
         plan.inject(10_000, "the witness is silent", move |world| {
@@ -299,7 +299,7 @@ fn the_last_node_outlasts_a_silent_witness_only_with_fencing() {
 
 #[test]
 fn a_silence_within_the_lease_stops_nothing_even_without_fencing() {
-    check_briefly(Cover::ResourcesHeldForVote, |seed| {
+    check_briefly("ResourcesHeldForVote", |seed| {
         let mut plan = Plan { fencing: false, token_ms: 300, consensus_ms: 0, ..witnessed(seed, 2) };
         plan.inject(6000, "n2 stops", |world| _ = world.request(1, Request::Stop));
         plan.inject(10_000, "the witness is silent", |world| {
@@ -316,7 +316,7 @@ fn a_silence_within_the_lease_stops_nothing_even_without_fencing() {
 
 #[test]
 fn a_frozen_holder_gives_up_an_expired_vote_within_the_token() {
-    check_briefly(Cover::ResourcesHeldForVote, |seed| {
+    check_briefly("ResourcesHeldForVote", |seed| {
         let mut plan = Plan { fencing: true, token_ms: 300, consensus_ms: 0, ..witnessed(seed, 2) };
         plan.inject(6000, "n2 stops", |world| _ = world.request(1, Request::Stop));
         plan.inject(10_000, "n1 is frozen and cut off", |world| {
@@ -330,7 +330,7 @@ fn a_frozen_holder_gives_up_an_expired_vote_within_the_token() {
 
 #[test]
 fn the_survivor_outlasts_a_silent_witness() {
-    check_briefly(Cover::SilentWitnessAwaited, |seed| {
+    check_briefly("SilentWitnessAwaited", |seed| {
         let mut plan = Plan { fencing: true, ..witnessed(seed, 2) };
         plan.inject(8000, "the witness is silent", move |world| {
             world.witness.cut.extend([0]);
@@ -345,7 +345,7 @@ fn the_survivor_outlasts_a_silent_witness() {
 
 #[test]
 fn the_wait_for_a_silent_witness_is_bounded() {
-    check_briefly(Cover::WaitForVoteEnds, |seed| {
+    check_briefly("WaitForVoteEnds", |seed| {
         let mut plan = Plan { fencing: true, ..witnessed(seed, 2) };
         plan.inject(5000, "the witness and n2 are lost", |world| {
             world.witness.cut.extend([0]);
@@ -359,7 +359,7 @@ fn the_wait_for_a_silent_witness_is_bounded() {
 
 #[test]
 fn the_power_check_does_not_shorten_the_wait_for_the_witness() {
-    check_briefly(Cover::PowerOffEndsWait, |seed| {
+    check_briefly("PowerOffEndsWait", |seed| {
         let mut plan = Plan { fencing: true, token_ms: 3000, consensus_ms: 3600, ..witnessed(2 * seed, 2) };
         add_unfenced_resource(&mut plan);
         plan.inject(8000, "the witness is silent", |world| {

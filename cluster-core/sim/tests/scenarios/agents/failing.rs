@@ -1,7 +1,6 @@
 //! Scenarios with actions that fail each time they run.
 
 use super::*;
-use rhapsody_node::Bug;
 use rhapsody_sim::topics::arrangements;
 use rhapsody_sim::world::defects::{Broken, Defect, crash};
 
@@ -19,7 +18,7 @@ fn failed_notifications_do_not_delay_a_promotion() {
     let report = run(1, plan.clone(), true);
     must(&report, !after(&report, 0.0, "EXEC promote").is_empty(), "an instance is promoted").unwrap();
 
-    let report = run(1, Plan { bug: Some(Bug::RetriesNotifications), ..plan }, false);
+    let report = run(1, Plan { bug: Some("RetriesNotifications"), ..plan }, false);
     assert!(!cfg!(debug_assertions) || no_violation(&report).is_err_and(|why| why.contains("L3: notify")));
 }
 
