@@ -108,6 +108,22 @@ fn the_variable_applies_only_under_our_own_name() {
 }
 
 #[test]
+fn the_variable_chooses_no_cluster_to_destroy() {
+    let machine = Machine::new();
+    for (line, expected) in [
+        ("rhapsody cluster destroy --all --yes", "name them with --host"),
+        ("rhapsody cluster destroy --all --force", "name them with --host"),
+        (
+            "rhapsody cluster destroy --all --yes --host named.invalid",
+            "not authenticated to host 'named.invalid'",
+        ),
+    ] {
+        let (succeeded, is_local, error) = machine.run(line, &[]);
+        assert!(!succeeded && !is_local && error.contains(expected), "{line}\n{error}");
+    }
+}
+
+#[test]
 fn an_invalid_request_for_a_host_is_refused() {
     let machine = Machine::new();
     let token = ("RHAPSODY_TOKEN", "s3cret");

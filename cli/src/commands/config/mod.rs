@@ -26,7 +26,12 @@ pub const NOUN: Noun = Noun {
             run: cluster_file::run,
         },
         Verb { words: "import-keepalived", acts: Acts::Own, options: &["--force"], run: keepalived::run },
-        Verb { words: "backup", acts: Acts::Cluster, options: &["--force"], run: backup::run },
+        Verb {
+            words: "backup",
+            acts: Acts::Cluster,
+            options: &["--force", "--skip-offline"],
+            run: backup::run,
+        },
         Verb {
             words: "restore",
             acts: Acts::Depends(|options, _| if options.has("--local") { Acts::Node } else { Acts::Cluster }),

@@ -46,6 +46,61 @@ fn a_stopped_cluster_is_changed_and_a_lost_store_is_restored() {
 
 #[test]
 #[ignore = "takes long: make test-long"]
+fn the_node_that_stopped_first_replaces_nothing_newer() {
+    if !can_run_live() {
+        return;
+    }
+    let c = Cluster::start("outdated", 2, &[]);
+    c.ok("n1", "rhapsody property set stonith-enabled=false && rhapsody cluster stop n1");
+    c.ok("n2", "rhapsody resource create invoices ocf:rhapsody:Dummy");
+    let backup = "rhapsody config backup | tar xjO cib.xml | grep invoices";
+    c.ok("n1", backup);
+    c.ok("n2", STOP);
+    c.ok("n1", backup);
+    let removal = "rhapsody cluster node remove n2";
+    c.refused("n1", removal, &["only on 'n2'", "--force"]);
+    // n1 now runs without quorum, and waits for n2.
+    c.ok("n1", "rhapsody cluster start");
+    c.refused("n1", removal, &["only on 'n2'"]);
+    c.ok("n1", backup);
+
+    c.must(&["fault", "power-off", "n2"]);
+    let nightly = "rhapsody config backup /run/nightly --request-timeout=2";
+    c.refused("n1", nightly, &["n2 does not answer", "--skip-offline"]);
+    c.ok("n1", &format!("{nightly} --skip-offline"));
+    c.refused("n1", &format!("{nightly} --force"), &["n2 does not answer"]);
+}
+
+#[test]
+#[ignore = "takes long: make test-long"]
+fn an_edited_file_is_applied_or_discarded_before_a_typed_start() {
+    if !can_run_live() {
+        return;
+    }
+    let c = Cluster::start("edited", 2, &[]);
+    c.ok("n1", &format!("rhapsody property set stonith-enabled=false batch-limit=11 && {STOP}"));
+    let edit = |old: u32, new: u32| format!("sed -i '/batch-limit/s/\"{old}\"/\"{new}\"/' {COPY}");
+    c.ok("n2", &edit(11, 22));
+    c.refused("n2", "rhapsody cluster start", &["was changed", "--force"]);
+    let refusal = c.refused("n1", START, &["n2", "was changed", "--force"]).all();
+    // The restore needs all nodes stopped, so it also shows that n1 was not started.
+    c.ok("n2", advice(&refusal, "rhapsody config"));
+    c.ok("n1", START);
+    c.shows("n1", "rhapsody property config", &["batch-limit=22"]);
+
+    c.ok("n1", STOP);
+    c.ok("n2", &edit(22, 33));
+    c.ok("n1", &format!("{START} --force"));
+    c.shows("n2", "rhapsody property config", &["batch-limit=22"]);
+
+    // The Ansible role ha_cluster does this to a stopped cluster.
+    c.ok("n1", STOP);
+    let timeouts = "fencing-watchdog-timeout=0 stonith-watchdog-timeout=0";
+    c.ok("n1", &format!("pcs --force -f {COPY} -- property set {timeouts} && rm {COPY}.sig && {START}"));
+}
+
+#[test]
+#[ignore = "takes long: make test-long"]
 fn a_takeover_after_a_trial_keeps_the_chosen_configuration() {
     if !(can_run_live() && has("pacemakerd")) {
         return;
