@@ -1,7 +1,7 @@
 //! The codes of all messages, each with its class.
 //!
 //! The functions of [`crate::messages`] take their codes from this table. The class belongs to the code and is not
-//! serialized, so it is also known for a report from an older node.
+//! serialized, so it is also known for a report from another node.
 
 /// The kind of fault that a message describes when it is an error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -250,7 +250,6 @@ codes! {
     FENCE_DEVICE_NEEDS_HOST_LIST: Invalid,
     FENCE_DEVICE_WITHOUT_NODE: Invalid,
     FENCE_HISTORY_CLEANED_UP: Notice,
-    FENCE_HISTORY_COMMAND_ERROR: PeerFailed,
     FENCING_AT_RISK: Invalid,
     FENCING_FAILED: PeerFailed,
     FENCING_TEST_FAILED: PeerFailed,
@@ -379,7 +378,6 @@ codes! {
     QDEVICE_DESTROY_SUCCESS: Notice,
     QDEVICE_GET_STATUS_ERROR: PeerFailed,
     QDEVICE_INITIALIZATION_SUCCESS: Notice,
-    QDEVICE_NOT_BUILT: Invalid,
     QDEVICE_NOT_DEFINED: Invalid,
     QDEVICE_NOT_INITIALIZED: Invalid,
     QDEVICE_USED_BY_CLUSTERS: Conflict,
