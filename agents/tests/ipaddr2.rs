@@ -256,3 +256,49 @@ fn the_sender_holds_no_pipe_and_no_group() {
     let root = std::fs::read_link(format!("/proc/{pid}/cwd")).unwrap();
     assert_eq!(root.to_str(), Some("/"));
 }
+
+#[test]
+#[ignore = "needs root with namespaces: make test-system"]
+fn an_alternative_name_finds_the_address() {
+    let Some(wire) = Wire::new("altname") else { return };
+    for name in ["enp11s0", "a-name-longer-than-any-label"] {
+        wire.ip_a(&format!("link property add dev eth0 altname {name}"));
+        let params = [("ip", VIP), ("nic", name), ("iflabel", "web")];
+        assert_eq!(["start", "monitor", "stop"].map(|action| wire.code(action, &params)), [0; 3], "{name}");
+        assert!(!wire.ip_a("-o addr").contains(VIP), "{name}");
+    }
+}
+
+#[test]
+#[ignore = "needs root with namespaces: make test-system"]
+fn texts_in_latin_1_hide_no_address() {
+    let Some(wire) = Wire::new("latin-1") else { return };
+    let script = format!(
+        r#"ip link set eth0 alias "$(printf 'B\374ro')" && ip addr add {VIP}/24 dev eth0 label "$(printf 'eth0:\374')""#
+    );
+    assert!(wire.inside(&wire.a, "sh").args(["-c", &script]).status().unwrap().success());
+    assert_eq!(["monitor", "stop"].map(|action| wire.code(action, &[("ip", VIP)])), [0; 2]);
+    assert!(!wire.ip_a("-o addr").contains(VIP));
+}
+
+#[test]
+#[ignore = "needs root with namespaces: make test-system"]
+fn changes_of_a_long_list_fail_no_monitor_and_no_stop() {
+    let Some(wire) = Wire::new("churn") else { return };
+    let batch = |name: &str, lines: String| {
+        let path = wire.dir.path().join(name);
+        std::fs::write(&path, lines).unwrap();
+        wire.inside(&wire.a, "ip").arg("-batch").arg(path).spawn().unwrap()
+    };
+    // They need several parts of a dump.
+    let others = (0..1000).map(|n| format!("addr add 10.10.{}.{}/32 dev eth0\n", n / 250, n % 250 + 1));
+    assert!(batch("others", others.collect()).wait().unwrap().success());
+    let params = [("ip", VIP), ("CRM_meta_interval", "10000")];
+    assert_eq!(wire.code("start", &params), 0);
+    let mut changes =
+        batch("changes", "addr add 10.11.0.1/32 dev lo\naddr del 10.11.0.1/32 dev lo\n".repeat(3000));
+    let codes = ["monitor", "monitor", "monitor", "stop"].map(|action| wire.code(action, &params));
+    assert!(changes.wait().unwrap().success());
+    assert_eq!(codes, [0; 4]);
+    assert!(!wire.ip_a("-o addr").contains(VIP));
+}

@@ -73,6 +73,7 @@ fn main() -> ExitCode {
         return compat::store::audit::append(&words);
     }
     warn_of_typographic_characters(&words);
+    rhapsody_agents_run::assume_cluster_zone();
     if let Some(code) = compat::run(&program, &words) {
         return unless_output_is_lost(code);
     }

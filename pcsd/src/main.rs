@@ -81,6 +81,7 @@ RHAPSODY_ROOT=DIR moves all files below DIR.
 
 fn main() -> ExitCode {
     rhapsody_host::files::reset_umask();
+    rhapsody_agents_run::assume_cluster_zone();
     if let Err(error) = rhapsody_host::default_host::restart_without() {
         eprintln!("Error: {error}");
         return ExitCode::FAILURE;

@@ -2,7 +2,7 @@
 //! and joining nodes. What was computed from a CIB may be reused only while these are unchanged.
 
 use rhapsody_cib::Cib;
-use rhapsody_cib::rules::{self, RuleContext};
+use rhapsody_cib::rules::{self, Dialect, RuleContext};
 use rhapsody_scheduler::Cluster;
 use rhapsody_scheduler::observe::Verdict;
 use rhapsody_xml::Document;
@@ -14,6 +14,8 @@ use std::ops::Range;
 pub struct TimeRules {
     /// XML with one rule for each `date_expression`. In its own rule, another condition could hide its change.
     dates: String,
+    #[serde(default)]
+    dialect: Dialect,
     /// Whether each of those has passed.
     results: Option<Vec<bool>>,
     /// The period in which no timeout ends. It has a start, because a clock can be set back.
@@ -34,7 +36,8 @@ impl TimeRules {
         let (past, future): (Vec<i64>, Vec<i64>) =
             timeouts(cluster).into_iter().partition(|end| *end <= cluster.now);
         let period = past.into_iter().max().unwrap_or(i64::MIN)..future.into_iter().min().unwrap_or(i64::MAX);
-        TimeRules { results: evaluate(&dates, cluster.now), dates, period }
+        let dialect = Dialect::of(cib);
+        TimeRules { results: evaluate(&dates, &dialect, cluster.now), dates, dialect, period }
     }
 
     /// Whether the CIB means at this time what it meant when it was read.
@@ -44,13 +47,14 @@ impl TimeRules {
 
     /// The same, for the dates in rules alone.
     pub fn dates_hold_at(&self, now: i64) -> bool {
-        self.results.is_some() && evaluate(&self.dates, now) == self.results
+        self.results.is_some() && evaluate(&self.dates, &self.dialect, now) == self.results
     }
 }
 
-fn evaluate(dates: &str, now: i64) -> Option<Vec<bool>> {
+fn evaluate(dates: &str, dialect: &Dialect, now: i64) -> Option<Vec<bool>> {
     let dates = Document::parse(dates).ok()?;
-    let passes = |rule| rules::evaluate(&dates, rule, &RuleContext::at(now));
+    let context = RuleContext { reading: Some(dialect.at(now)), ..RuleContext::at(now) };
+    let passes = |rule| rules::evaluate(&dates, rule, &context);
     Some(dates.children(dates.root()).map(passes).collect())
 }
 

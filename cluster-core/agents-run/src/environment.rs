@@ -2,6 +2,7 @@
 //! unit, and those of /etc/default/pacemaker or /etc/sysconfig/pacemaker, which take precedence.
 
 use crate::environment_file;
+use rhapsody_cib::rules::Dialect;
 use rhapsody_host::Paths;
 use std::collections::BTreeMap;
 
@@ -32,10 +33,28 @@ const NOT_INHERITED: &[&str] = &[
 /// Collects the administrator's variables. Files that cannot be read are skipped.
 pub(crate) fn load(paths: &Paths) -> BTreeMap<String, String> {
     let mut variables = inherited(process_variables());
-    for bytes in paths.agent_environment().iter().filter_map(|file| std::fs::read(file).ok()) {
-        variables.extend(environment_file::parse(&String::from_utf8_lossy(&bytes)));
-    }
+    variables.extend(of_files(paths));
     variables
+}
+
+/// The `TZ` that the files set. Pacemaker's daemons get it too, so it is the time zone of the cluster.
+pub fn cluster_zone(paths: &Paths) -> Option<String> {
+    match of_files(paths).remove("TZ")?.as_str() {
+        // This is the machine's own zone, and only saves the C library from checking the file.
+        "/etc/localtime" | ":/etc/localtime" => None,
+        "" => Some("UTC".to_owned()),
+        zone => Some(zone.to_owned()),
+    }
+}
+
+/// Makes this process read rules in the [zone of the cluster](cluster_zone) unless a CIB names its own.
+pub fn assume_cluster_zone() {
+    Dialect::assume(|| Dialect { zone: cluster_zone(&Paths::from_env()), is_strict: false });
+}
+
+fn of_files(paths: &Paths) -> BTreeMap<String, String> {
+    let contents = paths.agent_environment().into_iter().filter_map(|file| std::fs::read(file).ok());
+    contents.flat_map(|bytes| environment_file::parse(&String::from_utf8_lossy(&bytes))).collect()
 }
 
 /// The variables of this process that are valid UTF-8.
@@ -72,6 +91,23 @@ mod tests {
     fn a_service_passes_on_only_the_administrators_variables() {
         let names = ["INVOCATION_ID", "NOTIFY_SOCKET", "LC_ALL", "OCF_RESKEY_ip", "USERS", "https_proxy"];
         assert_eq!(inherited_names(&names), ["USERS", "https_proxy"]);
+    }
+
+    #[test]
+    fn the_last_tz_in_the_file_is_the_zone_of_the_cluster() {
+        let root = tempfile::tempdir().unwrap();
+        let paths = Paths::below(root.path());
+        let [_, file] = paths.agent_environment();
+        std::fs::create_dir_all(file.parent().unwrap()).unwrap();
+        for (text, zone) in [
+            ("TZ=UTC\nTZ='Asia/Tokyo'", Some("Asia/Tokyo")),
+            ("TZ=", Some("UTC")),
+            ("TZ=:/etc/localtime", None),
+            ("# TZ=UTC", None),
+        ] {
+            std::fs::write(&file, text).unwrap();
+            assert_eq!(cluster_zone(&paths).as_deref(), zone, "{text}");
+        }
     }
 
     #[test]

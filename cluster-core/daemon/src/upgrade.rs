@@ -1,6 +1,7 @@
 //! Checks whether this program can take over the stored data and the running core of this node.
 
 mod fencing;
+mod rules;
 
 use crate::store;
 use rhapsody_client::{Client, ClientError};
@@ -15,13 +16,17 @@ alone, this node could not rejoin and would be fenced. Install this version on a
 /// Fails if a newer version has stored data here. Changes nothing.
 pub fn check_stored(paths: &Paths) -> anyhow::Result<()> {
     format::check_directories(paths)?;
-    store::cib::check_format(&paths.cib())?;
+    store::cib::newest(&paths.cib())?;
     store::fence_history::read(paths).map(drop)
 }
 
-/// Fails if a core started from this program could not take the place of the running one.
+/// Fails if a core started from this program could not take the place of the running one. Otherwise prints the
+/// rules that it would read differently.
 pub fn check(paths: &Paths) -> anyhow::Result<()> {
-    check_formats(paths)?.map_or(Ok(()), |mut client| fencing::check(&mut client))
+    let mut core = check_formats(paths)?;
+    core.as_mut().map_or(Ok(()), fencing::check)?;
+    rules::print_changes(paths, core.as_mut());
+    Ok(())
 }
 
 /// Fails if no program of this version can work beside the running core. Otherwise pcsd can be replaced, even if the core

@@ -75,6 +75,9 @@ pub(super) fn add_core(list: &mut List, paths: &Paths, daemon: &str) {
         _ if daemon != "pacemaker" => UNSUPPORTED,
         "PCMK_node_start_state" if is_start_state(value) => Effect::Applies,
         "PCMK_node_start_state" => Effect::Ignored("set it to standby, online or default"),
+        "TZ" if rhapsody_cib::time::named_zone(value).is_none() => {
+            Effect::Ignored("it names no time zone, so rules use UTC; see 'timedatectl list-timezones'")
+        }
         _ if name.starts_with("PCMK_") => UNSUPPORTED,
         _ => Effect::Applies,
     };

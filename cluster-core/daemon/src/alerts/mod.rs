@@ -16,6 +16,7 @@ use rhapsody_agents_run::exec::{End, Finished};
 use rhapsody_agents_run::local_secrets::PLACEHOLDER;
 use rhapsody_agents_run::surroundings::Surroundings;
 use rhapsody_cib::Cib;
+use rhapsody_cib::rules::Dialect;
 use rhapsody_protocol::Event;
 use rhapsody_story::notice::ALERT_FAILED;
 use std::collections::{BTreeMap, VecDeque};
@@ -128,7 +129,7 @@ impl Alerts {
         let variables = alert.variables.iter().map(|(name, value)| (*name, value.clone())).chain([
             ("kind", alert.kind.word().to_owned()),
             ("node_sequence", self.sequence.to_string()),
-            ("timestamp", sys::format_local_time(&target.timestamp, wall_ms)),
+            ("timestamp", sys::format_time(&target.timestamp, wall_ms, &Dialect::assumed().time_zone())),
             ("timestamp_epoch", seconds.to_string()),
             ("timestamp_usec", (wall_ms % 1000 * 1000).to_string()),
         ]);

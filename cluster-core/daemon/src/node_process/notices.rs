@@ -3,6 +3,7 @@
 use super::feeder_link::FeederLink;
 use super::{Shell, now};
 use crate::log;
+use rhapsody_cib::rules::dialect::{Dialect, ZONE_ATTRIBUTE};
 use rhapsody_cib::sbd::{DISKS_ATTRIBUTE, MISFIT_ATTRIBUTE};
 use rhapsody_node::Input;
 use rhapsody_options::{
@@ -75,6 +76,7 @@ impl Shell {
         let alert_attributes = std::mem::take(&mut self.alerts.notices);
         self.update_witness_problem();
         self.update_unused_cib_files();
+        self.follow_dialect();
         let node = self.driver.node();
         let attributes = [
             (WITNESS_ATTRIBUTE, self.notices.witness_problem.clone()),
@@ -97,6 +99,21 @@ impl Shell {
             self.set_attribute_if_changed(name, value);
         }
         self.carry_out_effects()
+    }
+
+    /// Publishes the `TZ` of Pacemaker's file of variables. That happens before the node joins, so that no transition is
+    /// computed without it. The caller must carry out the effects.
+    pub fn publish_time_zone(&mut self) {
+        self.set_attribute_if_changed(ZONE_ATTRIBUTE, rhapsody_agents_run::cluster_zone(&self.paths));
+        self.follow_dialect();
+    }
+
+    /// The node evaluates the rules of properties, devices and alerts on the configuration alone, which names no members.
+    fn follow_dialect(&self) {
+        let dialect = self.driver.node().dialect();
+        if dialect != Dialect::assumed() {
+            Dialect::assume(move || dialect.clone());
+        }
     }
 
     /// Publishes a change of the disks that sbd reads.

@@ -235,6 +235,7 @@ impl Shell {
         self.driver.start(now(), start, missed);
         self.report_unresolved_peers();
         self.publish_started_with();
+        self.publish_time_zone();
         if is_first_process {
             self.apply_start_state();
         }

@@ -216,12 +216,12 @@ fn find_current(directory: &Path, numbers: &[u64]) -> anyhow::Result<(Option<Cur
     Ok((None, set_aside))
 }
 
-/// Fails if the current configuration has a newer format. Changes nothing.
-pub fn check_format(directory: &Path) -> anyhow::Result<()> {
+/// The configuration that a start would use. Fails if that has a newer format. Changes nothing.
+pub fn newest(directory: &Path) -> anyhow::Result<Option<Document>> {
     for number in numbers(directory, Series::Version).unwrap_or_default().into_iter().rev() {
         let path = directory.join(Series::Version.file_name(number));
         match read(&path) {
-            Ok(_) => break,
+            Ok(document) => return Ok(Some(document)),
             Err(error) if is_newer_format(&error) => {
                 return Err(error.context(format!("cannot use {}", path.display())));
             }
@@ -229,7 +229,7 @@ pub fn check_format(directory: &Path) -> anyhow::Result<()> {
             Err(_) => {}
         }
     }
-    Ok(())
+    Ok(None)
 }
 
 fn is_newer_format(error: &anyhow::Error) -> bool {

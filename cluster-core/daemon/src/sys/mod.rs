@@ -14,4 +14,4 @@ pub use process::{
     Forked, exit_now, exit_status, fork_single_threaded, next_signal, set_highest_ordinary_priority,
     set_real_time_priority, signals,
 };
-pub use time::format_local_time;
+pub use time::format_time;

@@ -2,7 +2,7 @@
 
 use super::carry_over::is_carried_over;
 use crate::{Capabilities, EngineKind, Feature, resources};
-use rhapsody_cib::{Cib, Element, boolean, needs_pacemaker, nvpair, sbd, unsupported};
+use rhapsody_cib::{Cib, Element, boolean, misread, needs_pacemaker, nvpair, sbd, unsupported};
 use rhapsody_conf::{Conf, Settings, defaults};
 use rhapsody_fencing::assignment;
 use rhapsody_status::Status;
@@ -153,6 +153,7 @@ impl Findings {
             let list = if setting.affects_safety { &mut self.obstacles } else { &mut self.warnings };
             list.push(setting.to_string());
         }
+        self.warnings.extend(misread::all(cib).into_iter().map(|setting| setting.text));
         for option in conf.ignored() {
             let list = if option.affects_safety { &mut self.obstacles } else { &mut self.warnings };
             list.push(option.problem().to_string());

@@ -4,6 +4,7 @@
 //! Dec 28 03:38:03.094 n1 pacemaker-controld [30] (function) <TAB>notice: MESSAGE | DETAIL
 //! ```
 
+use rhapsody_cib::rules::Dialect;
 use rhapsody_cib::time;
 
 const MONTHS: [&str; 12] =
@@ -43,10 +44,12 @@ impl<'a> Line<'a> {
         let (month, day, clock) = (words.next()?, words.next()?, words.next()?);
         let month = MONTHS.iter().position(|name| *name == month)? as i8 + 1;
         let (clock, ms) = clock.split_once('.').unwrap_or((clock, "0"));
-        let last_write = time::civil(modified, time::local_offset_s(modified))?;
+        // Pacemaker's daemons write their times in the zone of the cluster.
+        let zone = Dialect::assumed().time_zone();
+        let last_write = time::civil(modified, time::offset_s(&zone, modified))?;
         // A month after that of the last write belongs to the previous year.
         let year = last_write.year() - i16::from(month > last_write.month());
-        let seconds = time::parse_local(&format!("{year}-{month}-{day} {clock}"))?;
+        let seconds = time::parse_in(&zone, &format!("{year}-{month}-{day} {clock}"))?;
         Some(u64::try_from(seconds).ok()? * 1000 + u64::from(ms.parse::<u16>().ok()?))
     }
 }

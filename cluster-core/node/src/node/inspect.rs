@@ -11,6 +11,7 @@ use crate::replica::facts::Facts;
 use crate::replica::render::Reader;
 use crate::replica::snapshot::CibSnapshot;
 use crate::{Cib, FenceRequest, NodeId};
+use rhapsody_cib::rules::dialect::{Dialect, Member, PROGRAM_ATTRIBUTE, ZONE_ATTRIBUTE};
 use rhapsody_transition::ActionResource;
 use std::collections::BTreeMap;
 
@@ -93,6 +94,17 @@ impl Node {
     /// A transient attribute of this node, even if it is not sequenced yet.
     pub fn own_attribute(&self, name: &str) -> Option<&str> {
         self.local.own_state().attributes.get(name).map(String::as_str)
+    }
+
+    /// How the cluster reads its rules, as far as this node knows the others.
+    pub fn dialect(&self) -> Dialect {
+        let online = self.replica.status().nodes.values().filter(|state| state.member || state.detached);
+        // The node's own state counts also before it has joined.
+        let members = online.chain([self.local.own_state()]).filter_map(|state| {
+            let attribute = |name| state.attributes.get(name).map(String::as_str);
+            Some(Member { name: "", program: attribute(PROGRAM_ATTRIBUTE)?, zone: attribute(ZONE_ATTRIBUTE) })
+        });
+        Dialect::of_members(&Vec::from_iter(members)).unwrap_or_default()
     }
 
     /// The corosync.conf that is in force here.

@@ -48,12 +48,10 @@ use crate::transport::Transport;
 use crate::watchdog::Watchdog;
 use crate::wire::{Message, Submission};
 use crate::{Config, Input, NodeId, Now, Output, Start};
+use rhapsody_cib::rules::dialect::PROGRAM_ATTRIBUTE;
 use rhapsody_protocol::{EventData, Request};
 use statistics::Counters;
 use std::collections::{BTreeMap, VecDeque};
-
-/// The attribute with the program's version, from which status reports mixed versions.
-const PROGRAM_ATTRIBUTE: &str = "#program";
 
 /// One cluster node. See the crate's documentation for how to drive it.
 pub struct Node {

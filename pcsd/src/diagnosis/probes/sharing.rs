@@ -66,7 +66,7 @@ pub enum Outcome {
 /// Identifies all that a prediction depends on, except the time.
 pub fn digest(cib: &str, site: &Site, progress: &Progress) -> Digest {
     let mut site = site.clone();
-    let utc_offset_s = rhapsody_cib::time::local_offset_s(std::mem::take(&mut site.now));
+    let utc_offset_s = rhapsody_cib::rules::Dialect::assumed().at(std::mem::take(&mut site.now)).utc_offset_s;
     // Each node dates the probes by its own clock.
     site.evidence.iter_mut().for_each(|evidence| evidence.taken_at = 0);
     let (root, content) = split_root(cib).unwrap_or((Vec::new(), cib));
