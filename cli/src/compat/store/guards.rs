@@ -143,5 +143,9 @@ fn ask_pcsd(old: &Cib, new: &Cib) -> Option<Vec<Message>> {
     params["dry_run"] = true.into();
     params["try_checks"] = true.into();
     let task = Live::local().ok()?.run_named(push.name, params, Default::default(), TRIAL_TIMEOUT).ok()?;
+    // A node that was passed over is no objection, but the user must learn of it.
+    let passed_over =
+        task.reports.iter().filter(|report| report.message.code == "UNIT_CONTAINER_NOT_EXAMINED");
+    passed_over.for_each(|report| eprintln!("{}", reports::line(report)));
     Some(task.reports.into_iter().map(|report| report.message).filter(guards::is_live_finding).collect())
 }
