@@ -10,4 +10,5 @@ mod permits;
 mod reported_services;
 mod services;
 mod two_configurations;
+mod units;
 mod watchdog;
