@@ -84,6 +84,7 @@ fn try_out(context: &mut Context, verb: &Verb, words: &[String]) -> Done {
     }
     context.hold()?;
     (verb.run)(context, words)?;
+    context.complete_held();
     context.verify_held().map_err(|_| Failure::Reported)?;
     context.review_without_commit()?;
     if context.wants_json() {

@@ -101,6 +101,13 @@ impl Context {
         })
     }
 
+    /// Adds what the guards add to the held changes, and says so.
+    pub fn complete_held(&mut self) {
+        if let Some(Target::File(file)) = &mut self.target {
+            reports::print(&file.complete(), false);
+        }
+    }
+
     /// Prints the findings of the guards about the held changes, and fails if one refuses them.
     fn review_held(&self) -> Result<Vec<Report>, Failure> {
         let Some(Target::File(file)) = &self.target else { return Ok(Vec::new()) };
@@ -140,6 +147,7 @@ impl Context {
 
     /// Writes all changes at once, except in a dry run. Returns whether there were changes.
     pub fn commit(&mut self) -> Result<bool, Failure> {
+        self.complete_held();
         let changed = self.has_changed();
         if !changed && !self.may_miss_a_change() {
             return Ok(false);

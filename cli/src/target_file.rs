@@ -139,6 +139,11 @@ impl FileTarget {
         self.batch.as_ref().map_or(Ok(()), |batch| batch.verify(&self.cib, &self.env()))
     }
 
+    /// Adds what the guards add to the changes that are held in memory.
+    pub fn complete(&mut self) -> Vec<Report> {
+        self.batch.as_ref().map(|batch| batch.complete(&mut self.cib)).unwrap_or_default()
+    }
+
     /// The findings of the guards about the changes that are held in memory.
     pub fn review(&self, force: bool) -> Vec<Report> {
         self.batch.as_ref().map(|batch| batch.review(&self.cib, &self.env(), force)).unwrap_or_default()

@@ -90,6 +90,9 @@ impl Store {
                 commit_to_file(path, &old, new, &author)?;
                 return Ok(result);
             }
+            if !is_called_by_agent() {
+                guards::complete(&old, &mut new);
+            }
             let status_requests = take_status_changes(&old, &mut new, &author)?;
             switch_guard().check_change(&old, &new).map_err(refused)?;
             // A trial runs the command of a health check, so the user must be allowed to make the change.

@@ -51,6 +51,11 @@ impl Override {
     }
 }
 
+/// Adds to a change of the live cluster what makes it safe, and says so. A file gets that when it is pushed.
+pub(super) fn complete(old: &Cib, new: &mut Cib) {
+    guards::complete(old, new).iter().for_each(|report| eprintln!("{}", reports::line(report)));
+}
+
 /// Refuses a change of the live cluster that adds a harm, and prints the other objections as warnings.
 pub(super) fn review(old: &Cib, new: &Cib) -> Result<(), Problem> {
     // A refusal of DRBD's handlers would let a stale copy be promoted, or suspend the writes.
@@ -147,5 +152,8 @@ fn ask_pcsd(old: &Cib, new: &Cib) -> Option<Vec<Message>> {
     let passed_over =
         task.reports.iter().filter(|report| report.message.code == "UNIT_CONTAINER_NOT_EXAMINED");
     passed_over.for_each(|report| eprintln!("{}", reports::line(report)));
-    Some(task.reports.into_iter().map(|report| report.message).filter(guards::is_live_finding).collect())
+    let findings = task.reports.into_iter().map(|report| report.message).filter(guards::is_live_finding);
+    let (warnings, objections): (Vec<_>, Vec<_>) = findings.partition(guards::only_warns);
+    warnings.iter().for_each(|warning| eprintln!("Warning: {}", warning.message));
+    Some(objections)
 }

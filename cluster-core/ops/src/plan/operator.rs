@@ -15,8 +15,8 @@ pub use rhapsody_cib::data_state::{is_agents_node_attribute, is_agents_property_
 pub const PROPERTIES: &[&str] = &["maintenance-mode"];
 /// The node attributes that operators set.
 pub const NODE_ATTRIBUTES: &[&str] = &["standby", "maintenance"];
-/// The meta attributes that operators set.
-pub const META_ATTRIBUTES: &[&str] = &["maintenance", "is-managed"];
+/// The meta attributes that operators set, or that their commands leave.
+pub const META_ATTRIBUTES: &[&str] = &["maintenance", "is-managed", crate::guards::LOST_MOUNT];
 
 /// A setting that an operator has made, and that the file does not name.
 pub enum LeftOut {
