@@ -283,7 +283,15 @@ pub const NOUN: Noun = Noun {
         Verb {
             words: "move",
             acts: Acts::Cluster,
-            options: &["--autodelete", "--dry-run", "--master", "--promoted", "--strict", "--wait"],
+            options: &[
+                "--autodelete",
+                "--dry-run",
+                "--force",
+                "--master",
+                "--promoted",
+                "--strict",
+                "--wait",
+            ],
             run: moving::move_away,
         },
         Verb {
@@ -305,7 +313,7 @@ pub const NOUN: Noun = Noun {
             options: &["-f", "--json"],
             run: relocate::dry_run,
         },
-        Verb { words: "relocate run", acts: Acts::Cluster, options: &[], run: relocate::run },
+        Verb { words: "relocate run", acts: Acts::Cluster, options: &["--force"], run: relocate::run },
         Verb { words: "relocate clear", acts: Acts::Cluster, options: &[], run: relocate::clear },
         Verb {
             words: "failcount",
