@@ -38,8 +38,8 @@ A node that is upgraded while it runs also keeps running with its corosync.conf.
 These are Pacemaker's rules, with two exceptions. Rhapsody also reads `infinity` in lower case, which is 0 for Pacemaker, and
 an ISO 8601 duration such as `PT30S` in a timeout, which Pacemaker ignores.
 
-Every command, the API, `crm` and the low-level tools warn when they store a value that would be misread, or a name that is
-nearly one of those below. `status` and `cluster verify` warn of those that are stored already.
+A new value that would be misread is [refused](../refusals.md), such as `maintenance=ture` or `1h30m`. A value that is only odd gets
+a warning, such as `100.0`. So does a name that is nearly one of those below. `status` and `cluster verify` name those that are stored already.
 ";
 
 /// One section of the page, with one table.
