@@ -57,12 +57,29 @@ fn apply_does_not_replace_a_barred_resource() {
 }
 
 #[test]
-fn a_push_warns_if_it_removes_revives_or_redirects_the_constraint() {
+fn a_push_keeps_the_present_constraint_even_if_it_is_forced() {
     let dir = promotable();
     let without = dir.text();
     bar_all_but(&dir, "n1");
     let with = dir.text();
-    let push = |cib: &str| warnings(&dir, "cluster cib-push input --config", cib);
+    for line in ["input --config --force", "input --force", "input scope=constraints"] {
+        for cib in [&without, &with.replace("\"n1\"", "\"n2\"")] {
+            assert!(warnings(&dir, &format!("cluster cib-push {line}"), cib).contains("Kept"), "{line}");
+            assert!(stdout(&dir, "constraint location").contains("#uname ne n1"), "{line}");
+        }
+    }
+    stdout(&dir, &format!("constraint delete {BAR}"));
+    assert!(warnings(&dir, "cluster cib-push input --config", &with).contains("Left out"));
+    assert!(!dir.text().contains(BAR));
+}
+
+#[test]
+fn a_push_with_restored_data_warns_if_it_removes_revives_or_redirects_the_constraint() {
+    let dir = promotable();
+    let without = dir.text();
+    bar_all_but(&dir, "n1");
+    let with = dir.text();
+    let push = |cib: &str| warnings(&dir, "cluster cib-push input --config --data-restored", cib);
     assert!(!push(&with.replace("Promoted", "Master")).contains(BAR));
     assert!(push(&without).contains("removes the constraint"));
     assert!(push(&with).contains("writes the constraint"));

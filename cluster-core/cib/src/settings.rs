@@ -3,7 +3,7 @@
 use crate::{Cib, Element};
 
 /// The properties that the cluster sets by itself.
-const GENERATED: [&str; 5] =
+pub(crate) const GENERATED: [&str; 5] =
     ["cluster-infrastructure", "cluster-name", "dc-version", "have-watchdog", "last-lrm-refresh"];
 
 /// What administrators have configured, without versions, layout, and all that a cluster adds by itself.

@@ -4,12 +4,10 @@
 //! administrator would miss them.
 
 use crate::data_state::{is_agents_node_attribute, is_agents_property, is_drbd_constraint};
+use crate::settings::GENERATED;
 use crate::{Cib, Element, digest, ids};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The properties that the cluster sets itself.
-const CLUSTERS_PROPERTIES: [&str; 5] =
-    ["cluster-infrastructure", "cluster-name", "dc-version", "have-watchdog", "last-lrm-refresh"];
 /// The utilization that the agents of guests and `NodeUtilization` keep up to date.
 const AGENTS_UTILIZATION: [&str; 3] = ["cpu", "host_memory", "hv_memory"];
 /// The elements that mean nothing without their children or further attributes.
@@ -77,7 +75,7 @@ fn is_written_by_cluster(cib: &Cib, element: Element) -> bool {
     match (cib.name(parent), cib.name(element)) {
         ("constraints", _) => is_drbd_constraint(id) || ids::for_now_by(id).is_some(),
         ("cluster_property_set", "nvpair") => {
-            CLUSTERS_PROPERTIES.contains(&name) || is_agents_property(attribute(parent, "id"), name)
+            GENERATED.contains(&name) || is_agents_property(attribute(parent, "id"), name)
         }
         ("utilization", "nvpair") => AGENTS_UTILIZATION.contains(&name),
         (_, "nvpair") => {

@@ -63,7 +63,10 @@ impl SavedCopy {
         let is_edited = !originals.contains(&settings);
         // Without the memory, the file's own pushes count as later changes. That errs towards a refusal.
         let remembered = || serde_json::from_slice(&std::fs::read(&memory).ok()?).ok();
-        let known = originals.into_iter().next().map(|original| remembered().unwrap_or(original));
+        let known = originals.into_iter().next().map(|original| {
+            // After a rollback, the file may be tried again.
+            remembered().filter(|_| Settings::of(present).digests != original).unwrap_or(original)
+        });
         let scope = scope.unwrap_or("configuration").to_owned();
         Some(SavedCopy { settings, scope, written: written.to_owned(), known, is_edited, memory })
     }
@@ -158,7 +161,8 @@ mod tests {
 
         assert_eq!(verdict("mine", cib(1, "ac"), &pushed), None);
         assert_eq!(verdict("theirs", cib(1, "ac"), &pushed), Some(true));
-        assert_eq!(verdict("mine", cib(1, "abc"), &cib(3, "a")), Some(true), "another has deleted b");
+        assert_eq!(verdict("mine", cib(1, "abc"), &cib(3, "ad")), Some(true), "another has replaced b");
+        assert_eq!(verdict("mine", cib(1, "abc"), &cib(3, "a")), None, "the push was rolled back");
         assert_eq!(verdict("theirs", cib(0, "ac"), &pushed), Some(false), "no checkpoint has that version");
         assert!(
             copy("theirs", saved, &pushed).is_rollback()

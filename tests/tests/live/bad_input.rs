@@ -45,7 +45,7 @@ fn refusals_help_and_change_nothing() {
     let lines = "rhapsody node attribute n1 a=1 && rhapsody cluster cib /tmp/copy.xml && rhapsody node attribute n1 b=1";
     c.ok("n1", lines);
     c.ok("n1", "rhapsody -f /tmp/copy.xml node attribute n1 c=1");
-    c.refused("n1", "rhapsody cluster cib-push /tmp/copy.xml", &["Error", "would undo that"]);
+    c.refused("n1", "rhapsody cluster cib-push /tmp/copy.xml", &["Error", "undoes changes", "node n1"]);
     c.ok("n1", "rm /tmp/copy.xml");
 
     // A node without its authkey does not start.
