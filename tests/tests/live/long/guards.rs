@@ -57,7 +57,7 @@ const GUARDS: &[Guard] = &[
     },
     Guard {
         says: "pattern is no valid regular expression",
-        pcs: "stonith level add 1 'regexp%n[0-9' power",
+        pcs: "stonith level add 1 'regexp%n[0-9' power --force",
         crm: "configure fencing_topology 'pattern:n[0-9' power",
         api_v1: Some((
             ADD_LEVEL,
@@ -77,7 +77,7 @@ const GUARDS: &[Guard] = &[
     },
     Guard {
         says: "is no valid regular expression, so the constraint is ignored",
-        pcs: "constraint location 'regexp%a[' rule score=5 '#uname eq n1'",
+        pcs: "constraint location 'regexp%a[' rule score=5 '#uname eq n1' --force",
         crm: "configure location l '/a[/' 5: n1",
         api_v1: Some((
             "constraint-location-create-with-rule",
@@ -115,7 +115,7 @@ const GUARDS: &[Guard] = &[
     },
     Guard {
         says: "cannot be read",
-        pcs: "resource meta app resource-stickiness=much",
+        pcs: "resource meta app resource-stickiness=much --force",
         crm: "resource meta app set resource-stickiness much",
         api_v1: Some((
             UPDATE_META,
