@@ -4,6 +4,7 @@ mod cluster_file;
 mod drbd;
 mod exports;
 mod mounts;
+mod notifications;
 
 use super::{CIB, TestDir, rhapsody};
 use std::fs;

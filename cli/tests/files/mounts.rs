@@ -1,4 +1,4 @@
-//! Tests the ties between a mirror, its file systems and their services.
+//! Tests the ties between mirrors, disks, file systems and their services.
 
 use super::{TestDir, run, stderr, stdout};
 use std::os::unix::process::CommandExt;
@@ -9,7 +9,7 @@ const FILES: &str =
 const WITH: &str = "constraint colocation add files with Promoted drbd-clone id=with-mirror";
 const AFTER: &str = "constraint order promote drbd-clone then start files id=after-mirror";
 const SERVICE: &str = "resource create-service shop unit=shop address=192.0.2.10/24 volume=data --force";
-const REFUSAL: &str = "could run without the mirror's mount on /srv/data";
+const REFUSAL: &str = "could run without the mount on /srv/data";
 
 fn with(lines: &[&str]) -> TestDir {
     let dir = TestDir::new();
@@ -108,6 +108,114 @@ fn in_a_batch_only_the_command_that_unties_can_force_it() {
     assert!(!attempt(&shop(), "batch", &format!("resource delete files\n{other}")).0);
     assert!(attempt(&shop(), "batch", "resource delete files --force").0);
     assert!(attempt(&shop(), "batch --force", "resource delete files").0);
+}
+
+const LOST: &str = "has lost its mount on /srv/my data";
+const RECORD: &str = r#"name="rhapsody-lost-mount""#;
+
+/// A command that creates a file system, which is not refused for its absent agent.
+fn filesystem(id: &str, words: &str) -> String {
+    format!("resource create {id} ocf:heartbeat:Filesystem {words} --force")
+}
+
+#[test]
+fn a_shared_a_cloned_and_a_network_mount_are_guarded_for_the_services_that_use_files() {
+    let (nfs, disk) = ("device=nas:/data directory=/srv/data", "device=/dev/sdb directory=/srv/data");
+    let [cloned, plain] = [filesystem("files", &format!("{nfs} clone")), filesystem("files", disk)];
+    let [address, volume] =
+        ["IPaddr2", "LVM-activate"].map(|it| format!("resource create x ocf:heartbeat:{it} --force"));
+    let [follow, lead] = ["files with x", "a with x"].map(|it| format!("constraint colocation add {it}"));
+    let cases: [(&[&str], bool); 6] = [
+        (&[&plain, "resource group add g files a"], true),
+        (&[&plain, "resource group add g a files"], false),
+        (&[&plain, &address, "resource group add g files x"], false),
+        (&[&plain, &volume, &follow, &lead, "constraint order files then a"], true),
+        (&[&cloned, "constraint order files-clone then a"], true),
+        (&[&cloned], false),
+    ];
+    for (lines, is_refused) in cases {
+        let (is_done, reports) = attempt(&with(lines), "resource delete files", "");
+        assert_eq!([!is_done, reports.contains(REFUSAL)], [is_refused; 2], "{lines:?}: {reports}");
+    }
+}
+
+/// The group `g` is disabled, and its member `a` has lost its mount.
+fn without_mount() -> TestDir {
+    let dir = TestDir::new();
+    let files = filesystem("files", "device=/dev/sdb 'directory=/srv/my data'");
+    assert!(attempt(&dir, "batch", &format!("{files}\nresource group add g files a")).0);
+    stdout(&dir, "resource disable g");
+    let (is_done, reports) = attempt(&dir, "resource delete files", "");
+    assert!(is_done && reports.contains("once enabled"), "{reports}");
+    dir
+}
+
+#[test]
+fn each_way_to_enable_a_service_that_has_lost_its_mount_is_refused() {
+    let dir = without_mount();
+    let disabled = dir.text();
+    for line in [
+        "resource enable g",
+        "resource meta g target-role=",
+        "resource meta a target-role=Started rhapsody-lost-mount=",
+        "resource ungroup g",
+    ] {
+        for (command, input) in [(line, ""), ("batch", line)] {
+            let (is_done, reports) = attempt(&dir, command, input);
+            assert!(!is_done && reports.contains(LOST) && reports.contains("--force"), "{line}: {reports}");
+            assert_eq!(dir.text(), disabled, "{line}");
+        }
+    }
+    stdout(&dir, "resource enable g --force");
+    assert!(!dir.text().contains(RECORD));
+    ["resource disable g", "resource enable g"].iter().for_each(|line| drop(stdout(&dir, line)));
+}
+
+#[test]
+fn the_record_of_a_lost_mount_stays_until_the_service_is_tied_again() {
+    let dir = without_mount();
+    assert!(attempt(&dir, "resource meta a rhapsody-lost-mount=", "").1.contains("once enabled"));
+    let file = stdout(&dir, "config export");
+    assert!(attempt(&dir, "apply input --force", &file).0);
+    assert!(attempt(&dir, "batch", &filesystem("new", "device=/dev/sdc 'directory=/srv/my data/'")).0);
+    stdout(&dir, "constraint colocation add g with new");
+    assert!(attempt(&dir, "resource enable g", "").1.contains(LOST));
+    stdout(&dir, "constraint order new then g");
+    assert!(!dir.text().contains(RECORD));
+    stdout(&dir, "resource enable g");
+}
+
+#[test]
+fn a_batch_records_a_lost_mount_and_a_disabled_service_can_be_taken_apart_in_any_order() {
+    let dir =
+        with(&[&filesystem("files", "device=/dev/sdb directory=/srv/data"), "resource group add g files a"]);
+    assert!(attempt(&dir, "batch", "resource disable a\nresource delete files").0);
+    assert!(!attempt(&dir, "resource enable a", "").0);
+    stdout(&dir, "resource delete g");
+}
+
+#[test]
+fn one_disk_gets_a_second_mount_only_on_the_same_node() {
+    let [files, more] =
+        ["files", "more"].map(|id| filesystem(id, &format!("device=/dev/sdb directory=/srv/{id}")));
+    let dir = with(&[&files, &format!("{more} --disabled")]);
+    let is_refused = |line| {
+        let (is_done, reports) = attempt(&dir, line, "");
+        assert!(is_done || reports.contains("could mount /dev/sdb on different nodes"), "{line}: {reports}");
+        !is_done
+    };
+    assert!(is_refused("resource enable more"));
+    assert!(!is_refused("constraint colocation add more with files id=together"));
+    assert!(!is_refused("resource enable more"));
+    assert!(is_refused("constraint delete together"));
+
+    // A cluster with the fault shows it, and can be changed and repaired.
+    assert!(!is_refused("constraint delete together --force"));
+    assert!(
+        String::from_utf8_lossy(&run(&dir, "cluster check", b"").stdout).contains("disk-mounted-twice@files")
+    );
+    assert!(!is_refused("resource meta more priority=1"));
+    assert!(!is_refused("resource group add g files more"));
 }
 
 #[test]

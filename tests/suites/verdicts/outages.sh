@@ -80,6 +80,7 @@ outage_missing_volume() {
   needs ocf:heartbeat:Filesystem device=/mnt/volume directory=/srv/data fstype=none options=bind
   named="Couldn't (mount|find) .*/mnt/volume"
   repair() { both 'mkdir /mnt/volume; mount -t tmpfs volume /mnt/volume'; }
+  tidy() { rhapsody resource disable site --wait && rhapsody resource delete base && rhapsody resource enable site --force; }
 }
 
 # Related: https://github.com/ClusterLabs/resource-agents/issues/2047
@@ -321,7 +322,7 @@ outage_address_twice() {
 outage_redis_without_notify() {
   printf '%s\n' 'bind 0.0.0.0' 'protected-mode no' 'dir /var/lib/redis' 'repl-diskless-sync-delay 0' | put /etc/redis/pair.conf
   both 'install -d -o redis -g redis /var/lib/redis'
-  rhapsody resource create redis ocf:heartbeat:redis config=/etc/redis/pair.conf promotable --force
+  rhapsody resource create redis ocf:heartbeat:redis config=/etc/redis/pair.conf promotable notify=false --force
   await says Promoted n2 rhapsody status resources
   also=(try n2 sh -c '{ redis-cli -h n1 info; redis-cli -h n2 info; } | grep master_link_status:up')
   named='notify'

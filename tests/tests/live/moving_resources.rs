@@ -149,12 +149,9 @@ fn a_switchover_keeps_its_constraint_only_if_the_new_scores_would_undo_it() {
 
     // A primary whose score was high enough, but the agent gives the next one less.
     c.ok(second, "crm_attribute --name master-db --update 100 --lifetime reboot");
-    let kept = format!("'cli-ban-db-clone-on-{second}' is kept");
-    c.refused(
-        "n1",
-        "rhapsody resource move db-clone --promoted",
-        &[&kept, "forbids a failover", "resource clear db-clone"],
-    );
+    let kept = ["'cli-prefer-db-clone' is kept", "resource clear db-clone"];
+    c.refused("n1", "rhapsody resource move db-clone --promoted", &kept);
+    assert!(!constraints(&c).contains("cli-ban"), "{}", constraints(&c));
     assert!(is_promoted_on(first));
     assert!(!constraints(&c).contains("for-now"), "{}", constraints(&c));
     c.ok("n1", "rhapsody resource clear db-clone");

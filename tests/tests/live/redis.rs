@@ -11,17 +11,16 @@ fn cli(c: &Cluster, node: &str, lines: &str) -> String {
     c.ok(node, &format!("printf '{lines}\\n' | redis-cli -h {VIP}")).trim().to_owned()
 }
 
-#[test]
-#[ignore = "needs root with namespaces: make test-system"]
-fn a_redis_pair_keeps_its_data_when_the_promoted_node_dies() {
+/// A cluster whose replica follows, with the nodes of the primary and the replica.
+fn pair(name: &str) -> Option<(Cluster, String, String)> {
     if !can_run_live() || !has("redis-server") {
-        return;
+        return None;
     }
     if !std::path::Path::new("/usr/lib/ocf/resource.d/heartbeat/redis").exists() {
         rhapsody_tests::missing("resource-agents is not installed");
-        return;
+        return None;
     }
-    let c = Cluster::start("redis", 2, &["totem token=1000"]);
+    let c = Cluster::start(name, 2, &["totem token=1000"]);
     c.ok("n1", "rhapsody property set stonith-enabled=false no-quorum-policy=ignore");
     for node in ["n1", "n2"] {
         c.ok(node, "mkdir -p /run/redis /var/lib/redis /var/log/redis && chown redis /run/redis /var/lib/redis /var/log/redis");
@@ -35,7 +34,7 @@ fn a_redis_pair_keeps_its_data_when_the_promoted_node_dies() {
         "n1",
         "rhapsody resource create redis ocf:heartbeat:redis config=/run/redis/redis.conf rundir=/run/redis \
          op start timeout=300s op monitor interval=5s op monitor role=Master interval=3s op monitor role=Slave interval=15s \
-         promotable notify=true",
+         promotable",
     );
     c.ok("n1", "rhapsody constraint colocation add vip with master redis-clone INFINITY");
     c.ok("n1", "rhapsody constraint order promote redis-clone then start vip");
@@ -51,6 +50,13 @@ fn a_redis_pair_keeps_its_data_when_the_promoted_node_dies() {
         let info = c.on(&replica, "redis-cli info replication").stdout;
         if info.contains("role:slave") && info.contains("master_link_status:up") { Ok(()) } else { Err(info) }
     });
+    Some((c, promoted, replica))
+}
+
+#[test]
+#[ignore = "needs root with namespaces: make test-system"]
+fn a_redis_pair_keeps_its_data_when_the_promoted_node_dies() {
+    let Some((c, promoted, replica)) = pair("redis") else { return };
     // `wait` covers only the writes of its own connection.
     assert_eq!(cli(&c, &replica, "set song rhapsody\\nwait 1 20000"), "OK\n1");
 
@@ -76,4 +82,28 @@ fn a_redis_pair_keeps_its_data_when_the_promoted_node_dies() {
         v.in_role("redis", "Promoted").len() == 1 && v.running("vip").len() == 1
     });
     assert_eq!(cli(&c, "n1", "get song"), "rhapsody");
+}
+
+mod long {
+    use super::*;
+
+    #[test]
+    #[ignore = "takes long: make test-long"]
+    fn only_a_ban_promotes_a_replica_that_has_lost_its_link() {
+        let Some((c, promoted, replica)) = pair("stale") else { return };
+        c.ok(&replica, "redis-cli config set masterauth outdated && redis-cli client kill type master");
+        for command in [
+            format!("rhapsody resource move redis-clone {replica} --promoted"),
+            "rhapsody resource move-with-constraint redis-clone --promoted".to_owned(),
+            format!("rhapsody resource move-with-constraint vip {replica}"),
+            format!("rhapsody tools crm_resource --move -r redis-clone -N {replica} --promoted"),
+        ] {
+            c.refused("n1", &command, &["would lose data", "--force"]);
+        }
+        assert!(!c.ok("n1", "rhapsody constraint --full").contains("cli-"));
+        c.ok("n1", &format!("rhapsody resource ban redis-clone {promoted} --promoted"));
+        c.see("n1", "the replica is promoted", 60, |v| {
+            v.in_role("redis", "Promoted") == std::slice::from_ref(&replica)
+        });
+    }
 }

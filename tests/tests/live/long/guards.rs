@@ -161,7 +161,7 @@ const GUARDS: &[Guard] = &[
         console: Some(("constraint", "type=order&name=o&first=app&then=late")),
     },
     Guard {
-        says: "could run without the mirror",
+        says: "could run without the mount",
         pcs: "constraint delete with-files --force",
         crm: "configure delete with-files",
         api_v1: None,
@@ -169,7 +169,7 @@ const GUARDS: &[Guard] = &[
     },
     Guard {
         says: "Redis replicates nothing",
-        pcs: "resource meta cache-clone notify=false",
+        pcs: "resource meta cache-clone notify=false --force",
         crm: "resource meta cache-clone set notify false",
         api_v1: Some((UPDATE_META, r#"{"resource_id": "cache-clone", "meta_attrs": {"notify": "false"}}"#)),
         console: Some(("clone", "id=cache-clone&meta.notify=false")),
@@ -294,7 +294,7 @@ impl Site {
         self.expect("status 200", &self.curl("/v1/constraints/with-files?force=true", &bearer));
         self.expect("Error: after this change", "rhapsody constraint delete with-files");
         let as_pcs = "bash -c 'exec -a pcs rhapsody constraint delete with-files'";
-        self.expect("Warning: after this change", as_pcs);
+        self.expect("Error: after this change", as_pcs);
     }
 
     fn check_the_older_route_that_stops_a_node(&self) {
