@@ -1,13 +1,18 @@
 //! Tests clusters with nodes of several protocol versions. In a debug build, nodes of the next version also send data
 //! that the current one does not know: an extra field in everything, and messages of a new kind.
 
-use rhapsody_node::QuorumConfig;
 use rhapsody_node::format::{SPEAKS, Versions};
+use rhapsody_node::{QuorumConfig, is_hit_by, with_bug};
 use rhapsody_protocol::Request;
 use rhapsody_sim::checks::Checks;
 use rhapsody_sim::plan::Plan;
 use rhapsody_sim::world::{Event, World};
 use rhapsody_sim::{Report, run};
+
+/// The protocol versions of three releases.
+const RELEASE_0_7: Versions = Versions(1, 4);
+const RELEASE_0_8: Versions = Versions(1, 5);
+const CURRENT: Versions = Versions(5, SPEAKS.1);
 
 /// A plan with fencing and without random faults.
 fn quiet(seed: u64, nodes: usize) -> Plan {
@@ -29,13 +34,13 @@ fn assert_passed_without_fencing(seed: u64, report: &Report) {
     assert!(fenced.is_empty(), "seed {seed}: {fenced:?}\n{tail}");
 }
 
-/// Checks at time `at` that all three nodes are in a view that uses protocol `version`.
+/// Checks at time `at` that all nodes are in a view that uses protocol `version`.
 fn expect_version(plan: &mut Plan, at: u64, version: u16) {
     plan.inject(at, "look", move |world| {
         for m in 0..world.plan.nodes {
             let belief = world.machines[m].process.as_ref().map(|process| process.node().belief());
             let in_use = belief.and_then(|belief| belief.view).map(|view| (view.members.len(), view.version));
-            if in_use != Some((3, version)) {
+            if in_use != Some((world.plan.nodes, version)) {
                 Checks::fail(world, format!("n{}: {in_use:?} in place of version {version}", m + 1));
             }
         }
@@ -74,6 +79,28 @@ enum Departure {
     WithoutPower,
 }
 
+const DEPARTURES: [Departure; 4] =
+    [Departure::CleanShutdown, Departure::Detached, Departure::Killed, Departure::WithoutPower];
+
+/// A quiet plan whose nodes begin with these versions.
+fn mixed(seed: u64, versions: Vec<Versions>) -> Plan {
+    let mut plan = Plan { power_on: vec![10; versions.len()], ..quiet(seed, versions.len()) };
+    plan.inject(1, "install", move |world| {
+        world.machines.iter_mut().zip(&versions).for_each(|(machine, speaks)| machine.speaks = *speaks);
+    });
+    plan
+}
+
+/// Starts the node again, in case it shut down cleanly.
+fn start_again(plan: &mut Plan, at: u64, m: usize) {
+    plan.inject(at, "start", move |world| {
+        let machine = &mut world.machines[m];
+        machine.enabled = true;
+        let boot = machine.boot;
+        world.after(0, Event::StartProcess { m, boot });
+    });
+}
+
 fn replace_program(world: &mut World, m: usize, departure: Departure) {
     match departure {
         Departure::CleanShutdown => {
@@ -105,13 +132,7 @@ fn refuse(seed: u64, nodes: usize, departure: Departure, other: Versions) {
         world.machines[m].speaks = other;
         replace_program(world, m, departure);
     });
-    // Start the node again, in case it shut down cleanly.
-    plan.inject(12_000, "start", move |world| {
-        let machine = &mut world.machines[m];
-        machine.enabled = true;
-        let boot = machine.boot;
-        world.after(0, Event::StartProcess { m, boot });
-    });
+    start_again(&mut plan, 12_000, m);
     plan.inject(28_000, "look", move |world| {
         let view = |m: usize| world.machines[m].process.as_ref().and_then(|p| p.node().belief().view);
         let members: Vec<usize> = (0..nodes).map(|m| view(m).map_or(0, |view| view.members.len())).collect();
@@ -133,9 +154,7 @@ fn refuse(seed: u64, nodes: usize, departure: Departure, other: Versions) {
 
 #[test]
 fn incompatible_node_is_refused_and_not_fenced() {
-    for departure in
-        [Departure::CleanShutdown, Departure::Detached, Departure::Killed, Departure::WithoutPower]
-    {
+    for departure in DEPARTURES {
         for (seed, nodes) in (1..=6).flat_map(|seed| [(seed, 2), (seed, 3)]) {
             refuse(seed, nodes, departure, Versions(SPEAKS.1 + 1, SPEAKS.1 + 2));
             if matches!(departure, Departure::CleanShutdown | Departure::Detached) {
@@ -145,9 +164,9 @@ fn incompatible_node_is_refused_and_not_fenced() {
     }
 }
 
-/// Version 0 neither reports what it runs nor holds back beside a newer cluster, so it cannot be spared.
+/// A node with unreadable heartbeats neither reports what it runs nor holds back, so it cannot be spared.
 #[test]
-fn a_lost_node_that_returns_with_version_0_is_fenced() {
+fn a_lost_node_that_returns_with_unreadable_heartbeats_is_fenced() {
     let mut plan = quiet(1, 2);
     plan.inject(8_000, "replace", |world| {
         world.machines[1].speaks = Versions(0, 0);
@@ -160,4 +179,66 @@ fn a_lost_node_that_returns_with_version_0_is_fenced() {
     let report = run(1, plan, true);
     assert!(report.failure.is_none(), "{:#?}", report.failure);
     assert!(report.log.iter().any(|line| line.contains("POWER OFF (fenced)")));
+}
+
+/// Machine `m` comes back with the version `comes`, which the first of `versions` does not support. A member of 0.8.0
+/// supports both, so it takes the node that is left out for lost, and may fence it once.
+fn meet(seed: u64, versions: Vec<Versions>, m: usize, comes: Versions, departure: Departure) {
+    let what = format!("seed {seed}: {versions:?}, n{} returns with {comes} after {departure:?}", m + 1);
+    let bridges = (0..versions.len()).any(|other| other != m && versions[other] == RELEASE_0_8);
+    let mut plan = mixed(seed, versions);
+    plan.inject(8_000, "replace", move |world| {
+        world.machines[m].speaks = comes;
+        replace_program(world, m, departure);
+    });
+    start_again(&mut plan, 12_000, m);
+    plan.inject(28_000, "upgrade to 0.8.0", |world| {
+        for m in 0..world.plan.nodes {
+            if world.machines[m].speaks == RELEASE_0_7 {
+                world.machines[m].speaks = RELEASE_0_8;
+                replace_program(world, m, Departure::Killed);
+            }
+        }
+    });
+    let report = run(seed, plan, true);
+    let log = report.log.join("\n");
+    assert!(report.failure.is_none(), "{what}: {:#?}\n{log}", report.failure);
+    assert!(log.matches("POWER OFF (fenced)").count() <= usize::from(bridges), "{what}\n{log}");
+    let is_refusal = |line: &&String| line.contains("refused: ") && line.contains("to 0.8.0 first");
+    let refusal = report.log.iter().find(is_refusal).unwrap_or_else(|| panic!("{what}: no refusal\n{log}"));
+    assert!(
+        comes != RELEASE_0_7 || refusal.contains(&format!("n{} and this node", m + 1)),
+        "{what}: {refusal}"
+    );
+}
+
+#[test]
+fn a_node_of_0_7_0_and_a_current_one_refuse_each_other() {
+    for (stays, comes) in [(CURRENT, RELEASE_0_7), (RELEASE_0_7, CURRENT)] {
+        for others in [vec![stays], vec![stays, stays], vec![stays, RELEASE_0_8], vec![RELEASE_0_8, stays]] {
+            for (m, departure) in (0..=others.len()).flat_map(|m| DEPARTURES.map(|departure| (m, departure)))
+            {
+                let mut versions = others.clone();
+                versions.insert(m, RELEASE_0_8);
+                meet(m as u64 + 1, versions, m, comes, departure);
+            }
+        }
+    }
+}
+
+/// The planted bug makes the proposer of 0.8.0 assume version 1 every time, as it does for a member without a heartbeat.
+#[test]
+#[cfg(debug_assertions)]
+fn a_view_of_too_old_a_version_is_proposed_again_and_no_node_is_fenced() {
+    for (seed, nodes) in (1..=6).flat_map(|seed| [(seed, 2), (seed, 3)]) {
+        let mut versions = vec![CURRENT; nodes];
+        versions[0] = RELEASE_0_8;
+        let mut plan = mixed(seed, versions);
+        plan.inject(8_000, "restart", move |world| replace_program(world, nodes - 1, Departure::Killed));
+        expect_version(&mut plan, 7_000, 5);
+        expect_version(&mut plan, 12_000, 5);
+        let scenario = || assert_passed_without_fencing(seed, &run(seed, plan, true));
+        let is_hit = with_bug("OverlooksHeartbeats", || is_hit_by("TooOldViewRefused", scenario));
+        assert!(is_hit, "seed {seed}");
+    }
 }

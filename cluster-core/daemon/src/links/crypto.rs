@@ -1,5 +1,5 @@
 //! The keys of the links, derived with HKDF-SHA256. Sessions use AES-256-GCM-SIV, because a machine that is restored
-//! with its memory repeats nonces. Whatever a node of 0.5.0 must read uses AES-256-GCM.
+//! with its memory repeats nonces. Hellos, discovery and outdated sessions use AES-256-GCM.
 
 use super::packet::{HEADER_BYTES, TAG_BYTES};
 use rhapsody_cipher::SivKey;

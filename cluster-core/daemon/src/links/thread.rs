@@ -205,6 +205,9 @@ impl LinksThread {
             }
             Kind::Heartbeat => {
                 let Some((heard_on, heartbeat)) = opened.body.split_first() else { return };
+                if self.setup.sessions.is_outdated(from) {
+                    return peers.on_outdated_heartbeat(now, from, opened.incarnation, heartbeat);
+                }
                 // Unlike a hello, a heartbeat cannot be replayed from another address.
                 if self.state.sources.insert((from, link), source) != Some(source) {
                     self.publish_at = 0;

@@ -4,7 +4,7 @@
 //! when its state is fully known.
 
 use super::{Context, Controller, Phase, Reads};
-use crate::format::VERSION_0;
+use crate::format::UNREADABLE;
 use crate::ocf::Task;
 use crate::replica::absent::ABSENCE_MS;
 use crate::replica::entry::Entry;
@@ -70,8 +70,8 @@ impl Controller {
             let beacon = &cx.net().rows[&node].beacon;
             let (advertised_incarnation, runs_nothing) = (beacon.incarnation, beacon.empty);
             let state = cx.state_of(node);
-            // The heartbeats of version 0 do not show whether their node runs anything.
-            if beacon.speaks == VERSION_0 || state.is_some_and(|state| state.member || state.fenced) {
+            // Unreadable heartbeats do not show whether their node runs anything.
+            if beacon.speaks == UNREADABLE || state.is_some_and(|state| state.member || state.fenced) {
                 continue;
             }
             if runs_nothing && state.is_none_or(|state| state.expected || state.detached) {

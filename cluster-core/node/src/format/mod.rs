@@ -25,8 +25,8 @@ use tree::Tree;
 /// records of a split.
 pub const SPEAKS: Versions = Versions(1, 5);
 
-/// The protocol before versions were negotiated. It is recognised, but not supported.
-pub(crate) const VERSION_0: Versions = Versions(0, 0);
+/// Stands for the versions of a peer whose heartbeats cannot be read.
+pub(crate) const UNREADABLE: Versions = Versions(0, 0);
 
 /// The initial size of an encoding's buffer, so that a short message needs only one allocation.
 const INITIAL_BUFFER_BYTES: usize = 256;

@@ -19,7 +19,6 @@ mod receive;
 mod report;
 mod silence;
 mod timing;
-mod version0;
 mod wire;
 
 use crate::bugs::planted;

@@ -1,8 +1,9 @@
 //! Updates the matrix and the peers' states from the packets that arrive.
 
 use super::wire::RelayedRow;
-use super::{Beat, EchoedHeartbeat, Heartbeat, ReceivedRow, Row};
+use super::{Beacon, Beat, EchoedHeartbeat, Heartbeat, ReceivedRow, Row};
 use crate::coverage::cover;
+use crate::format::{UNREADABLE, Versions};
 use crate::{Incarnation, NodeId};
 use std::sync::Arc;
 
@@ -12,6 +13,20 @@ impl Heartbeat {
         if let Some(heartbeat) = Beat::read(bytes) {
             self.take(now_ms, from, &heartbeat);
         }
+    }
+
+    /// Handles the heartbeat of a peer that the links allow nothing else. It counts as incompatible whatever it claims,
+    /// and the rows that it relays are ignored.
+    pub fn receive_outdated(&mut self, now_ms: u64, from: NodeId, incarnation: Incarnation, bytes: &[u8]) {
+        let unreadable = (now_ms, Beacon { incarnation, speaks: UNREADABLE, ..Beacon::default() });
+        let (sequence, mut beacon) = Beat::read(bytes)
+            .map_or(unreadable, |heartbeat| (heartbeat.sequence, heartbeat.row.beacon.clone()));
+        if !beacon.is_of_stand_in() {
+            let newest = beacon.speaks.1.min(self.own_row.beacon.speaks.0.saturating_sub(1));
+            beacon.speaks = Versions(beacon.speaks.0.min(newest), newest);
+        }
+        let row = Arc::new(Row { beacon, ..Row::default() });
+        self.take(now_ms, from, &Beat { sequence, row, rows: Vec::new() });
     }
 
     /// Like [`receive`](Self::receive), for a heartbeat that is already decoded.

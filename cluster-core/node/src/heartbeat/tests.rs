@@ -216,24 +216,18 @@ fn a_large_cluster_relays_only_rows_that_a_node_misses() {
 }
 
 #[test]
-fn version_0_peer_is_identified_but_disconnected() {
-    // Ids [1, 3], one row: id 0, sequence 300, incarnation 70000, view (5, 3), DC 3, quorate, hears both.
-    let packet = [2, 2, 1, 3, 1, 0, 0xac, 0x02, 0xf0, 0xa2, 0x04, 5, 3, 0, 3, 1, 1, 2, 0, 1];
-    let end_of_incarnation = 11;
-    for length in 0..end_of_incarnation {
-        assert!(Beat::read(&packet[..length]).is_none(), "{length}");
-    }
+fn an_outdated_peer_is_incompatible_whatever_it_claims() {
+    let claim = Heartbeat::new(&config(2, 3)).due(0).unwrap().write();
     let mut heartbeat = Heartbeat::new(&config(1, 3));
-    heartbeat.receive(10, 2, &packet);
+    heartbeat.receive_outdated(10, 2, 1, &claim);
+    heartbeat.poll(10);
     let rows = heartbeat.changed(10).unwrap().rows;
-    assert_eq!((rows[&2].beacon.speaks, rows[&2].beacon.incarnation), (Versions(0, 0), 70_000));
+    assert_eq!(rows[&2].beacon.speaks.common(crate::format::SPEAKS), None);
     assert!(rows[&1].hears.is_empty());
 }
 
 #[test]
-fn no_cluster_is_formed_beside_a_node_of_version_0() {
-    // No ids, one row: id 0, this sequence, incarnation 9, in no view.
-    let old_heartbeat = |sequence: u8| [2, 0, 1, 0, sequence, 9, 0, 0, 0, 0, 0, 1, 0];
+fn no_cluster_is_formed_beside_unreadable_heartbeats() {
     let mut node = Node::new(config(1, 3));
     let mut heartbeat = Heartbeat::new(&config(1, 3));
     let mut refusals = Vec::new();
@@ -243,7 +237,7 @@ fn no_cluster_is_formed_beside_a_node_of_version_0() {
         let ms = u64::from(step) * 100;
         // The old node stops after six seconds.
         if step <= 60 {
-            heartbeat.receive(ms, 2, &old_heartbeat(step));
+            heartbeat.receive_outdated(ms, 2, 9, &[2, 0, 1, 0, step]);
             assert!(node.view_id().is_none());
         }
         heartbeat.poll(ms);
@@ -259,7 +253,7 @@ fn no_cluster_is_formed_beside_a_node_of_version_0() {
             }
         }
     }
-    assert!(refusals.len() == 1 && refusals[0].contains("cluster stop --all"), "{refusals:?}");
+    assert!(refusals.len() == 1 && refusals[0].contains("to 0.8.0 first"), "{refusals:?}");
     assert!(node.view_id().is_some());
 }
 

@@ -83,7 +83,7 @@ impl Beat {
 
     /// Decodes a heartbeat of any protocol version.
     pub fn read(bytes: &[u8]) -> Option<Beat> {
-        let Some(wire) = format::read::<Wire>(bytes) else { return super::version0::read(bytes) };
+        let wire = format::read::<Wire>(bytes)?;
         let mut rows = wire.rows.into_iter().map(|row| row.decode(&wire.ids));
         let sender = rows.next()?;
         Some(Beat { sequence: sender.sequence, row: sender.row, rows: rows.collect() })

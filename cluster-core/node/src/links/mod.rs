@@ -21,7 +21,7 @@ use crate::bugs::planted;
 use crate::config::CorosyncConf;
 use crate::coverage::cover;
 use crate::heartbeat::{Beat, interval_ms};
-use crate::{Beacon, Config, Connectivity, Heartbeat, NodeId};
+use crate::{Beacon, Config, Connectivity, Heartbeat, Incarnation, NodeId};
 use health::Health;
 use loss::{OutgoingLoss, PeerLoss, without_avoided};
 use std::collections::BTreeMap;
@@ -130,6 +130,17 @@ impl PeerLinks {
         self.health.entry(link).or_default().on_packet(now_ms);
         let has_new_verdict = heartbeat.is_some_and(|heartbeat| self.measure_loss(now_ms, link, heartbeat));
         has_new_verdict || previous.is_none_or(|report| report.links != heard_on)
+    }
+
+    /// See [`Heartbeat::receive_outdated`]. The link stays down.
+    pub fn on_outdated_heartbeat(
+        &mut self,
+        now_ms: u64,
+        peer: NodeId,
+        incarnation: Incarnation,
+        bytes: &[u8],
+    ) {
+        self.heartbeat.receive_outdated(now_ms, peer, incarnation, bytes);
     }
 
     /// Returns true if the link is avoided from now on, or used again.

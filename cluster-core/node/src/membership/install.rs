@@ -118,6 +118,14 @@ impl Membership {
         {
             return;
         }
+        if install.view.version < cx.config.speaks.0 {
+            // A proposer that lacks a member's heartbeat assumes its own oldest version. This node stays connected, so
+            // its own proposal has the same members.
+            cover!(TooOldViewRefused);
+            self.phase = Phase::Out;
+            self.demand.must_repropose = true;
+            return;
+        }
         match std::mem::take(&mut install.status).decode(flushed) {
             Some(status) => cx.emit(Effect::ViewAgreed(Box::new(Install { status, ..install }), None)),
             None => self.phase = Phase::Out,

@@ -6,8 +6,9 @@
 use super::view::NO_VIEW;
 use super::{Context, Members, Membership, Reads};
 use crate::NodeId;
+use crate::bugs::planted;
 use crate::context::Env;
-use crate::format::{VERSION_0, Versions};
+use crate::format::{UNREADABLE, Versions};
 use crate::heartbeat::Beacon;
 use rhapsody_protocol::EventData;
 
@@ -25,10 +26,15 @@ impl Membership {
     /// The newest protocol version that all these members support.
     pub(super) fn version_of(&self, cx: &Reads, members: &Members) -> u16 {
         let ours = cx.config.speaks;
+        if ours.oldest() < ours.newest() && planted!(OverlooksHeartbeats) {
+            return ours.oldest();
+        }
         // A member without a current heartbeat is assumed to have the oldest version.
         let newest_of =
             |id: &NodeId| self.beacon_of(*id).map_or(ours.oldest(), |beacon| beacon.speaks.newest());
-        members.keys().filter(|id| **id != cx.me()).map(newest_of).fold(ours.newest(), u16::min)
+        let others = members.keys().filter(|id| **id != cx.me());
+        // A heartbeat below the oldest version is from another incarnation than the member.
+        others.map(newest_of).fold(ours.newest(), u16::min).max(ours.oldest())
     }
 
     /// Whether the peer has no protocol version in common with this node.
@@ -77,25 +83,24 @@ impl Membership {
         // Of two `two_node` peers that start together, the older version continues.
         let is_older_of_two =
             cx.config.corosync.quorum.is_two_node() && peer.speaks.newest() < cx.config.speaks.oldest();
-        // A node of version 0 does not report whether it runs resources, so no new cluster is formed beside one.
+        // A node with unreadable heartbeats may run resources, so no new cluster is formed beside one.
         let blocks_new_cluster =
-            peer.speaks == VERSION_0 && self.net.rows.values().all(|row| row.beacon.view == NO_VIEW);
+            peer.speaks == UNREADABLE && self.net.rows.values().all(|row| row.beacon.view == NO_VIEW);
         peer.quorate || is_older_of_two || blocks_new_cluster
     }
 }
 
 fn log_incompatible(cx: &mut Context, id: NodeId, theirs: Versions) {
     let (node, mine) = (cx.name(id), cx.config.speaks);
-    let remedy = if theirs == VERSION_0 {
-        "install this version on all nodes, then run 'rhapsody cluster stop --all' and \
-         'rhapsody cluster start --all'"
-            .to_owned()
+    let remedy = if theirs.newest() < mine.oldest() {
+        "upgrade all nodes to 0.8.0 first, or stop the cluster"
     } else {
-        let older = if theirs.newest() < mine.oldest() { node.as_str() } else { "this node" };
-        format!("{older} needs a newer program, or the other one an older")
+        "this node needs a newer program, or the other one an older"
     };
+    let spoken =
+        if theirs == UNREADABLE { "an unknown version".to_owned() } else { format!("version {theirs}") };
     let text = format!(
-        "{node} and this node cannot be in one cluster: it speaks version {theirs} of the protocol, \
+        "{node} and this node cannot be in one cluster: it speaks {spoken} of the protocol, \
          this node {mine}; {remedy}"
     );
     let data = EventData::JoinRefused { node, speaks: Some(theirs.to_string()), own: Some(mine.to_string()) };

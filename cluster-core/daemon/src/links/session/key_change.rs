@@ -20,11 +20,11 @@ const PROBE_INTERVAL_MS: u64 = 200;
 const SPARE_KEYS_MAX: usize = 3;
 
 impl Sessions {
-    /// Changes to this authkey. Established sessions follow when their peers have it too.
+    /// Changes to this authkey. Established sessions follow when their peers have it too. Outdated ones keep their keys.
     pub fn set_secret(&mut self, secret: Secret) {
         for peer in self.peers.values_mut() {
             peer.hello_key = handshake::hello_key(&secret, &self.salt);
-            if let Some(session) = &mut peer.session {
+            if let Some(session) = peer.session.as_mut().filter(|session| !session.is_outdated()) {
                 session.add_keys(&secret, &self.salt);
             }
         }
@@ -40,8 +40,11 @@ impl Sessions {
 
     /// Peers whose sessions still use a former authkey.
     pub fn on_former_key(&self) -> impl Iterator<Item = NodeId> {
-        let lags =
-            |peer: &Peer| peer.session.as_ref().is_some_and(|session| session.keys.secret != self.secret);
+        let lags = |peer: &Peer| {
+            peer.session
+                .as_ref()
+                .is_some_and(|session| !session.is_outdated() && session.keys.secret != self.secret)
+        };
         self.peers.iter().filter(move |(_, peer)| lags(peer)).map(|(id, _)| *id)
     }
 

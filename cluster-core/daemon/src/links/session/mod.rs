@@ -7,6 +7,9 @@
 //!
 //! Counters never repeat within an incarnation. A receiver keeps a replay [`window`], which begins at the counter of
 //! the accepted hello. A new authkey interrupts no session; see [`key_change`].
+//!
+//! A peer of 0.5.0 or older exchanges no keys. Its *outdated* session carries only heartbeats, so that both sides refuse
+//! each other. Without them that peer would see only silence, and fence this node or run its resources again.
 
 mod exchange;
 mod handshake;
@@ -77,7 +80,7 @@ struct Session {
     salt: Salt,
     incarnation: u64,
     incumbent: Incumbent,
-    /// `None` with a peer of 0.5.0 or older.
+    /// `None` in an outdated session.
     exchange: Option<Exchange>,
     keys: SessionKeys,
     /// Keys that are accepted but not used for data: those of a newer authkey before the change, and the former ones
@@ -128,6 +131,14 @@ enum KeysUsed {
 }
 
 impl Session {
+    fn is_outdated(&self) -> bool {
+        self.exchange.is_none()
+    }
+
+    fn carries(&self, kind: Kind) -> bool {
+        !self.is_outdated() || kind == Kind::Heartbeat
+    }
+
     /// Returns the body of a packet, if the current keys or any spare ones authenticate it.
     fn open(&self, packet: &[u8], counter: u64) -> Option<(KeysUsed, Vec<u8>)> {
         if let Some(body) = self.keys.from.open(packet, counter) {
@@ -212,10 +223,14 @@ impl Sessions {
         &self.secret
     }
 
-    /// The peers of 0.5.0 or older, whose sessions have AES-GCM and no forward secrecy.
+    /// Whether the session with the peer carries only heartbeats.
+    pub fn is_outdated(&self, peer: NodeId) -> bool {
+        self.peers.get(&peer).and_then(|peer| peer.session.as_ref()).is_some_and(Session::is_outdated)
+    }
+
+    /// The peers with an outdated session.
     pub fn on_older_cipher(&self) -> impl Iterator<Item = NodeId> {
-        let is_older = |peer: &Peer| peer.session.as_ref().is_some_and(|session| session.exchange.is_none());
-        self.peers.iter().filter(move |(_, peer)| is_older(peer)).map(|(id, _)| *id)
+        self.peers.keys().copied().filter(|peer| self.is_outdated(*peer))
     }
 
     /// How many packets were dropped, by reason.
@@ -229,16 +244,17 @@ impl Sessions {
         self.peers.get(&peer)?.session.as_ref().map(|session| session.incarnation)
     }
 
-    /// Seals a packet for a peer. `None` before the handshake.
+    /// Seals a packet for a peer. `None` before the handshake, or if the session does not carry this kind.
     pub fn seal(&mut self, to: NodeId, kind: Kind, body: &[u8]) -> Option<Vec<u8>> {
         let header = self.next_header(to, kind);
-        let session = self.peers.get(&to)?.session.as_ref()?;
+        let session = self.peers.get(&to)?.session.as_ref().filter(|session| session.carries(kind))?;
         Some(session.keys.to.seal(&header.write(), header.counter, body))
     }
 
     /// The key with which another thread can send data to a peer. `None` before the handshake.
     pub fn data_key(&self, to: NodeId) -> Option<DataKey> {
-        let key = self.peers.get(&to)?.session.as_ref()?.keys.to.clone();
+        let session = self.peers.get(&to)?.session.as_ref().filter(|session| session.carries(Kind::Data))?;
+        let key = session.keys.to.clone();
         Some(DataKey { key, header: self.header(to, Kind::Data), counter: self.counter.clone() })
     }
 
@@ -272,7 +288,7 @@ impl Sessions {
     fn open_in_session(&mut self, now_ms: u64, header: &Header, packet: &[u8]) -> Result<Opened, Dropped> {
         let from = header.sender;
         let is_probe = header.kind == Kind::Heartbeat && packet.len() == HEADER_BYTES + TAG_BYTES;
-        if is_probe {
+        if is_probe && !self.is_outdated(from) {
             let exchange = self.peers.get(&from).and_then(|peer| peer.session.as_ref()?.exchange);
             self.adopt_offered_if(|secret, local_salt| {
                 SessionKeys::new(secret, local_salt, &header.salt, exchange)
@@ -283,6 +299,9 @@ impl Sessions {
         }
         let peer = self.peers.get_mut(&from).ok_or(Dropped::UnknownSender)?;
         let session = peer.session_with(&header.salt).ok_or(Dropped::OtherIncarnation)?;
+        if !session.carries(header.kind) {
+            return Err(Dropped::OtherVersion);
+        }
         // This fails for another authkey, and also if the peer still seals for an earlier incarnation of this node.
         let Some((keys_used, body)) = session.open(packet, header.counter) else {
             return Err(if is_probe { Dropped::NewerKey } else { Dropped::WrongKey });

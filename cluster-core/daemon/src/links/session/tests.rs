@@ -305,10 +305,20 @@ fn reply_manually(a: &mut Sessions, salt: Salt, more: &[u8]) -> Result<Opened, D
 }
 
 #[test]
-fn a_peer_of_0_5_0_gets_its_own_kind_of_keys() {
+fn a_peer_of_0_5_0_gets_only_heartbeats() {
     let (mut a, salt) = (sessions_of(1, 10, "k", 10), [7; 16]);
     assert!(reply_manually(&mut a, salt, &[]).unwrap().new_session);
-    let packet = a.seal(2, Kind::Data, b"x").unwrap();
+    assert!(a.seal(2, Kind::Data, b"x").is_none() && a.data_key(2).is_none());
+    let from_peer = secret("k").key(&[&salt, &a.salt], &[b"rhapsody link session"]);
+    for (counter, kind) in [(100, Kind::Heartbeat), (101, Kind::Data), (102, Kind::Call)] {
+        let header = Header { sender: 2, receiver: 1, salt, counter, ..a.header(2, kind) };
+        let dropped = a.open(0, &from_peer.seal(&header.write(), counter, b"x")).err();
+        assert_eq!(dropped, (kind != Kind::Heartbeat).then_some(Dropped::OtherVersion));
+    }
+    a.set_secret(secret("new"));
+    assert!(a.probes(0).is_empty());
+    a.set_secret(secret("k"));
+    let packet = a.seal(2, Kind::Heartbeat, b"x").unwrap();
     let key = secret("k").key(&[&a.salt, &salt], &[b"rhapsody link session"]);
     assert_eq!(key.open(&packet, Header::read(&packet).unwrap().counter).unwrap(), b"x");
     assert_eq!(Vec::from_iter(a.on_older_cipher()), [2]);
