@@ -9,6 +9,7 @@ use crate::dry_run;
 use crate::failure::Failure;
 use crate::output::{json, reports, step_cmd};
 use crate::target::Target;
+use rhapsody_api::{Message, Report};
 use rhapsody_ops::plan::{self, Cause, Options, Reference, Refusal, Wanted};
 use rhapsody_ops::{cib_diff, values};
 use rhapsody_text::input::{self, Kind};
@@ -57,7 +58,8 @@ struct Summary {
 fn show(context: &mut Context, words: &[String]) -> Done {
     let [path] = words else { return Err(usage()) };
     let is_json = context.format(&["json", "text"])? == "json";
-    let commands = plan_file(context, path)?;
+    let (commands, unconfirmed) = plan_file(context, path)?;
+    warn_of(unconfirmed);
     let changed = context.has_changed();
     if is_json {
         let summary = summarize(context, commands);
@@ -79,15 +81,15 @@ fn show(context: &mut Context, words: &[String]) -> Done {
 fn apply(context: &mut Context, words: &[String]) -> Done {
     let [path] = words else { return Err(usage()) };
     let is_json = context.format(&["json", "text"])? == "json";
-    let commands = plan_file(context, path)?;
+    let (commands, unconfirmed) = plan_file(context, path)?;
     if is_json {
         let summary = summarize(context, commands);
-        commit(context)?;
+        commit(context, unconfirmed)?;
         print_json(context, &summary);
         return Ok(());
     }
     let changed = context.has_changed();
-    commit(context)?;
+    commit(context, unconfirmed)?;
     if !changed {
         context.line(NO_CHANGE);
         return Ok(());
@@ -100,19 +102,26 @@ fn apply(context: &mut Context, words: &[String]) -> Done {
     Ok(())
 }
 
-/// Makes a held copy of the CIB match the file, and returns the equivalent commands.
-fn plan_file(context: &mut Context, path: &str) -> Result<Vec<String>, Failure> {
+/// Makes a held copy of the CIB match the file. Returns the equivalent commands, and the effects that need `--yes`.
+fn plan_file(context: &mut Context, path: &str) -> Result<(Vec<String>, Option<Message>), Failure> {
     let wanted = read_cluster_file(path)?;
     context.hold()?;
     let directory = Path::new(path).parent().unwrap_or(Path::new(""));
-    apply_to_copy(context, &wanted, directory, context.options.force())
+    let commands = apply_to_copy(context, &wanted, directory, context.options.force())?;
+    Ok((commands, context.held().and_then(|(before, after)| plan::unconfirmed(&wanted, before, after))))
 }
 
-/// Writes the held copy, after the user has confirmed any deletions.
-fn commit(context: &mut Context) -> Done {
-    confirm_deletions(context)?;
+/// Writes the held copy, after the user has confirmed it.
+fn commit(context: &mut Context, unconfirmed: Option<Message>) -> Done {
+    require_confirmation(context, unconfirmed)?;
     context.commit()?;
     context.await_all_resources()
+}
+
+fn warn_of(unconfirmed: Option<Message>) {
+    if let Some(effects) = unconfirmed {
+        eprintln!("Warning: {}. Without a terminal, 'apply' needs --yes", effects.message);
+    }
 }
 
 fn summarize(context: &Context, commands: Vec<String>) -> Summary {
@@ -132,18 +141,29 @@ fn print_json(context: &mut Context, summary: &Summary) {
     context.line(json::pretty(summary));
 }
 
-/// Asks for confirmation of deletions, but only on a terminal. A pipeline can review them with `plan`.
-fn confirm_deletions(context: &Context) -> Done {
-    let is_interactive = std::io::stdin().is_terminal() && std::io::stderr().is_terminal();
-    if !is_interactive || context.options.has("--yes") || context.options.has("--dry-run") {
+/// On a terminal, asks before any deletion too. A script is stopped only by what its file does not ask for.
+fn require_confirmation(context: &Context, unconfirmed: Option<Message>) -> Done {
+    if context.options.has("--yes") {
         return Ok(());
+    }
+    if context.options.has("--dry-run") {
+        warn_of(unconfirmed);
+        return Ok(());
+    }
+    if !(std::io::stdin().is_terminal() && std::io::stderr().is_terminal()) {
+        let Some(effects) = unconfirmed else { return Ok(()) };
+        reports::print(&[Report::error(effects).forceable(plan::CONFIRMED)], false);
+        return Err(Failure::Reported);
     }
     let deleted = context.held().map(|(before, after)| plan::deleted(before, after)).unwrap_or_default();
-    if deleted.is_empty() {
-        return Ok(());
+    let deleted = (!deleted.is_empty())
+        .then(|| format!("These are not in the file, and will be deleted:{}", indented_list(&deleted)));
+    let warnings = Vec::from_iter(deleted.into_iter().chain(unconfirmed.map(|effects| effects.message)));
+    if warnings.is_empty() || confirm::prompt(&warnings.join("\n"))? {
+        Ok(())
+    } else {
+        Err(confirm::cancelled())
     }
-    let warning = format!("These are not in the file, and will be deleted:{}", indented_list(&deleted));
-    if confirm::prompt(&warning)? { Ok(()) } else { Err(confirm::cancelled()) }
 }
 
 /// Truncates a command for an error message, where a long rule would hide the reason printed above it.

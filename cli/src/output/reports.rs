@@ -131,6 +131,7 @@ pub fn line(report: &Report) -> String {
     let node = if report.message.message.starts_with(&node) { String::new() } else { node };
     let hint = match (report.severity.level, report.severity.force_code.as_deref()) {
         (Level::Error, Some("SKIP_OFFLINE_NODES")) => ", use --skip-offline to override",
+        (Level::Error, Some(rhapsody_ops::plan::CONFIRMED)) => ", use --yes to override",
         (Level::Error, Some(_)) => ", use --force to override",
         _ => "",
     };

@@ -9,20 +9,34 @@ pub fn primitives(cib: &Cib) -> HashSet<Element> {
     if cib.property("stop-all-resources").is_some_and(boolean::is_true) {
         return ties::primitives(cib).collect();
     }
-    let templates = cib.resources().into_iter().flat_map(|all| cib.children_named(all, "template"));
-    let templates: HashMap<_, _> = templates.map(|it| (cib.attr(it, "id"), it)).collect();
-    let is_disabled = |&primitive: &Element| {
-        let template = cib.attr(primitive, "template").and_then(|id| templates.get(&Some(id)).copied());
-        let outer = ties::lineage(cib, primitive).skip(1).chain(cib.rsc_defaults());
-        let mut owners = std::iter::once(primitive).chain(template).chain(outer);
-        owners.find_map(|owner| is_stopped_by(cib, owner)) == Some(true)
-    };
-    let mut found: HashSet<Element> = ties::primitives(cib).filter(is_disabled).collect();
+    let stopped = target_roles(cib).into_iter().filter(|role| role.is_stopped);
+    let mut found: HashSet<Element> = stopped.map(|role| role.primitive).collect();
     if !found.is_empty() {
         let followers = Ties::new(cib, Tie::With).dependents_of_any(found.iter().map(|&it| (it, false)));
         found.extend(followers.into_iter().filter(|(_, is_promoted)| !is_promoted).map(|(it, _)| it));
     }
     found
+}
+
+/// The `target-role` that counts for a primitive.
+pub struct TargetRole {
+    pub primitive: Element,
+    /// The primitive, its template, a resource around it, or the defaults.
+    pub owner: Element,
+    pub is_stopped: bool,
+}
+
+/// The innermost `target-role` of each primitive that has any.
+pub fn target_roles(cib: &Cib) -> Vec<TargetRole> {
+    let templates = cib.resources().into_iter().flat_map(|all| cib.children_named(all, "template"));
+    let templates: HashMap<_, _> = templates.map(|it| (cib.attr(it, "id"), it)).collect();
+    let role_of = |primitive: Element| {
+        let template = cib.attr(primitive, "template").and_then(|id| templates.get(&Some(id)).copied());
+        let outer = ties::lineage(cib, primitive).skip(1).chain(cib.rsc_defaults());
+        let mut owners = std::iter::once(primitive).chain(template).chain(outer);
+        owners.find_map(|owner| Some(TargetRole { primitive, owner, is_stopped: is_stopped_by(cib, owner)? }))
+    };
+    ties::primitives(cib).filter_map(role_of).collect()
 }
 
 /// What the owner's `target-role` says, if it has one. One with a rule can lapse, and so stops nothing for certain.

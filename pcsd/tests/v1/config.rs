@@ -36,3 +36,29 @@ async fn a_cluster_file_is_validated_previewed_and_applied() {
         );
     }
 }
+
+#[tokio::test]
+async fn a_file_deletes_and_starts_only_what_is_confirmed() {
+    let pcsd = Pcsd::start();
+    let core = FakeCore::start(&pcsd.root);
+    let api = Api::superuser(&pcsd).await;
+    let put = |query: &str, id: &str, role: &str| {
+        let file = format!("[resources.{id}]\nagent = 'ocf:absent:Db'\nmeta = {{ {role} }}");
+        let request = api.request(&format!("PUT /v1/config?force=true{query}"));
+        answer(request.header("content-type", "application/toml").body(file))
+    };
+    assert_eq!(put("", "books", "target-role = 'Stopped'").await.0, 200);
+    let before = core.cib();
+    for (id, effect) in [("books", "started"), ("reports", "deleted")] {
+        let (status, problem) = put("", id, "").await;
+        assert!(status == 409 && problem["detail"].as_str().unwrap().contains("?yes=true"), "{problem}");
+        let (status, preview) = put("&dry_run=true", id, "").await;
+        assert!(
+            status == 200 && preview.to_string().contains(&format!(r#""{effect}":["books"]"#)),
+            "{preview}"
+        );
+    }
+    assert_eq!(core.cib(), before);
+    assert_eq!(put("&yes=true", "books", "").await.0, 200);
+    assert!(!core.cib().contains("Stopped"));
+}

@@ -7,6 +7,7 @@
 mod acls;
 mod alerts;
 mod compare;
+mod confirmation;
 mod constraints;
 mod defaults;
 mod deletions;
@@ -26,6 +27,7 @@ mod sections;
 mod step;
 mod tags;
 
+pub use confirmation::{CONFIRMED, unconfirmed};
 pub use deletions::deleted;
 pub use file::export::{Export, export};
 pub use file::to_toml;

@@ -7,7 +7,7 @@ use crate::commands::resource::awaited::Expectation;
 use crate::commands::{Ctx, Done, Stop, cib, resource, wait};
 use crate::corosync;
 use rhapsody_agents_run::installed::Installed;
-use rhapsody_api::{Report, messages};
+use rhapsody_api::{Message, Report, messages};
 use rhapsody_cib::Cib;
 use rhapsody_host::unix_seconds;
 use rhapsody_ops::Env;
@@ -15,7 +15,7 @@ use rhapsody_ops::batch::Batch;
 use rhapsody_ops::configuration::Configuration;
 use rhapsody_ops::plan::{self, Cause, Options, Plan, Reference, Refusal, Wanted};
 use rhapsody_ops::resource::tree;
-use rhapsody_ops::work::NodeNames;
+use rhapsody_ops::work::{ForceFlags, NodeNames};
 use rhapsody_rest::files::{PutClusterFile, PutConfiguration};
 use rhapsody_rest::resource::Removed;
 use rhapsody_rest::wait::Idle;
@@ -27,7 +27,14 @@ use std::sync::Arc;
 pub struct Request {
     /// The wanted configuration, or the error from parsing its file.
     wanted: Arc<Result<Wanted, String>>,
-    force: bool,
+    force_flags: ForceFlags,
+}
+
+impl Request {
+    fn unconfirmed(&self, old: &Cib, new: &Cib) -> Option<Message> {
+        let is_confirmed = self.force_flags.0.iter().any(|flag| flag == plan::CONFIRMED);
+        plan::unconfirmed((*self.wanted).as_ref().ok().filter(|_| !is_confirmed)?, old, new)
+    }
 }
 
 impl From<Configuration> for Request {
@@ -38,13 +45,13 @@ impl From<Configuration> for Request {
 
 impl From<PutConfiguration> for Request {
     fn from(request: PutConfiguration) -> Self {
-        Request { wanted: Arc::new(Ok(request.configuration.into())), force: request.force_flags.force() }
+        Request { wanted: Arc::new(Ok(request.configuration.into())), force_flags: request.force_flags }
     }
 }
 
 impl From<PutClusterFile> for Request {
     fn from(request: PutClusterFile) -> Self {
-        Request { wanted: Arc::new(Wanted::parse(&request.text)), force: request.force_flags.force() }
+        Request { wanted: Arc::new(Wanted::parse(&request.text)), force_flags: request.force_flags }
     }
 }
 
@@ -55,8 +62,12 @@ pub async fn run(ctx: &Ctx, request: impl Into<Request>) -> Done {
         let old = cib::current(ctx).await?;
         let (new, reports) = plan_new_cib(ctx, &old, request.clone()).await?;
         resource::check_change(ctx, &old, &new).await?;
+        if let Some(effects) = request.unconfirmed(&old, &new) {
+            report_once(ctx, reports);
+            return Err(ctx.fail(Report::error(effects).forceable(plan::CONFIRMED)));
+        }
         let tries_checks = true;
-        review(ctx, &old, &new, request.force, tries_checks).await?;
+        review(ctx, &old, &new, request.force_flags.force(), tries_checks).await?;
         let removed = removed_primitives(&old, &new);
         let is_awaited = ctx.reports.expectation().is_some();
         let expectation = is_awaited.then(|| Expectation::of_configuration(&old, &new));
@@ -92,9 +103,10 @@ pub async fn await_resources(ctx: &Ctx, request: Idle) -> Done {
 /// The dry run of [`run`].
 pub async fn preview(ctx: &Ctx, old: &Cib, request: impl Into<Request>) -> Done<Scenario> {
     let request: Request = request.into();
-    let (forced, tries_checks) = (request.force, false);
-    let (new, reports) = plan_new_cib(ctx, old, request).await?;
+    let (forced, tries_checks) = (request.force_flags.force(), false);
+    let (new, reports) = plan_new_cib(ctx, old, request.clone()).await?;
     report_once(ctx, reports);
+    request.unconfirmed(old, &new).into_iter().for_each(|effects| ctx.warning(effects));
     review(ctx, old, &new, forced, tries_checks).await?;
     Ok(Scenario::new(new))
 }
@@ -113,7 +125,7 @@ async fn plan_new_cib(ctx: &Ctx, old: &Cib, request: Request) -> Done<(Cib, Vec<
         let wanted = (*request.wanted).as_ref().map_err(String::clone)?;
         let agents: &Installed = &agents;
         let env = Env { agents, now: unix_seconds() as i64, live: true, nodes };
-        let options = Options { force: request.force, read_secret: &read_secret };
+        let options = Options { force: request.force_flags.force(), read_secret: &read_secret };
         let plan = plan::run(wanted, &mut Batch::new(&new), &mut new, &env, &options);
         Ok((new, plan))
     });

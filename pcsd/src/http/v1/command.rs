@@ -5,7 +5,7 @@ use super::dispatch::{Call, HandlerResult};
 use super::execute::{self, Options, Outcome};
 use super::idempotency::{self, Earlier, Key, Use};
 use super::problem::Problem;
-use super::query::{ASYNC, DRY_RUN, FORCE};
+use super::query::{ASYNC, DRY_RUN, FORCE, YES};
 use super::route::{Body, Route, Run, Subject};
 use super::{body, reads, schema, tasks, view};
 use crate::admission::{self, MemoryPermit};
@@ -120,10 +120,18 @@ fn params(call: &Call, run: Run, body: Value) -> Value {
     for (name, value) in schema::fields(&(run.path_fields)(&call.id)) {
         params[name] = value.clone();
     }
-    if call.query.is_set(FORCE) && run.takes_force_flags() && !matches!(run.body, Body::Fields) {
-        params["force_flags"] = json!(["FORCE"]);
+    let mut flags = Vec::new();
+    if call.query.is_set(FORCE) && run.takes_force_flags() {
+        flags.push(json!("FORCE"));
     } else if call.query.is_set(FORCE) {
         rhapsody_ops::guards::Consent::All.give(&mut params);
+    }
+    if call.query.is_set(YES) {
+        flags.push(json!(rhapsody_ops::plan::CONFIRMED));
+    }
+    if !flags.is_empty() {
+        flags.extend(params["force_flags"].as_array().into_iter().flatten().cloned());
+        params["force_flags"] = flags.into();
     }
     params
 }

@@ -60,6 +60,10 @@ impl Problem {
         let mut problem = Problem::from(first.map_or_else(messages::internal_error, |it| it.message.clone()));
         if first.is_some_and(rhapsody_ops::guards::is_refusal) {
             problem.detail.push_str("; add ?force=true to override");
+        } else if first
+            .is_some_and(|it| it.severity.force_code.as_deref() == Some(rhapsody_ops::plan::CONFIRMED))
+        {
+            problem.detail.push_str("; add ?yes=true to override");
         }
         Problem { reports: reports.into(), ..problem }
     }

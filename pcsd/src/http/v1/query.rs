@@ -37,6 +37,11 @@ const fn parameter(name: &'static str, values: Values, description: &'static str
 pub const DRY_RUN: Parameter = parameter("dry_run", Values::Flag, "Change nothing, and return a `preview`.");
 pub const FORCE: Parameter =
     parameter("force", Values::Flag, "Override the errors that have a `force_code`.");
+pub const YES: Parameter = parameter(
+    "yes",
+    Values::Flag,
+    "Delete the resources that the file does not list, and start the disabled ones that it does not disable.",
+);
 pub const ASYNC: Parameter = parameter("async", Values::Flag, "Respond at once, with a task.");
 pub const WAIT: Parameter =
     parameter("wait", Values::Seconds, "Seconds to wait until the cluster has acted.");

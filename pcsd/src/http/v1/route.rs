@@ -3,7 +3,7 @@
 use super::dispatch::{Call, HandlerResult};
 use super::execute::Outcome;
 use super::problem::Problem;
-use super::query::{ASYNC, DRY_RUN, FORCE, Parameter, WAIT};
+use super::query::{ASYNC, DRY_RUN, FORCE, Parameter, WAIT, YES};
 use super::schema::{self, SchemaFn};
 use super::{login, reads, view::View};
 use crate::commands;
@@ -200,9 +200,12 @@ impl Run {
         if command.preview || command.own_wait || command.schedules {
             query.push(WAIT);
         }
-        // A body of fields can hold `force_flags` itself, so there `force` overrides only the guards.
+        // A body of fields can hold `force_flags` itself, but the refusals of the guards name one override for all.
         if self.is_guarded() || (!matches!(self.body, Body::Fields) && self.takes_force_flags()) {
             query.push(FORCE);
+        }
+        if matches!(self.body, Body::Configuration) {
+            query.push(YES);
         }
         query.push(ASYNC);
         query

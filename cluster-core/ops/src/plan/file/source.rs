@@ -33,6 +33,10 @@ impl Source {
         Ok(Source { text: text.to_owned(), file })
     }
 
+    pub fn is_complete(&self) -> bool {
+        self.file.complete
+    }
+
     /// The sections that the file leaves out, among those that lose entries when a resource is deleted. A `complete`
     /// file has none, because leaving a section out of it empties that section.
     pub fn absent_sections(&self) -> Vec<&'static str> {
