@@ -212,7 +212,9 @@ impl Run {
     }
 
     fn is_guarded(self) -> bool {
-        rhapsody_ops::declaration(self.command).is_some_and(|operation| operation.effect == Effect::Cib)
+        self.command == rhapsody_rest::RESOURCE_MOVE_AUTOCLEAN.name
+            || rhapsody_ops::declaration(self.command)
+                .is_some_and(|operation| operation.effect == Effect::Cib)
     }
 
     pub(super) fn takes_force_flags(self) -> bool {
