@@ -9,8 +9,6 @@ use crate::wire::Message;
 use crate::{NodeId, format};
 use std::collections::BTreeMap;
 
-/// The first protocol version that reads batches.
-pub(crate) const BATCH_VERSION: u16 = 3;
 /// The longest delay of an entry that its receiver only records.
 const LINGER_MS: u64 = 50;
 /// A batch of this size is sent at once, because the receiver applies it in one step.

@@ -29,7 +29,7 @@ pub struct PermitEvent {
 }
 
 /// A message between the node that requests a permit and the one that grants it. It is sent like a
-/// [`Message`](crate::wire::Message). An older node ignores it, and so grants nothing.
+/// [`Message`](crate::wire::Message).
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) enum PermitMessage {
     /// Requests a permit for a query of a fence device. The other messages repeat its `id`.

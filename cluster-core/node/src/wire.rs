@@ -16,9 +16,6 @@ use crate::{Incarnation, NodeId};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The first protocol version in which confirmations may overtake a backlog.
-const OVERTAKE_VERSION: u16 = 3;
-
 /// A message on the reliable channel between two nodes.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum Message {
@@ -46,7 +43,7 @@ pub enum Message {
     NotTaken { view: ViewId, request: u64 },
     /// Asks for a receipt for the view's entries up to `number`.
     Have { view: ViewId, number: u64 },
-    /// The receipt for a `Have`. Since version 5, a member also sends one after the install of each view.
+    /// The receipt for a `Have`. A member also sends one after the install of each view.
     Has { view: ViewId, number: u64 },
     /// Asks whether the receiver is still in this view. `sent` is on the sender's clock.
     Confirm { view: ViewId, sent: u64 },
@@ -82,14 +79,8 @@ impl Message {
 
     /// Whether the message may overtake a backlog: it is repeated, needs no ordering, and something would time out if
     /// it waited behind a long message.
-    pub(crate) fn may_overtake(&self, view: Option<&View>) -> bool {
-        match self {
-            Message::ViewPending => true,
-            Message::Confirm { .. } | Message::Confirmed { .. } => {
-                view.is_some_and(|view| view.version >= OVERTAKE_VERSION)
-            }
-            _ => false,
-        }
+    pub(crate) fn may_overtake(&self) -> bool {
+        matches!(self, Message::ViewPending | Message::Confirm { .. } | Message::Confirmed { .. })
     }
 
     /// The message as JSON, for debugging and tests. Empty if JSON cannot represent it.
@@ -209,7 +200,7 @@ pub struct Install {
 pub enum Submission {
     /// An entry to be sequenced.
     Entry(Entry),
-    /// A client's request (the JSON of a [`rhapsody_protocol::Request`], or since version 4 of an agent's records).
+    /// A client's request (the JSON of a [`rhapsody_protocol::Request`], or of an agent's records).
     Request {
         /// The sender's id for the request, which [`Message::Answer`] repeats.
         request: u64,

@@ -9,10 +9,9 @@ use rhapsody_sim::plan::Plan;
 use rhapsody_sim::world::{Event, World};
 use rhapsody_sim::{Report, run};
 
-/// The protocol versions of three releases.
+/// The protocol versions of two releases.
 const RELEASE_0_7: Versions = Versions(1, 4);
 const RELEASE_0_8: Versions = Versions(1, 5);
-const CURRENT: Versions = Versions(5, SPEAKS.1);
 
 /// A plan with fencing and without random faults.
 fn quiet(seed: u64, nodes: usize) -> Plan {
@@ -214,7 +213,7 @@ fn meet(seed: u64, versions: Vec<Versions>, m: usize, comes: Versions, departure
 
 #[test]
 fn a_node_of_0_7_0_and_a_current_one_refuse_each_other() {
-    for (stays, comes) in [(CURRENT, RELEASE_0_7), (RELEASE_0_7, CURRENT)] {
+    for (stays, comes) in [(SPEAKS, RELEASE_0_7), (RELEASE_0_7, SPEAKS)] {
         for others in [vec![stays], vec![stays, stays], vec![stays, RELEASE_0_8], vec![RELEASE_0_8, stays]] {
             for (m, departure) in (0..=others.len()).flat_map(|m| DEPARTURES.map(|departure| (m, departure)))
             {
@@ -231,7 +230,7 @@ fn a_node_of_0_7_0_and_a_current_one_refuse_each_other() {
 #[cfg(debug_assertions)]
 fn a_view_of_too_old_a_version_is_proposed_again_and_no_node_is_fenced() {
     for (seed, nodes) in (1..=6).flat_map(|seed| [(seed, 2), (seed, 3)]) {
-        let mut versions = vec![CURRENT; nodes];
+        let mut versions = vec![SPEAKS; nodes];
         versions[0] = RELEASE_0_8;
         let mut plan = mixed(seed, versions);
         plan.inject(8_000, "restart", move |world| replace_program(world, nodes - 1, Departure::Killed));

@@ -1,4 +1,4 @@
-//! Records sample messages of each released version, and checks that this version still decodes all of them.
+//! Records sample messages of each release that this one supports, and checks that this version still decodes all of them.
 
 use rhapsody_node::config::CorosyncConf;
 use rhapsody_node::wire::Message;

@@ -16,7 +16,7 @@ use std::io;
 use std::marker::PhantomData;
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 
-/// A node process replaces a feeder with a lower [`State::version`].
+/// A node process of 0.8.0 replaces a feeder with a lower [`State::version`].
 pub const VERSION: u32 = 1;
 /// Every record is padded to this size, so that a later write needs no more space.
 const RECORD_BYTES: usize = 4096;
@@ -46,7 +46,7 @@ pub struct State {
     pub fenced: bool,
     /// The state that a successor of this feeder continues from.
     pub memory: Memory,
-    /// The feeder's [`VERSION`]. It is 0 for a feeder that closes the device and never asks the kernel for a reset.
+    /// The feeder's [`VERSION`].
     pub version: u32,
 }
 
@@ -132,8 +132,7 @@ mod tests {
             let grant = Record::<Grant>::new(file("lease")).read().unwrap();
             let state = Record::<State>::new(file("state")).read().unwrap();
             assert!(grant.lease.quorate_until > 0 && !grant.lease.idle);
-            // The feeder of c8ab2d3 wrote no version.
-            assert_eq!((state.serves, state.version == 0), (Some(grant.by), release == "c8ab2d3"));
+            assert_eq!(state.serves, Some(grant.by));
             assert_eq!(
                 state.armed.unwrap().1,
                 Announcement { timeout_s: 20, disks: 0, slot: "n1".to_owned() }

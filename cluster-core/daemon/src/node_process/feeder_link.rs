@@ -1,16 +1,15 @@
 //! The node process's side of the [feeder](crate::feeder): it starts one, passes leases on, and replaces one that has
-//! crashed or is outdated.
+//! crashed.
 
 use super::sbd;
 use crate::executor::lock;
 use crate::feeder::shared::{self, Grant, Record, State};
-use crate::{clock, log, sys};
+use crate::{log, sys};
 use anyhow::{Context, bail};
 use rhapsody_host::{Paths, Process};
 use rhapsody_watchdog::Announcement;
 use rhapsody_watchdog::feeder::Lease;
 use rhapsody_watchdog::policy::Policy;
-use rustix::process::Signal;
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
@@ -23,7 +22,7 @@ const ARMING_POLL: Duration = Duration::from_millis(5);
 pub struct FeederLink {
     grants: Record<Grant>,
     states: Record<State>,
-    /// The feeder's state when it first served this process. Only `lost_disks` and `version` are updated.
+    /// The feeder's state when it first served this process. Only `lost_disks` is updated.
     state: State,
     this_process: Process,
     /// Names the running feeder.
@@ -106,30 +105,6 @@ impl FeederLink {
         Ok(is_missing)
     }
 
-    /// Kills a feeder of an earlier version, so that a current one replaces it. Its death closes the device, and Linux
-    /// then feeds the watchdog. That could postpone a due reset, so the kill waits until feeding is allowed anyway.
-    fn end_outdated_feeder(&mut self, lease: &Lease) {
-        if self.state.version >= shared::VERSION {
-            return;
-        }
-        let may_feed = clock::mono_ms() < lease.quorate_until || self.has_only_clear_disks();
-        if !may_feed {
-            return;
-        }
-        self.state.version = shared::VERSION;
-        if let Some(feeder) = lock::owner(&self.pid_file) {
-            log::info("replacing the watchdog's feeder of an earlier version");
-            feeder.signal(Signal::KILL);
-        }
-    }
-
-    /// Whether the feeder uses disks, can read all of them, and has found no poison pill.
-    fn has_only_clear_disks(&self) -> bool {
-        let Some(state) = self.states.read() else { return false };
-        let has_disks = state.armed.is_some_and(|(_, armed)| !armed.is_diskless());
-        has_disks && state.lost_disks.is_empty() && !state.fenced
-    }
-
     /// Passes a lease to the feeder, and restarts the feeder if it has ended.
     pub fn grant(&mut self, lease: Lease) {
         if std::mem::take(&mut self.is_first_grant) {
@@ -138,7 +113,6 @@ impl FeederLink {
             sys::set_highest_ordinary_priority();
             let _ = std::thread::Builder::new().name("lock".to_owned()).spawn(sys::lock_code);
         }
-        self.end_outdated_feeder(&lease);
         match self.grants.write(&Grant { by: self.this_process, lease }).and_then(|()| self.ensure_feeder()) {
             Ok(false) => {}
             Ok(true) => log::warning("the watchdog's feeder has ended; starting another"),

@@ -10,8 +10,8 @@ use crate::membership::view::{View, ViewId};
 use crate::replica::config::Stamp;
 use crate::replica::disk::STALL_MS;
 use crate::replica::entry::Origin;
+use crate::replica::records;
 use crate::replica::records::edit::Edit;
-use crate::replica::records::{self, RECORDS_VERSION};
 use crate::wire::{Message, Submission};
 use crate::{Incarnation, NodeId, Output};
 use rhapsody_protocol::{CoreError, FenceAction, Request, Response};
@@ -31,10 +31,8 @@ const CHANGE_TIMEOUT_MS: u64 = STALL_MS + 5_000;
 /// A request that waits for a DC, or for its response.
 pub(super) struct Pending {
     request: Request,
-    /// If the request is an agent's: its records.
+    /// If the request is an agent's: its records, which are sent in its place.
     records: Vec<Edit>,
-    /// The records are sent in place of the request. That ends with the first view that has an older member.
-    sends_records: bool,
     /// When the records stop waiting for a fence race, in monotonic milliseconds.
     race_wait_ends: u64,
     /// In monotonic milliseconds.
@@ -54,10 +52,13 @@ pub(super) struct Pending {
 }
 
 impl Pending {
+    fn sends_records(&self) -> bool {
+        !self.records.is_empty()
+    }
+
     fn new(request: Request, records: Vec<Edit>, deadline: u64) -> Pending {
         Pending {
             request,
-            sends_records: !records.is_empty(),
             records,
             race_wait_ends: 0,
             deadline,
@@ -89,7 +90,7 @@ impl Pending {
         let Request::Apply { base, force: false, .. } = &self.request else { return false };
         let is_base_current = (base.admin_epoch, base.epoch) == committed.version();
         match error {
-            _ if self.sends_records => false,
+            _ if self.sends_records() => false,
             CoreError::Uncertain { .. } => is_base_current || self.prepared.is_some(),
             CoreError::NotReady { .. } => is_base_current && self.uncertain_error.is_none(),
             _ => false,
@@ -130,14 +131,13 @@ impl Clients {
         pending.overtaken_by = None;
         pending.record_if_overtaken(&cx.replica.newest().stamp);
         let (request, prepared) = (pending.request.clone(), pending.prepared.clone());
-        pending.sends_records &= view.version >= RECORDS_VERSION;
         let origin = Origin { node: cx.me(), request: id };
         if view.dc != cx.me() {
             let json =
-                if pending.sends_records { records::to_json(&pending.records) } else { request.to_json() };
+                if pending.sends_records() { records::to_json(&pending.records) } else { request.to_json() };
             let submission = Submission::Request { request: id, json, made: prepared };
             cx.send(view.dc, Message::Submit { view: view.id, submission });
-        } else if pending.sends_records {
+        } else if pending.sends_records() {
             cx.emit(Effect::Records(origin, pending.records.clone(), pending.race_wait_ends));
         } else {
             cx.emit(Effect::Request(origin, request, prepared));
@@ -194,7 +194,7 @@ impl Clients {
                 "the DC was lost while it handled this request; check whether it took effect".to_owned();
             if cx.fences_its_dc(pending) {
                 pending.deadline = pending.deadline.min(cx.now.mono_ms + FENCING_REPORT_MS);
-            } else if pending.sends_records && pending.sent_to.is_some() {
+            } else if pending.sends_records() && pending.sent_to.is_some() {
                 pending.uncertain_error = Some(CoreError::Uncertain { text });
                 self.send_to_dc(cx, id);
             } else if cx.is_repeatable(pending) || pending.sent_to.is_none() {

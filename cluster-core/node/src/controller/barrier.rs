@@ -18,7 +18,7 @@ impl Controller {
     /// Asks the members for their receipts. A member drops the request if it has not installed the view yet, but sends
     /// its receipt unasked when it does. If that one came too early for this node, the request brings another.
     pub(super) fn raise_barrier(&mut self, cx: &mut Context) {
-        let Some(view) = cx.view_id().filter(|_| cx.has_barrier()) else { return };
+        let Some(view) = cx.view_id() else { return };
         self.term.unreported = cx.other_members().map(|member| (member, None)).collect();
         for &member in self.term.unreported.keys() {
             cx.send(member, Message::Have { view, number: 0 });

@@ -40,7 +40,6 @@ use crate::invariant::{Checked, ensure};
 use crate::membership::ViewInstalled;
 use crate::replica::config::{Configuration, Stamp};
 use crate::replica::entry::{Entry, Origin};
-use crate::replica::provisional::PROVISIONAL;
 use crate::transition::runner::Runner;
 use crate::transport::Transport;
 use crate::{Incarnation, NodeId};
@@ -202,19 +201,6 @@ impl Context<'_> {
     fn respond(&mut self, origin: Origin, response: Response) {
         self.emit(Effect::Respond(origin, response));
     }
-
-    /// Ends the [provisional](crate::replica::provisional) recoveries of all members.
-    fn end_provisional_recoveries(&mut self) {
-        for (&node, state) in self.status().nodes.iter().filter(|(_, state)| state.member) {
-            for (resource, _) in state.provisional() {
-                self.sequence(Entry::Attribute {
-                    node,
-                    name: format!("{PROVISIONAL}{resource}"),
-                    value: None,
-                });
-            }
-        }
-    }
 }
 
 impl Controller {
@@ -273,12 +259,9 @@ impl Controller {
         self.tick_records(cx);
     }
 
-    /// Does the work that waits for the cluster to be idle, and responds to the clients that wait for that.
+    /// Responds to the clients that wait for the cluster to be idle.
     pub fn tick_waiters(&mut self, cx: &mut Context) {
         let (is_idle, now) = (self.is_idle(cx), cx.now.mono_ms);
-        if is_idle {
-            cx.end_provisional_recoveries();
-        }
         for waiter in self.waiters.extract_if(.., |waiter| is_idle || now >= waiter.deadline) {
             let response = if is_idle { Response::Done } else { Response::Error(CoreError::Timeout) };
             cx.respond(waiter.origin, response);
@@ -320,7 +303,6 @@ impl Controller {
             self.schedule_deadline(cx),
             self.standing_deadline(cx),
             self.changes_deadline(cx),
-            self.tickets_deadline(cx),
             self.records_deadline(cx),
         ]
         .into_iter()

@@ -8,7 +8,6 @@ use crate::ocf::Task;
 use crate::replica::attributes::DAMPENED;
 use crate::replica::entry::{Entry, Outcome, digest_of};
 use crate::replica::migration::ARRIVING;
-use crate::replica::provisional::PROVISIONAL;
 use crate::resources::is_configured;
 use crate::transition::op_key;
 use crate::{Incarnation, NodeId};
@@ -62,8 +61,6 @@ impl Controller {
                     self.dampen(cx, &name[DAMPENED.len()..], encoded);
                 }
             }
-            // The mark of a provisional recovery affects only how failures are counted.
-            Entry::Attribute { name, .. } if name.starts_with(PROVISIONAL) => {}
             // The mark of a crash only informs.
             Entry::Attribute { name, .. } if name.starts_with(CRASHED) => {}
             Entry::Attribute { name, .. } => {

@@ -7,9 +7,6 @@ use crate::membership::view::ViewId;
 use crate::replica::entry::Entry;
 use crate::wire::Message;
 
-/// Within this many `token`s and one `consensus`, the loss of a member breaks the view.
-const LOSS_DETECTION_TOKENS: u64 = 3;
-
 impl Controller {
     /// Asks all other members to confirm `entry`, which has just been sequenced.
     pub fn request_receipts(&mut self, cx: &mut Context, entry: Entry, awaiting: Awaiting) {
@@ -17,10 +14,8 @@ impl Controller {
         for member in cx.other_members() {
             cx.send(member, Message::Have { view, number });
         }
-        // Members of an older version send no receipts. They have the entry if the view is intact until this time.
-        let until = cx.now.mono_ms + LOSS_DETECTION_TOKENS * cx.token_ms() + cx.net().consensus_ms;
         match awaiting {
-            Awaiting::Ticket(origin) => self.tickets.push(PendingTicket { origin, entry, number, until }),
+            Awaiting::Ticket(origin) => self.tickets.push(PendingTicket { origin, entry, number }),
             Awaiting::Records(origin) => self.records.on_sequenced(origin, (view, number)),
             Awaiting::Standing => self.term.standing = Some(number),
         }

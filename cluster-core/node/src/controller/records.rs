@@ -6,8 +6,8 @@ use super::{Awaiting, Context, Controller, Effect, Reads};
 use crate::coverage::cover;
 use crate::replica::entry::Origin;
 use crate::replica::facts::Mark;
+use crate::replica::records;
 use crate::replica::records::edit::Edit;
-use crate::replica::records::{self, RECORDS_VERSION};
 use rhapsody_protocol::{CoreError, Response};
 
 /// The pause after a change that was to store records has failed.
@@ -138,9 +138,8 @@ impl Controller {
         let error = if !cx.is_member(call.origin.node) {
             // The agent's own node would not get the records.
             CoreError::Uncertain { text }
-        } else if cx.view()?.version < RECORDS_VERSION {
-            // The tool makes the change again, and it then takes the ordinary way.
-            CoreError::Stale { now: config_version(&committed.stamp) }
+        } else if cx.view().is_none() {
+            return None;
         } else if is_in_split && self.awaits_race(cx, call) {
             cover!(RecordAwaitsRace);
             return None;

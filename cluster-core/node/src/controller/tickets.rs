@@ -7,17 +7,12 @@ use crate::replica::entry::{Entry, Origin};
 use crate::replica::tickets::is_restriction;
 use rhapsody_protocol::{CoreError, Response};
 
-/// The first protocol version with [`Entry::TicketRestricted`].
-const RESTRICTION_VERSION: u16 = 3;
-
 /// A sequenced ticket change that waits for the members' receipts.
 pub(super) struct PendingTicket {
     pub origin: Origin,
     pub entry: Entry,
     /// The entry's sequence number.
     pub number: u64,
-    /// Members of an older version send no receipts. If the view is intact until this time, they have the entry too.
-    pub until: u64,
 }
 
 impl Controller {
@@ -31,10 +26,9 @@ impl Controller {
         let Some(refusal) = cx.decision_refusal() else {
             return cx.emit(Effect::SequenceConfirmed(entry, Awaiting::Ticket(origin)));
         };
-        let can_restrict = cx.view().is_some_and(|view| view.version >= RESTRICTION_VERSION);
         match entry {
             // The other site takes the ticket whether or not its revocation succeeds here.
-            Entry::Ticket { ticket, values: Some(values) } if can_restrict && is_restriction(&values) => {
+            Entry::Ticket { ticket, values: Some(values) } if is_restriction(&values) => {
                 cx.restrict_ticket(origin, Entry::TicketRestricted { ticket, values });
             }
             _ => cx.respond(origin, Response::Error(refusal)),
@@ -50,21 +44,14 @@ impl Controller {
 
     /// Acknowledges the changes that all members have.
     pub(super) fn tick_tickets(&mut self, cx: &mut Context) {
-        let (now, is_view_intact) = (cx.now.mono_ms, !cx.view_is_broken());
         let tickets = std::mem::take(&mut self.tickets);
-        let is_confirmed = |pending: &PendingTicket| {
-            self.all_have(cx, pending.number) || (is_view_intact && now >= pending.until)
-        };
+        let is_confirmed = |pending: &PendingTicket| self.all_have(cx, pending.number);
         let (confirmed, unconfirmed): (Vec<PendingTicket>, _) = tickets.into_iter().partition(is_confirmed);
         cover!(TicketAwaitsReceipts, !unconfirmed.is_empty());
         self.tickets = unconfirmed;
         for ticket in confirmed {
             cx.respond(ticket.origin, Response::Done);
         }
-    }
-
-    pub(super) fn tickets_deadline(&self, cx: &Reads) -> Option<u64> {
-        self.tickets.iter().map(|pending| pending.until).find(|at| *at > cx.now.mono_ms)
     }
 }
 

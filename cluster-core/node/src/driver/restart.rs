@@ -12,8 +12,6 @@ const INCARNATION: &str = "incarnation";
 const NEXT_OPERATION: &str = "next_operation";
 /// Operation numbers are reserved in blocks of this size, so that not each one has to be saved.
 const OPERATION_STEP: u64 = 1000;
-/// The first protocol version whose nodes recognise a stand-in.
-const STAND_IN_VERSION: u16 = 3;
 /// The node attribute with the version of a configuration that no member has any more. `status` warns of it.
 const MISSED_CONFIGURATION: &str = "#missed-configuration";
 
@@ -110,9 +108,9 @@ impl Driver {
         self.effects.push_back(effect);
     }
 
-    /// Reserves the next incarnation for a stand-in of this node, if all members support one.
+    /// Reserves the next incarnation for a stand-in of this node, if it is in a view.
     fn prepare_stand_in(&mut self) -> Option<Box<StandIn>> {
-        let view = self.node.belief().view.filter(|view| view.version >= STAND_IN_VERSION)?;
+        let view = self.node.belief().view?;
         let (incarnation, corosync) = (self.config.incarnation + 1, self.node.corosync().clone());
         self.remember(INCARNATION, incarnation.to_string());
         let config = Config { incarnation, corosync, ..self.config.clone() };

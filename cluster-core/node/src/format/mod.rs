@@ -12,7 +12,7 @@
 //!
 //! A view has the newest version that all its members support, so the version rises when the last member rejoins after
 //! its upgrade. Nodes with no version in common count as disconnected ([`heartbeat`](crate::heartbeat)). The
-//! simulation's `wire_format` tests have the recorded messages of each release.
+//! simulation's `wire_format` tests have the recorded messages of each supported release.
 
 pub(crate) mod tree;
 
@@ -20,10 +20,8 @@ use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use std::fmt;
 use tree::Tree;
 
-/// The protocol versions that this build supports: at least its own and the one before. Version 2 added the quorum
-/// device, version 3 the power check, version 4 the agents' records, and version 5 the wait after a pause and the
-/// records of a split.
-pub const SPEAKS: Versions = Versions(1, 5);
+/// The protocol versions that this build supports: at least its own and that of the last release.
+pub const SPEAKS: Versions = Versions(5, 5);
 
 /// Stands for the versions of a peer whose heartbeats cannot be read.
 pub(crate) const UNREADABLE: Versions = Versions(0, 0);
@@ -35,7 +33,7 @@ const INITIAL_BUFFER_BYTES: usize = 256;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Versions(pub u16, pub u16);
 
-/// A node that names no version has version 1.
+/// A node that names no version has version 1, and so is refused.
 impl Default for Versions {
     fn default() -> Versions {
         Versions(1, 1)

@@ -114,13 +114,14 @@ struct ReceivedRow {
 impl Heartbeat {
     pub fn new(config: &Config) -> Heartbeat {
         let peers = config.corosync.nodes.iter().filter(|peer| peer.id != config.id);
+        let peers: BTreeMap<_, _> = peers.map(|peer| (peer.id, PeerState::default())).collect();
         Heartbeat {
             id: config.id,
-            peers: peers.map(|peer| (peer.id, PeerState::default())).collect(),
             token_ms: config.corosync.token_ms,
             consensus_ms: 0,
             interval_ms: interval_ms(config.corosync.token_ms),
-            send_interval_ms: interval_ms(config.corosync.token_ms),
+            send_interval_ms: silence::send_interval_ms(config.corosync.token_ms, peers.len()),
+            peers,
             excuses_silence: planted!(config, ExcusesSilence),
             own_row: Arc::new(Row { hears: BTreeSet::new(), beacon: Beacon::first(config) }),
             sequence: 0,
@@ -193,6 +194,7 @@ impl Heartbeat {
         }
         self.token_ms = corosync.token_ms;
         self.interval_ms = interval_ms(corosync.token_ms);
+        self.send_interval_ms = silence::send_interval_ms(corosync.token_ms, self.peers.len());
         self.next_send_at = 0;
         self.dirty = true;
     }

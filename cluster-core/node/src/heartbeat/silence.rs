@@ -4,7 +4,7 @@
 //! off. A node that learns so advertises it in its heartbeats, and no node to which the peer is silent waits any
 //! longer. This also applies to the *stand-in*, the process that sends the heartbeats of a detached node.
 
-use super::{Heartbeat, PeerState, ReceivedRow, Row, interval_ms};
+use super::{Heartbeat, PeerState, ReceivedRow, interval_ms};
 use crate::NodeId;
 use std::sync::Arc;
 
@@ -12,12 +12,9 @@ use std::sync::Arc;
 const SEND_MS: u64 = 100;
 /// In a larger cluster the time grows by this much for each peer, which keeps the traffic linear.
 const SEND_PER_PEER_MS: u64 = 25;
-/// The first protocol version that sends heartbeats this often.
-const FAST_HEARTBEAT_VERSION: u16 = 3;
 
-/// The time between two heartbeats. It may be shorter than [`interval_ms`], but timeouts do not rely on that, because
-/// older nodes do not send more often.
-fn send_interval_ms(token_ms: u64, peers: usize) -> u64 {
+/// The time between two heartbeats. It may be shorter than [`interval_ms`], on which the timeouts rely.
+pub(super) fn send_interval_ms(token_ms: u64, peers: usize) -> u64 {
     interval_ms(token_ms).min(SEND_MS.max(SEND_PER_PEER_MS * peers as u64))
 }
 
@@ -32,21 +29,8 @@ pub(crate) fn silent_after_ms(token_ms: u64, peers: usize) -> u64 {
 }
 
 impl Heartbeat {
-    /// Sets the sending interval. If this node or a connected peer has a protocol version without fast heartbeats, the
-    /// slower interval is used: two nodes derive their fencing time slots from it, and must use the same one.
-    fn agree_on_interval(&mut self) {
-        let is_older = |row: &Row| row.beacon.speaks.1 < FAST_HEARTBEAT_VERSION;
-        let has_older =
-            is_older(&self.own_row) || self.connected_rows().any(|(_, received)| is_older(&received.row));
-        self.send_interval_ms =
-            if has_older { self.interval_ms } else { send_interval_ms(self.token_ms, self.peers.len()) };
-    }
-
     /// Finds the peers that are silent now, and loses those among them that were found off.
     pub(super) fn update_silence(&mut self, now_ms: u64) {
-        if self.dirty {
-            self.agree_on_interval();
-        }
         let (silent_after_ms, lifetime_ms) = (overdue_ms(self.send_interval_ms), self.row_lifetime_ms());
         let mut silent = Vec::new();
         let mut has_changed = false;

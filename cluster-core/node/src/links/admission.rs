@@ -16,7 +16,7 @@ pub type Boot = [u8; 16];
 /// The machine that has the session with this node.
 #[derive(Debug, Clone)]
 pub struct Incumbent {
-    /// `None` for a peer of version 0.2.0, which sends no boot id.
+    /// `None` if the peer sends no boot id.
     boot: Option<Boot>,
     /// When its last packet arrived.
     heard_at: u64,

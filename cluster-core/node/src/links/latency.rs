@@ -1,7 +1,7 @@
 //! The round-trip time of each link, and the pings that measure it.
 //!
-//! A ping carries its sender's clock, and the pong returns it over the same link. Releases that do not measure ignore both.
-//! A ping also carries its sender's [`LossReport`], where 0.5.0 has nothing or padding.
+//! A ping carries its sender's clock, and the pong returns it over the same link.
+//! A ping also carries its sender's [`LossReport`].
 
 use super::loss::LossReport;
 use serde_json::{Value, json};

@@ -151,38 +151,23 @@ impl IncomingLoss {
     }
 }
 
-/// What a peer has told about the links from this node to it.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(super) enum OutgoingLoss {
-    #[default]
-    Unknown,
-    /// The peer has 0.5.0 or older.
-    NotMeasured,
-    Reported(LossReport),
-}
-
 /// Both directions of the links to one peer.
 #[derive(Debug, Default)]
 pub(super) struct PeerLoss {
     pub incoming: IncomingLoss,
-    pub outgoing: OutgoingLoss,
+    /// The peer's report about the links from this node to it.
+    pub outgoing: Option<LossReport>,
 }
 
 impl PeerLoss {
     /// The links that data to the peer avoids. Without its report, both directions are taken to be alike.
     pub fn avoided_outgoing(&self) -> u8 {
-        match self.outgoing {
-            OutgoingLoss::Reported(report) => report.avoided,
-            _ => self.incoming.avoided,
-        }
+        self.outgoing.map_or(self.incoming.avoided, |report| report.avoided)
     }
 
     /// `up` is the bit set of the links that work.
     pub fn of_link(&self, link: usize, up: u8) -> LinkLoss {
-        let outgoing_percent = match self.outgoing {
-            OutgoingLoss::Reported(report) => report.percents[link],
-            _ => 0,
-        };
+        let outgoing_percent = self.outgoing.map_or(0, |report| report.percents[link]);
         let avoids = |avoided: u8| avoided & (1 << link) != 0 && up & !avoided != 0;
         LinkLoss {
             percent: self.incoming.percent(link).max(outgoing_percent),

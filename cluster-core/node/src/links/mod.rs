@@ -23,7 +23,7 @@ use crate::coverage::cover;
 use crate::heartbeat::{Beat, interval_ms};
 use crate::{Beacon, Config, Connectivity, Heartbeat, Incarnation, NodeId};
 use health::Health;
-use loss::{OutgoingLoss, PeerLoss, without_avoided};
+use loss::{PeerLoss, without_avoided};
 use std::collections::BTreeMap;
 
 /// A set of links is a `u8` with one bit for each link.
@@ -114,7 +114,7 @@ impl PeerLinks {
         }
         if let Some(loss) = self.loss.get_mut(&peer) {
             loss.incoming.peer_restarted();
-            loss.outgoing = OutgoingLoss::Unknown;
+            loss.outgoing = None;
         }
         self.heartbeat.beat_now();
     }
@@ -170,8 +170,7 @@ impl PeerLinks {
     pub fn on_echo(&mut self, now_us: u64, link: Link, echo: Echo) -> Option<Echo> {
         let Some(sent_us) = echo.returned_us() else {
             let (peer, _) = link;
-            self.loss.entry(peer).or_default().outgoing =
-                echo.loss.map_or(OutgoingLoss::NotMeasured, OutgoingLoss::Reported);
+            self.loss.entry(peer).or_default().outgoing = echo.loss;
             return Some(echo.reply());
         };
         self.health.entry(link).or_default().on_pong(echo.is_long());
@@ -216,14 +215,8 @@ impl PeerLinks {
         self.heartbeat.deadline()
     }
 
-    /// The links on which this node receives the peer's packets, as a bit set. For a peer that reads no loss reports,
-    /// the avoided links are left out, because only that makes it leave them.
+    /// The links on which this node receives the peer's packets, as a bit set.
     pub fn heard_on(&self, now_ms: u64, peer: NodeId) -> u8 {
-        let older = self.loss.get(&peer).filter(|loss| loss.outgoing == OutgoingLoss::NotMeasured);
-        without_avoided(self.receiving(now_ms, peer), older.map_or(0, |loss| loss.incoming.avoided))
-    }
-
-    fn receiving(&self, now_ms: u64, peer: NodeId) -> u8 {
         self.links_to(peer, |health| {
             health.has_received_within(now_ms, self.fresh_ms()) && !health.drops_long()
         })
@@ -242,7 +235,7 @@ impl PeerLinks {
 
     /// The links that work in both directions, as a bit set.
     pub fn up(&self, now_ms: u64, peer: NodeId) -> u8 {
-        self.peer_reports.get(&peer).map_or(0, |report| report.links) & self.receiving(now_ms, peer)
+        self.peer_reports.get(&peer).map_or(0, |report| report.links) & self.heard_on(now_ms, peer)
     }
 
     /// The round-trip times of the links on which a ping was answered.

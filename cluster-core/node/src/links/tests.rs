@@ -11,8 +11,6 @@ struct TwoNodes {
     nodes: [PeerLinks; 2],
     now: u64,
     random: u32,
-    /// Otherwise each takes the other for a node of 0.5.0.
-    has_reports: bool,
 }
 
 impl TwoNodes {
@@ -22,7 +20,7 @@ impl TwoNodes {
             config.corosync.token_ms = 3000;
             PeerLinks::new(&config, 0)
         };
-        let mut nodes = TwoNodes { nodes: [node(1), node(2)], now: 0, random: seed, has_reports: true };
+        let mut nodes = TwoNodes { nodes: [node(1), node(2)], now: 0, random: seed };
         nodes.run(15, [0, 0]);
         nodes
     }
@@ -47,8 +45,7 @@ impl TwoNodes {
                 continue;
             }
             receiver.on_heartbeat(now, (id, link), sender.heard_on(now, 3 - id), Some(&heartbeat));
-            for (_, mut ping) in pings.iter().copied().filter(|((_, number), _)| *number == link) {
-                ping.loss = ping.loss.filter(|_| self.has_reports);
+            for (_, ping) in pings.iter().copied().filter(|((_, number), _)| *number == link) {
                 receiver.on_echo(now * 1000, (id, link), ping);
             }
         }
@@ -101,12 +98,4 @@ fn active_mode_keeps_a_lossy_link() {
     nodes.nodes.iter_mut().for_each(|node| node.set_routing(Routing::new(LinkMode::Active, |_| 0)));
     assert_eq!(nodes.run(15, [30, 0]), BOTH);
     assert!(nodes.shown().percent > 15);
-}
-
-#[test]
-fn a_peer_without_reports_is_led_to_the_better_link() {
-    let mut nodes = TwoNodes { has_reports: false, ..TwoNodes::new(1) };
-    assert_eq!(nodes.run(10, [30, 0]), SECOND);
-    assert_eq!(nodes.nodes[1].working(nodes.now, 1), SECOND);
-    assert_eq!(nodes.run(2, [30, 100]), FIRST);
 }

@@ -2,7 +2,7 @@
 
 use super::LocalOperations;
 
-/// The counter starts again after this. Pacemaker's tools and a DC of 0.4.0 take a number from 2^31 on for a pending
+/// The counter starts again after this. Pacemaker's tools take a number from 2^31 on for a pending
 /// operation, and the upper half is left to the histories that have a number from before the wrap.
 const COUNTER_MAX: u32 = 1 << 30;
 

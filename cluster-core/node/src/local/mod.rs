@@ -45,7 +45,7 @@ use job::{Job, Purpose};
 use no_quorum::LocalStop;
 use recurring::{Recurring, RecurringKey};
 use rhapsody_protocol::{CRASHED, EventData, REPORT_FAILURE};
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 
 /// The timeout of a probe after a [failed unfencing](failed_unfencing). It is short, because starts on all nodes wait
 /// for the probe.
@@ -79,8 +79,6 @@ pub(crate) struct LocalOperations {
     /// Metadata, by agent name.
     agents: BTreeMap<String, crate::Agent>,
     mode: Mode,
-    /// The resources that a local stop has stopped or demoted, until the view's copy shows that.
-    deactivated_alone: BTreeSet<String>,
     /// This node was asked to shut down.
     leaving: bool,
     /// The number of operations that were not executed.
@@ -145,7 +143,6 @@ impl LocalOperations {
                 self.forget_crossed_result(cx, outcome);
                 self.resend_crossed_intent(cx, outcome);
                 self.share_history(cx, &outcome.resource.id);
-                self.forget_known_deactivations(cx);
             }
             Entry::Forget { node, resource, slot, .. } if *node == me => match slot.as_deref() {
                 Some(started::SLOT) => self.release(cx, resource),
@@ -228,7 +225,6 @@ impl LocalOperations {
 
     pub fn on_view(&mut self, cx: &mut Context, previous: Option<&View>) {
         self.mode = Mode::Managed;
-        self.forget_known_deactivations(cx);
         // The view may know shutdown locks of an earlier incarnation.
         if let Some(replicated) = cx.state_of(cx.me()) {
             self.state.inherit_locks(replicated);

@@ -152,29 +152,8 @@ impl LocalOperations {
             runner.mark_in_flight(action.id);
             stop.in_flight.insert(action.key.clone(), action.id);
         }
-        if matches!(intent.task, Task::Stop | Task::Demote) {
-            self.deactivated_alone.insert(intent.resource.id.clone());
-        }
         self.begin_intent(cx, &intent);
     }
-
-    /// Whether the view's copy lacks an operation of a local stop. That stop goes on after this node has flushed its
-    /// status into a view change, so a DC without the barrier can take a stopped resource for running. This is needed
-    /// only beside nodes of protocol version 4.
-    pub(super) fn has_unknown_deactivation(&self, cx: &Reads) -> bool {
-        !cx.has_barrier()
-            && self.deactivated_alone.iter().any(|resource| is_unknown_to_view(cx, &self.state, resource))
-    }
-
-    pub(super) fn forget_known_deactivations(&mut self, cx: &Reads) {
-        self.deactivated_alone.retain(|resource| is_unknown_to_view(cx, &self.state, resource));
-    }
-}
-
-/// Whether the last operation of the resource here has another task than that in the view's copy.
-fn is_unknown_to_view(cx: &Reads, own: &NodeState, resource: &str) -> bool {
-    let last_task = |state: &NodeState| Some(state.resources.get(resource)?.last_op()?.task.clone());
-    last_task(own).is_some_and(|task| cx.state_of(cx.me()).and_then(last_task) != Some(task))
 }
 
 impl Mode {

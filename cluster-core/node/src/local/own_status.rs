@@ -162,14 +162,11 @@ impl LocalOperations {
     }
 }
 
-/// A DC without a barrier would take the record for a result.
 fn submit_pending(cx: &mut Context, resource: &ActionResource, record: OpRecord) {
-    if cx.has_barrier() {
-        let (node, incarnation, resource) = (cx.me(), cx.config.incarnation, resource.clone());
-        let outcome =
-            Outcome { node, incarnation, resource, record, failed: false, recorded: true, answers: false };
-        cx.submit(Entry::Outcome(Box::new(outcome)));
-    }
+    let (node, incarnation, resource) = (cx.me(), cx.config.incarnation, resource.clone());
+    let outcome =
+        Outcome { node, incarnation, resource, record, failed: false, recorded: true, answers: false };
+    cx.submit(Entry::Outcome(Box::new(outcome)));
 }
 
 /// The outcomes for those records of a local history that the view's copy lacks.
@@ -204,7 +201,7 @@ fn unsent_results(cx: &Reads, resource: &str, history: &History, replicated: &No
                 .previous
                 .as_deref()
                 .filter(|previous| !previous.is_pending() && known != Some(previous));
-            if (!is_known || previous.is_some()) && cx.has_barrier() && !planted!(StartsBeforeReceipts) {
+            if (!is_known || previous.is_some()) && !planted!(StartsBeforeReceipts) {
                 cover!(
                     SecondStopResentAlone,
                     known.is_some() && previous.is_none() && copy.is_some_and(OpRecord::is_pending)

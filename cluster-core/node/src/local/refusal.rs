@@ -43,10 +43,7 @@ impl LocalOperations {
         if !activates {
             return None;
         }
-        // What the resource depends on may be stopped. A fence device depends on nothing, and must not wait.
-        let is_outdated = intent.resource.class != "stonith" && self.has_unknown_deactivation(cx);
         activation_refusal(cx, job)
-            .or(is_outdated.then_some("the DC does not know yet what was stopped here"))
     }
 
     /// Whether a monitor with `on-fail=block` has failed, and the DC has scheduled without that result.

@@ -22,13 +22,12 @@ impl Membership {
     /// Lets the joining nodes of `target` catch up, and returns the members to propose now. Returns `None` while the
     /// view can wait for them.
     ///
-    /// Returns the whole target at once if this node has no quorum, or if a member's protocol version has no catch-up.
+    /// Returns the whole target at once if this node has no quorum.
     pub(super) fn admit_joiners(&mut self, cx: &mut Context, target: Members) -> Option<Members> {
         self.catch_up.left_out.clear();
         // Only members that keep working meanwhile gain anything from a catch-up.
         let has_quorum = !self.view_state.quorum_lost && !self.view_state.stalled;
-        let view = self.view.as_ref().filter(|view| view.quorum.quorate && has_quorum);
-        let Some(view) = view.filter(|_| self.all_support_catch_up(cx, &target)) else {
+        let Some(view) = self.view.as_ref().filter(|view| view.quorum.quorate && has_quorum) else {
             return Some(target);
         };
         let previous = view.members.clone();

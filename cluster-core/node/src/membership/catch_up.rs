@@ -14,9 +14,6 @@ use rhapsody_protocol::EventData;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The first protocol version with [`Message::CatchUp`] and [`Message::ViewPending`].
-const FIRST_VERSION: u16 = 3;
-
 /// Identifies a transfer: its proposer, and a number that rises in that process.
 pub type TransferId = (NodeId, u64);
 
@@ -74,11 +71,6 @@ struct Transfer {
 }
 
 impl Membership {
-    /// Whether the protocol version of all these members has catching up, and [`Message::ViewPending`].
-    pub(super) fn all_support_catch_up(&self, cx: &Reads, members: &Members) -> bool {
-        self.version_of(cx, members) >= FIRST_VERSION
-    }
-
     /// Begins a transfer to each joining node that has none, and returns the nodes that have not caught up yet.
     pub(super) fn begin_transfers(&mut self, cx: &mut Context, joining: &Members) -> BTreeSet<NodeId> {
         let mut lagging = BTreeSet::new();

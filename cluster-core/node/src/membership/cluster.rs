@@ -10,9 +10,6 @@ use crate::replica::render::Reader;
 use crate::replica::snapshot::CibSnapshot;
 use crate::{Incarnation, NodeId};
 
-/// The first protocol version in which the DC awaits the members' status at the start of a view.
-const BARRIER_VERSION: u16 = 5;
-
 /// The cluster as this node sees it. The other files of this module add the queries of their topics.
 #[derive(Clone, Copy)]
 pub(crate) struct Cluster<'a> {
@@ -54,11 +51,6 @@ impl<'a> Cluster<'a> {
 
     pub fn is_dc(&self) -> bool {
         self.view().is_some_and(|view| view.dc == self.me())
-    }
-
-    /// Whether the last view's members submit their pending operations and a receipt, and its DC waits for those.
-    pub fn has_barrier(&self) -> bool {
-        self.last_view().is_some_and(|view| view.version >= BARRIER_VERSION)
     }
 
     /// Whether the view in force is quorate, and its connected members still are.

@@ -73,7 +73,7 @@ impl Membership {
         flushes: &BTreeMap<NodeId, FlushState>,
         agreed: Agreement,
     ) -> (Install, Configuration) {
-        let Agreement { mut winner, mut records, memory, doubtful, verdict, witness } = agreed;
+        let Agreement { winner, mut records, memory, doubtful, verdict, witness } = agreed;
         let mut status = merge::status(view, flushes);
         status.nodes.retain(|id, _| cx.is_known(*id));
         let relies_on_vote =
@@ -89,7 +89,7 @@ impl Membership {
             cannot_persist: members_with(flushes, |flush| flush.cannot_persist),
             witness,
         };
-        records.enter(&view, &mut winner.held, cx.two_node_peer().is_some());
+        records.enter(&view, cx.two_node_peer().is_some());
         status.tickets.records = records;
         let awaits_disks = cx.new_view_awaits_disks(&view, flushes);
         let install = Install {

@@ -8,18 +8,10 @@ use super::{Cluster, Membership, Reads};
 use crate::NodeId;
 use crate::coverage::cover;
 
-/// The first protocol version that waits. Two nodes must both wait, or they would change the distance between the delays
-/// that decide their fence race.
-const PAUSE_VERSION: u16 = 5;
-
 impl Membership {
     /// Begins the wait for the peers that were connected before the pause. Each gets only one until it is in a view
     /// again, so that further pauses cannot put off its fencing.
     pub(super) fn await_peers_after_pause(&mut self, cx: &Reads) {
-        let has_older_member = self.view.as_ref().is_some_and(|view| view.version < PAUSE_VERSION);
-        if has_older_member && cx.two_node_peer().is_some() {
-            return;
-        }
         for id in self.connected_peers(cx) {
             self.peers.may_resume_until.entry(id).or_insert(cx.now.mono_ms + cx.token_ms());
         }

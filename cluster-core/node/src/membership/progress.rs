@@ -70,11 +70,9 @@ impl Membership {
     }
 
     fn send_view_pending(&self, cx: &mut Context) {
-        if self.all_support_catch_up(cx, &self.target.members) {
-            let me = cx.me();
-            for &id in self.target.members.keys().filter(|id| **id != me) {
-                cx.send(id, Message::ViewPending);
-            }
+        let me = cx.me();
+        for &id in self.target.members.keys().filter(|id| **id != me) {
+            cx.send(id, Message::ViewPending);
         }
     }
 

@@ -125,13 +125,12 @@ impl Membership {
 
     fn preferred_proposer(&self, cx: &Reads) -> NodeId {
         let own_beacon = self.own_beacon(cx);
-        let can_catch_up = self.all_support_catch_up(cx, &self.target.members);
         let rank = |&id: &NodeId| {
             let beacon = if id == cx.me() { Some(&own_beacon) } else { self.beacon_of(id) };
             ProposerRank {
                 is_quorate_dc: beacon.is_some_and(|beacon| beacon.dc == id && beacon.quorate),
                 is_dc: beacon.is_some_and(|beacon| beacon.dc == id),
-                has_status: can_catch_up && beacon.is_some_and(|beacon| beacon.counted),
+                has_status: beacon.is_some_and(|beacon| beacon.counted),
                 lowest_id: Reverse(id),
             }
         };

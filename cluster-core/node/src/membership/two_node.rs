@@ -34,7 +34,7 @@ impl Cluster<'_> {
     }
 
     /// Whether this node goes on without a peer that it has seen, and that is lost and not fenced. Its agents' records
-    /// then follow the rules of a [split](crate::replica::records::split). False if that peer is of an older version.
+    /// then follow the rules of a [split](crate::replica::records::split).
     pub fn is_in_split(&self) -> bool {
         self.replica.supports_split_records()
             && self.lost_peer().is_some_and(|peer| self.quorum_memory().met.contains(&peer))

@@ -17,9 +17,6 @@ use rhapsody_witness::client::{self, Client, Identity};
 use rhapsody_witness::{Grant, Need, Partition, Position, Revision};
 use std::collections::BTreeSet;
 
-/// The first protocol version that counts a quorum device.
-const FIRST_VERSION: u16 = 2;
-
 /// This node's connection to the witness, and its wait for the vote.
 #[derive(Default)]
 pub(super) struct Witness {
@@ -256,11 +253,6 @@ impl<'a> Cluster<'a> {
     /// Why the quorum device cannot change as in this file now.
     pub fn device_change_refusal(&self, next: &CorosyncConf) -> Option<&'static str> {
         let (view, current) = (self.view()?, &self.config.corosync.quorum);
-        if next.quorum.device.is_some() && view.version < FIRST_VERSION {
-            return Some(
-                "a member runs a version that cannot count a quorum device; upgrade all nodes first",
-            );
-        }
         if current.has_same_witness(&next.quorum) {
             return None;
         }

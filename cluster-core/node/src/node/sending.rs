@@ -2,7 +2,7 @@
 
 use super::{Lifecycle, Node};
 use crate::membership::view::View;
-use crate::outbox::{BATCH_VERSION, linger_ms};
+use crate::outbox::linger_ms;
 use crate::replica::entry::Entry;
 use crate::wire::{Message, Submission};
 use crate::{NodeId, format};
@@ -36,33 +36,33 @@ impl Node {
 
     /// Asks the DC to sequence the entry. Without a view, the entry is dropped.
     pub(super) fn submit(&mut self, entry: Entry) {
-        let Some(&View { id: view, dc, version, .. }) = self.membership.view() else { return };
+        let Some(&View { id: view, dc, .. }) = self.membership.view() else { return };
         if dc == self.env.me() {
             self.controller(|c, cx| c.handle_submitted(cx, entry));
         } else {
             let message = Message::Submit { view, submission: Submission::Entry(entry) };
-            self.add_to_batch(dc, version, &format::write(&message), 0);
+            self.add_to_batch(dc, &format::write(&message), 0);
         }
     }
 
     /// Appends the entry to the log, and queues it for all other members.
     pub(super) fn sequence(&mut self, entry: Entry) {
-        let Some(&View { id: view, version, .. }) = self.membership.view() else { return };
+        let Some(&View { id: view, .. }) = self.membership.view() else { return };
         let message = Message::Ordered { view, number: self.log.last() + 1, entry };
         let bytes = format::write(&message);
         // Moves the entry back out of the message, to avoid a copy.
         let Message::Ordered { entry, .. } = message else { return };
         for member in self.cluster().other_members().collect::<Vec<_>>() {
-            self.add_to_batch(member, version, &bytes, linger_ms(&entry, member));
+            self.add_to_batch(member, &bytes, linger_ms(&entry, member));
         }
         self.log.append(entry);
     }
 
-    /// Queues an encoded message for a member of a view with this protocol version.
-    fn add_to_batch(&mut self, to: NodeId, version: u16, bytes: &[u8], linger_ms: u64) {
+    /// Queues an encoded message for a member.
+    fn add_to_batch(&mut self, to: NodeId, bytes: &[u8], linger_ms: u64) {
         self.messages_sent += 1;
         let is_full = self.outbox.push(to, bytes, self.env.now.mono_ms + linger_ms);
-        if is_full || version < BATCH_VERSION {
+        if is_full {
             self.send_batch(to);
         }
     }
@@ -76,7 +76,7 @@ impl Node {
     /// Sends a message on the reliable channel, or past its backlog if the message allows that.
     pub(super) fn send(&mut self, to: NodeId, message: &Message) {
         let bytes = format::write(message);
-        if message.may_overtake(self.cluster().last_view()) && self.transport.overtake(to, &bytes) {
+        if message.may_overtake() && self.transport.overtake(to, &bytes) {
             return;
         }
         self.send_encoded(to, &bytes);

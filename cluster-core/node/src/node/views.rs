@@ -97,7 +97,6 @@ impl Node {
         self.local(|l, cx| l.catch_up_on_arrivals(cx, &installed.at_rest));
         if let Some(dc) = self.membership.view().map(|view| view.dc)
             && dc != self.env.me()
-            && self.cluster().has_barrier()
         {
             self.send(dc, &Message::Has { view, number: 0 });
         }

@@ -5,7 +5,6 @@ use super::config::{Configuration, Stamp};
 use super::entry::{Change, Entry, Intent, Outcome};
 use super::facts::{self, Mark};
 use super::migration::ARRIVING;
-use super::provisional::PROVISIONAL;
 use super::status::{History, NodeState, OpRecord};
 use super::{Context, Effect, Replica, Replicated};
 use crate::coverage::cover;
@@ -15,7 +14,7 @@ use rhapsody_cib::{Version, patch};
 use rhapsody_protocol::{CRASHED, EventData, REPORT_FAILURE};
 
 /// The prefixes of attributes that the core uses for its own bookkeeping. Their changes are not logged.
-const UNLOGGED_PREFIXES: [&str; 5] = [ARRIVING, CRASHED, DAMPENED, PROVISIONAL, REPORT_FAILURE];
+const UNLOGGED_PREFIXES: [&str; 4] = [ARRIVING, CRASHED, DAMPENED, REPORT_FAILURE];
 
 impl Replica {
     /// Ties the marks that the entry at `position` has made to the DC's incarnation; see [`facts::of_incarnation`].

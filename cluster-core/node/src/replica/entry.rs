@@ -30,7 +30,7 @@ pub enum Entry {
     Attribute { node: NodeId, name: String, value: Option<String> },
     /// Sets attributes of a ticket. `None` deletes the ticket.
     Ticket { ticket: String, values: Option<BTreeMap<String, Option<String>>> },
-    /// A revocation or standby by a partition that may not decide for the cluster. Since version 3.
+    /// A revocation or standby by a partition that may not decide for the cluster.
     TicketRestricted { ticket: String, values: BTreeMap<String, Option<String>> },
     /// The fencing of this incarnation is confirmed.
     Fenced { node: NodeId, incarnation: Incarnation },

@@ -28,11 +28,6 @@ impl Replicated<'_> {
             cover!(FailedMigrationNotCounted, outcome.failed && record.task.is_migration());
             return Vec::new();
         }
-        // Failures of a provisional recovery do not count. A stop is the exception: once its failure is recorded, it is
-        // never retried.
-        if outcome.answers && record.task != Task::Stop && self.is_provisional(&outcome.resource.id) {
-            return Vec::new();
-        }
         let is_fatal = match record.task {
             Task::Stop => true,
             Task::Start => start_is_fatal.unwrap_or_else(|| self.options().flag("start-failure-is-fatal")),

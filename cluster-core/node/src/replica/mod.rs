@@ -20,7 +20,6 @@ pub mod merge;
 pub(crate) mod migration;
 mod migration_halves;
 pub(crate) mod node_removal;
-pub(crate) mod provisional;
 pub(crate) mod records;
 pub mod render;
 pub mod shared;

@@ -1,7 +1,6 @@
 //! Reports settings that do not fit this node's watchdog, for example after an upgrade, each with the command that
 //! corrects it.
 
-use super::FULL_WAIT_VERSION;
 use crate::membership::Cluster;
 use rhapsody_cib::sbd;
 use rhapsody_watchdog::{Announcement, timing};
@@ -28,22 +27,18 @@ impl Cluster<'_> {
         ))
     }
 
-    /// Checks that `stonith-watchdog-timeout` is long enough. This version raises a shorter value to the wait that it
-    /// computes, but older versions and Pacemaker use the value as it is.
+    /// Checks that `stonith-watchdog-timeout` is long enough. The core raises a shorter value to the wait that it
+    /// computes, but Pacemaker uses the value as it is.
     fn short_wait_advice(&self, armed: &Announcement) -> Option<String> {
         let needed_ms = self.computed_wait_ms(armed.timeout_s);
         let (setting, wait_ms) = sbd::watchdog_waits(self.cib()).into_iter().min_by_key(|(_, ms)| *ms)?;
-        let why = if wait_ms < needed_ms && self.last_view()?.version < FULL_WAIT_VERSION {
-            "members with an older version wait less".to_owned()
-        } else if (1..timing::msgwait_ms(armed.timeout_s)).contains(&wait_ms) {
-            // A wait of 0 stands for a negative setting, which selects the computed wait.
-            format!("{setting} is less")
-        } else {
+        // A wait of 0 stands for a negative setting, which selects the computed wait.
+        if !(1..timing::msgwait_ms(armed.timeout_s)).contains(&wait_ms) {
             return None;
-        };
+        }
         let (property, _value) = setting.split_once('=')?;
         Some(format!(
-            "the watchdog may need twice its timeout of {}s, and {why}: \
+            "the watchdog may need twice its timeout of {}s, and {setting} is less: \
              run 'rhapsody property set {property}={}s'",
             armed.timeout_s,
             needed_ms.div_ceil(1000)

@@ -4,7 +4,7 @@
 //! A response counts from the time at which its request was sent, so neither a delayed packet nor a stall can make it
 //! look newer.
 
-use super::{Context, Effect, FULL_WAIT_VERSION, Reads, Watchdog};
+use super::{Context, Effect, Reads, Watchdog};
 use crate::NodeId;
 use crate::bugs::planted;
 use crate::coverage::cover;
@@ -60,7 +60,7 @@ impl Confirmation {
     /// Records a member's response. Returns true if it may extend the lease.
     fn record_response(&mut self, cx: &Reads, member: NodeId, sent: u64) -> bool {
         self.confirmed_at.insert(member, sent);
-        if cx.last_view().is_some_and(|view| view.version >= FULL_WAIT_VERSION) {
+        if cx.last_view().is_some() {
             self.by_all_at = self.by_all_at.max(self.oldest_response(cx));
         }
         let extends_quorum = self.by_quorum_at < Some(sent) && cx.is_quorum(&self.confirmed_since(sent));

@@ -26,9 +26,6 @@ use rhapsody_protocol::EventData;
 use rhapsody_watchdog::feeder::Lease;
 use rhapsody_watchdog::{Announcement, LOST_DISKS_ATTRIBUTE, timing};
 
-/// The first protocol version whose nodes wait for two timeouts, and also after a pill in a two-node cluster.
-const FULL_WAIT_VERSION: u16 = 3;
-
 /// The key that saves [`Watchdog::engaged`] for the next node process.
 const ENGAGED_KEY: &str = "watchdog-engaged";
 /// The key that saves [`Watchdog::must_reset`] for the next node process.

@@ -17,8 +17,6 @@ const COPY: u64 = u64::MAX;
 const NETWORKS: usize = 2;
 /// The bit mask of all links.
 pub(super) const ALL_LINKS: u8 = u8::MAX;
-/// The first protocol version that supports `consensus`.
-const CONSENSUS_VERSION: u16 = 3;
 /// The time until a stand-in sends its first heartbeat.
 const STAND_IN_START_MS: u64 = 20;
 /// A stand-in or a copy checks at least this often whether a heartbeat is due.
@@ -67,10 +65,8 @@ impl World {
 
     /// The `consensus` timeout that the program on machine `m` uses with this file.
     pub(super) fn consensus_ms(&self, m: usize, corosync: &CorosyncConf) -> u64 {
-        let Versions(_, newest) = self.machines[m].speaks;
-        let configured_ms = if newest >= CONSENSUS_VERSION { self.plan.consensus_ms } else { 0 };
         let start = self.with_watchdog(m, Start::default());
-        usable_consensus_ms(configured_ms, corosync, start.watchdog.as_ref())
+        usable_consensus_ms(self.plan.consensus_ms, corosync, start.watchdog.as_ref())
     }
 
     /// Continues or establishes the session of machine `m` with the sender. Returns false if there can be none.

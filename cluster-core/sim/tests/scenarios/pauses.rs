@@ -105,18 +105,11 @@ fn two_nodes_that_resume_apart_from_each_other_have_one_winner() {
 }
 
 #[test]
-fn the_delay_of_a_device_still_decides_the_race_also_beside_an_older_node() {
-    for seed in 1..=8 {
+fn the_delay_of_a_device_still_decides_the_race() {
+    for seed in 1..=4 {
         let mut plan = paused(seed, 2, |_| 0);
         let (delay, loser) = [("n1:2s", "n2"), ("n2:2s", "n1")][seed as usize % 2];
         plan.rack.devices[0].options.push(("pcmk_delay_base", delay));
-        if seed > 4 {
-            plan.inject(3000, "a downgrade", move |world| {
-                let m = seed as usize / 2 % 2;
-                world.machines[m].speaks = rhapsody_node::format::Versions(1, 4);
-                restart(world, m);
-            });
-        }
         cut_off(&mut plan, RESUME_MS - 1000, 12_500);
         let report = run(seed, plan, true);
         must(&report, fenced(&report) == [loser], "the usual node loses")

@@ -105,7 +105,7 @@ fn a_returning_node_does_not_replace_a_record() {
 
 #[test]
 fn a_returning_node_of_the_last_release_gets_the_record() {
-    check(|seed| old_primary_returns(seed, Versions(1, 3)), "RecordsIncludedForOlderMember");
+    check(|seed| old_primary_returns(seed, Versions(1, 5)), "RecordsMerged");
 }
 
 #[test]
@@ -141,19 +141,6 @@ fn sound_disks_store_a_record_first_and_a_minority_refuses_one() {
         let report = run(seed, plan, true);
         let is_logged = seen(&report, "was refused: this partition has no quorum").len() == 1;
         must(&report, report.acknowledged == 1 && is_logged, "one is stored, and one is refused").unwrap();
-    }
-}
-
-#[test]
-fn beside_an_older_member_a_record_waits_for_the_disks() {
-    for seed in seeds() {
-        let mut plan = on_failing_disks(seed, 3, 15_000);
-        plan.power_on[2] = 10;
-        plan.inject(1, "older", |world| world.machines[2].speaks = Versions(1, 3));
-        record(&mut plan, 8000, 1);
-        let report = run(seed, plan, true);
-        let is_decided = report.acknowledged + seen(&report, "agent's record").len() == 1;
-        must(&report, is_decided && seen(&report, "IN FORCE").is_empty(), "it is stored or refused").unwrap();
     }
 }
 

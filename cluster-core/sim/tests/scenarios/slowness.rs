@@ -121,7 +121,7 @@ fn a_change_behind_another_is_stale_and_not_uncertain_when_the_dc_crashes() {
 }
 
 #[test]
-fn a_fence_race_has_one_winner_with_consensus_and_beside_an_older_node() {
+fn a_fence_race_has_one_winner_with_consensus() {
     for seed in 1..=60 {
         let mut plan =
             Plan { consensus_ms: 1200, ..quiet(seed, 2, Rack::one(|device| device.slow_ms = 500)) };
@@ -130,10 +130,7 @@ fn a_fence_race_has_one_winner_with_consensus_and_beside_an_older_node() {
             0 => cut_off(&mut plan, 12_000 - gap, gap),
             1 => plan.inject(12_000 - gap, "a pause", move |world| world.pause_machine(m, gap)),
             2 => plan.inject(12_000 - gap, "one way", move |world| world.network.link(m, 1 - m).cut = true),
-            _ => plan.inject(6000, "a downgrade", move |world| {
-                world.machines[m].speaks = rhapsody_node::format::Versions(1, 2);
-                restart(world, m);
-            }),
+            _ => plan.inject(6000, "a restart", move |world| restart(world, m)),
         }
         cut_off(&mut plan, 12_005 + seed * 37 % 600, 14_000);
         let report = run(seed, plan, true);

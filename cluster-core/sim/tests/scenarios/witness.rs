@@ -2,7 +2,6 @@
 
 use super::*;
 use rhapsody_node::Input;
-use rhapsody_node::format::Versions;
 use rhapsody_sim::world::witness::device;
 use rhapsody_witness::{Algorithm, Settings};
 
@@ -197,21 +196,19 @@ fn the_device_changes_without_a_stop_and_stays_while_it_is_needed() {
 }
 
 #[test]
-fn the_device_does_not_count_beside_older_nodes() {
+fn the_device_does_not_count_beside_nodes_that_lack_it() {
     check_briefly("DeviceIgnoredByMember", |seed| {
         let mut plan = witnessed(seed, 3);
-        plan.inject(1, "n2 and n3 are older", |world| {
+        plan.inject(1, "n2 and n3 lack the device", |world| {
             for machine in &mut world.machines[1..] {
-                (machine.speaks, machine.corosync.quorum.device) = (Versions(1, 1), None);
+                machine.corosync.quorum.device = None;
             }
         });
-        plan.inject(7000, "update", |world| set_device(world, Some(device(Algorithm::FiftyFiftySplit, 3))));
         plan.inject(8000, "split", |world| world.isolate(0));
         expect(&mut plan, 20_000, "the majority continues", |world| {
             !is_quorate(world, 0) && is_quorate(world, 1)
         });
-        let report = run(seed, plan, true);
-        must(&report, seen(&report, "upgrade all nodes first").len() == 1, "the update is refused")
+        no_violation(&run(seed, plan, true))
     });
 }
 

@@ -12,9 +12,6 @@ use crate::{Incarnation, NodeId};
 use rhapsody_fencing::power;
 use std::collections::BTreeMap;
 
-/// The first protocol version with the power check. Older members send too few heartbeats, and would ignore the result.
-const POWER_CHECK_VERSION: u16 = 3;
-
 /// A member or a detached node whose power this node checks.
 pub(super) struct Watch {
     pub incarnation: Incarnation,
@@ -100,7 +97,7 @@ impl Watch {
 /// This node's watches. All members derive the same assignment: a target goes to the member that would be asked first to
 /// fence it. `agents` are those that report a power state.
 pub(super) fn assign(cx: &Reads, view: &View, agents: &BTreeMap<String, Agent>) -> BTreeMap<NodeId, Watch> {
-    if view.version < POWER_CHECK_VERSION || !power::is_enabled(cx.cib(), cx.wall_s()) {
+    if !power::is_enabled(cx.cib(), cx.wall_s()) {
         return BTreeMap::new();
     }
     let detached = cx.status().nodes.iter().filter(|(_, state)| state.detached && !state.member);

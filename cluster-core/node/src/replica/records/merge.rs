@@ -3,8 +3,8 @@
 //! A record is dropped if the cluster has gone on without it. Agents have then acted on the older value, and one that
 //! writes that value again changes nothing, so the configuration would not show the conflict.
 
+use super::Table;
 use super::split::Reunion;
-use super::{RECORDS_VERSION, Table};
 use crate::NodeId;
 use crate::bugs::planted;
 use crate::coverage::cover;
@@ -111,24 +111,13 @@ pub(crate) fn tables(
 }
 
 impl Table {
-    /// Gives the table to a new view. If that has an older member, which would not see the records, they become part
-    /// of its `configuration`.
-    pub(crate) fn enter(&mut self, view: &View, configuration: &mut Configuration, is_two_node: bool) {
+    /// Gives the table to a new view.
+    pub(crate) fn enter(&mut self, view: &View, is_two_node: bool) {
         self.split.enter(view, is_two_node);
         if !view.quorum.quorate {
             return;
         }
         self.quorate_view = view.id;
         self.quorate_members.clone_from(&view.members);
-        if view.version < RECORDS_VERSION
-            && let Some(mut cib) = self.laid_over(configuration)
-        {
-            cover!(RecordsIncludedForOlderMember);
-            let mut version = cib.version();
-            version.epoch += 1;
-            cib.set_version(version);
-            *configuration = Configuration::new(cib, view.id, Some(&configuration.lineage));
-            configuration.lineage.set_horizon(self.latest());
-        }
     }
 }

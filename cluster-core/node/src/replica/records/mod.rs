@@ -24,8 +24,6 @@ use serde::{Deserialize, Serialize};
 use split::Split;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The first protocol version with records.
-pub(crate) const RECORDS_VERSION: u16 = 4;
 /// An attribute that is set while the node [holds records only in memory](Replica::holds_records_in_memory).
 pub(crate) const UNSTORED_ATTRIBUTE: &str = "#unstored-records";
 /// How long the disks get to store a record, before its agent goes on without them.

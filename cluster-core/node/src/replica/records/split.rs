@@ -17,15 +17,12 @@ use crate::{Cib, NodeId};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// The first protocol version that merges the records of a split.
-const SPLIT_VERSION: u16 = 5;
-
 /// What one of two nodes has done since they were last together.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct Split {
-    /// A view of both nodes has decided about everything before this position. `None` if the last such view had an
-    /// older member, and in a cluster of another size.
+    /// A view of both nodes has decided about everything before this position. `None` before the first such
+    /// view, and in a cluster of another size.
     merged_until: Option<Mark>,
     /// The latest record of each attribute that was written during the split.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -82,7 +79,7 @@ impl Split {
 
     /// Begins again with a view of both nodes. A cluster of another size has no such splits.
     pub fn enter(&mut self, view: &View, is_two_node: bool) {
-        if !is_two_node || (view.members.len() > 1 && view.version < SPLIT_VERSION) {
+        if !is_two_node {
             *self = Split::default();
         } else if view.members.len() > 1 {
             self.merged_until = Some((view.id, 0));

@@ -281,15 +281,10 @@ fn a_failure_in_an_earlier_split_does_not_end_the_next_race() {
 }
 
 #[test]
-fn a_node_that_has_not_seen_its_peer_or_has_seen_an_older_one_refuses() {
-    for (seed, is_older) in seeds().flat_map(|seed| [(seed, false), (seed, true)]) {
+fn a_node_that_has_not_seen_its_peer_refuses() {
+    for seed in seeds() {
         let mut plan = split(seed);
-        if is_older {
-            plan.power_on[1] = 10;
-            plan.inject(1, "older", |world| world.machines[1].speaks = Versions(1, 4));
-        } else {
-            power_cut(&mut plan, 8000, 0, 9000);
-        }
+        power_cut(&mut plan, 8000, 0, 9000);
         record(&mut plan, 14_000, 0);
         force_ban(&mut plan, RACE_ENDS, 0);
         let (report, configuration) = run_to_reunion(seed, plan);
