@@ -3,6 +3,7 @@
 //! Every resource is probed on every node, and every member gets each probe's intent and outcome. Sent one by one, their
 //! datagrams, acknowledgements and wake-ups cost more than the agents. A batch is a MessagePack array of messages.
 
+use crate::format::tree::Tree;
 use crate::ocf::Task;
 use crate::replica::entry::Entry;
 use crate::wire::Message;
@@ -69,7 +70,10 @@ pub(crate) fn linger_ms(entry: &Entry, to: NodeId) -> u64 {
 
 /// Reads a batch, or a single message.
 pub(crate) fn read(bytes: &[u8]) -> Option<Vec<Message>> {
-    if bytes.first() == Some(&ARRAY_32) { format::read(bytes) } else { Some(vec![Message::read(bytes)?]) }
+    match format::parse(bytes)? {
+        Tree::List(batch) => batch.into_iter().map(Message::from_tree).collect(),
+        single => Some(vec![Message::from_tree(single)?]),
+    }
 }
 
 #[cfg(test)]

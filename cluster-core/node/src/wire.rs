@@ -1,15 +1,19 @@
 //! The messages between nodes. [`format`](crate::format) encodes them and has the rules for changing them. Values of
 //! the API are embedded as JSON.
 
+mod version5;
+
 use crate::capacity::Capacity;
 use crate::config::CorosyncConf;
 use crate::fencing::wire::{Call, End};
+use crate::format::{self, tree::Tree};
 use crate::membership::catch_up::{Step, TransferId};
 use crate::membership::exchange::Known;
 use crate::membership::view::{View, ViewId};
 use crate::quorum::Memory;
 use crate::replica::config::{Lineage, PersistentState, Stamp};
 use crate::replica::entry::Entry;
+use crate::replica::records::{Table, edit::Edit};
 use crate::replica::status::{NodeState, Status};
 use crate::replica::watchdogs::Records;
 use crate::{Incarnation, NodeId};
@@ -74,7 +78,19 @@ pub enum Message {
 impl Message {
     /// Decodes a message; `None` if the bytes are damaged, or of a kind that this version does not know.
     pub fn read(bytes: &[u8]) -> Option<Message> {
-        crate::format::read(bytes)
+        Message::from_tree(format::parse(bytes)?)
+    }
+
+    pub(crate) fn from_tree(mut tree: Tree) -> Option<Message> {
+        version5::lift_table(&mut tree);
+        let mut message = Message::deserialize(tree).ok()?;
+        version5::lift_edits(&mut message);
+        Some(message)
+    }
+
+    /// Encodes the message for the members of `view`, or for a node of any supported version.
+    pub fn write(&self, view: Option<&View>) -> Vec<u8> {
+        version5::write(self, view).unwrap_or_else(|| format::write(self))
     }
 
     /// Whether the message may overtake a backlog: it is repeated, needs no ordering, and something would time out if
@@ -148,6 +164,9 @@ pub struct FlushState {
     /// `None` if the member has no quorum device configured.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ballot: Option<Ballot>,
+    /// The agents' records that the member holds.
+    #[serde(default, skip_serializing_if = "format::is_default")]
+    pub(crate) records: Table,
 }
 
 /// A member's state with the witness.
@@ -193,6 +212,9 @@ pub struct Install {
     /// Too few disks have the view's number.
     #[serde(default, rename = "unnoted")]
     pub awaits_disks: bool,
+    /// The merged records of the agents.
+    #[serde(default, skip_serializing_if = "format::is_default")]
+    pub(crate) records: Table,
 }
 
 /// An entry or request that a member sends to the DC.
@@ -200,7 +222,7 @@ pub struct Install {
 pub enum Submission {
     /// An entry to be sequenced.
     Entry(Entry),
-    /// A client's request (the JSON of a [`rhapsody_protocol::Request`], or of an agent's records).
+    /// A client's request, as the JSON of a [`rhapsody_protocol::Request`].
     Request {
         /// The sender's id for the request, which [`Message::Answer`] repeats.
         request: u64,
@@ -209,4 +231,6 @@ pub enum Submission {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         made: Option<Stamp>,
     },
+    /// An agent's request that consists of records.
+    Records { request: u64, edits: Vec<Edit> },
 }

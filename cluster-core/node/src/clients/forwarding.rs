@@ -10,8 +10,7 @@ use crate::membership::view::{View, ViewId};
 use crate::replica::config::Stamp;
 use crate::replica::disk::STALL_MS;
 use crate::replica::entry::Origin;
-use crate::replica::records;
-use crate::replica::records::edit::Edit;
+use crate::replica::records::{self, edit::Edit};
 use crate::wire::{Message, Submission};
 use crate::{Incarnation, NodeId, Output};
 use rhapsody_protocol::{CoreError, FenceAction, Request, Response};
@@ -133,9 +132,11 @@ impl Clients {
         let (request, prepared) = (pending.request.clone(), pending.prepared.clone());
         let origin = Origin { node: cx.me(), request: id };
         if view.dc != cx.me() {
-            let json =
-                if pending.sends_records() { records::to_json(&pending.records) } else { request.to_json() };
-            let submission = Submission::Request { request: id, json, made: prepared };
+            let submission = if pending.sends_records() {
+                Submission::Records { request: id, edits: pending.records.clone() }
+            } else {
+                Submission::Request { request: id, json: request.to_json(), made: prepared }
+            };
             cx.send(view.dc, Message::Submit { view: view.id, submission });
         } else if pending.sends_records() {
             cx.emit(Effect::Records(origin, pending.records.clone(), pending.race_wait_ends));

@@ -70,6 +70,8 @@ impl Controller {
                 self.abort_transition(cx, &format!("ticket {ticket} was changed"));
             }
             Entry::Fenced { node, incarnation } => self.fencing_confirmed(cx, *node, *incarnation),
+            // See `on_records`.
+            Entry::Records(_) => {}
             Entry::Left { .. } => self.abort_transition(cx, "a node left"),
             Entry::Away { .. } => self.abort_transition(cx, "a node has detached, or has not returned"),
             Entry::Commit { .. } => {

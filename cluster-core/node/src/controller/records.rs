@@ -4,9 +4,8 @@ use super::changes::{ChangeRequest, QUEUE_MAX, Stage, config_version};
 use super::fence_race::FenceRace;
 use super::{Awaiting, Context, Controller, Effect, Reads};
 use crate::coverage::cover;
-use crate::replica::entry::Origin;
+use crate::replica::entry::{Entry, Origin};
 use crate::replica::facts::Mark;
-use crate::replica::records;
 use crate::replica::records::edit::Edit;
 use rhapsody_protocol::{CoreError, Response};
 
@@ -147,7 +146,7 @@ impl Controller {
             if call.position.is_some() { CoreError::Uncertain { text } } else { refusal }
         } else {
             cx.emit(Effect::SequenceConfirmed(
-                records::to_entry(&call.edits),
+                Entry::Records(call.edits.clone()),
                 Awaiting::Records(call.origin),
             ));
             return None;

@@ -21,7 +21,7 @@ use std::fmt;
 use tree::Tree;
 
 /// The protocol versions that this build supports: at least its own and that of the last release.
-pub const SPEAKS: Versions = Versions(5, 5);
+pub const SPEAKS: Versions = Versions(5, 6);
 
 /// Stands for the versions of a peer whose heartbeats cannot be read.
 pub(crate) const UNREADABLE: Versions = Versions(0, 0);
@@ -68,7 +68,12 @@ pub fn write<T: Serialize>(value: &T) -> Vec<u8> {
 
 /// Decodes a value; `None` if the bytes are not one of this type.
 pub fn read<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
-    T::deserialize(rmp_serde::from_slice::<Tree>(bytes).ok()?).ok()
+    T::deserialize(parse(bytes)?).ok()
+}
+
+/// Decodes a value of any type.
+pub(crate) fn parse(bytes: &[u8]) -> Option<Tree<'_>> {
+    rmp_serde::from_slice(bytes).ok()
 }
 
 /// Imitates a later version by adding an unknown field to the outermost struct.

@@ -10,7 +10,7 @@ use std::borrow::Cow;
 use std::fmt;
 
 /// A value of JSON or MessagePack. Text and bytes borrow from the input where the format allows that.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub enum Tree<'de> {
     Null,
     Bool(bool),

@@ -82,7 +82,6 @@ impl Reads<'_> {
         let local_number = u64::MAX - u64::from(me);
         let mark = facts::of_incarnation((view, local_number), self.config.incarnation);
         let mut others = self.status().clone();
-        others.tickets.records = self.replica.record_table().clone();
         others.nodes.values_mut().for_each(|state| state.seal(mark));
         let mut state = self.own_state.clone();
         // Fail counts that the last DC has not sequenced are added here, because the next DC will not see those

@@ -42,6 +42,7 @@ impl Membership {
             withdrawn: cx.replica.rolled_back().cloned(),
             owes_note: cx.replica.lacks_view(into),
             ballot,
+            records: cx.replica.record_table().clone(),
             state,
             others,
             shutting_down: cx.own_state.attributes.contains_key("shutdown"),

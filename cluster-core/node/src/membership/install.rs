@@ -90,7 +90,6 @@ impl Membership {
             witness,
         };
         records.enter(&view, cx.two_node_peer().is_some());
-        status.tickets.records = records;
         let awaits_disks = cx.new_view_awaits_disks(&view, flushes);
         let install = Install {
             view,
@@ -105,6 +104,7 @@ impl Membership {
             doubtful,
             at_rest: members_with(flushes, |flush| flush.at_rest),
             awaits_disks,
+            records,
             updates: cx.replica.updates() + 1,
         };
         (install, winner.held)

@@ -42,7 +42,6 @@ use crate::replica::Replica;
 use crate::replica::entry::{Entry, Origin};
 use crate::replica::facts::Mark;
 use crate::replica::log::Log;
-use crate::replica::records;
 use crate::transition::runner::Runner;
 use crate::transport::Transport;
 use crate::watchdog::Watchdog;
@@ -314,13 +313,16 @@ impl Node {
                 let origin = Origin { node: from, request };
                 if let Ok(parsed) = Request::from_json(&json) {
                     self.controller(|c, cx| c.handle_request(cx, origin, parsed, prepared));
-                } else if let Some(edits) = records::from_json(&json) {
-                    self.controller(|c, cx| c.handle_records(cx, origin, edits, 0));
                 } else {
                     self.counters.unreadable += 1;
                 }
             }
-            Submission::Request { request, .. } => self.send(from, &Message::NotTaken { view, request }),
+            Submission::Records { request, edits } if is_from_member_to_dc => {
+                self.controller(|c, cx| c.handle_records(cx, Origin { node: from, request }, edits, 0))
+            }
+            Submission::Request { request, .. } | Submission::Records { request, .. } => {
+                self.send(from, &Message::NotTaken { view, request })
+            }
         }
     }
 

@@ -1,11 +1,13 @@
 //! Sends messages to other nodes, and gives entries their sequence numbers when this node is the DC.
 
 use super::{Lifecycle, Node};
+use crate::NodeId;
+#[cfg(debug_assertions)]
+use crate::format;
 use crate::membership::view::View;
 use crate::outbox::linger_ms;
 use crate::replica::entry::Entry;
 use crate::wire::{Message, Submission};
-use crate::{NodeId, format};
 
 /// A round holds acknowledgements back, so it must be much shorter than any retransmission timeout.
 const ROUND_MS: u64 = 5;
@@ -41,7 +43,7 @@ impl Node {
             self.controller(|c, cx| c.handle_submitted(cx, entry));
         } else {
             let message = Message::Submit { view, submission: Submission::Entry(entry) };
-            self.add_to_batch(dc, &format::write(&message), 0);
+            self.add_to_batch(dc, &message.write(self.membership.view()), 0);
         }
     }
 
@@ -49,7 +51,7 @@ impl Node {
     pub(super) fn sequence(&mut self, entry: Entry) {
         let Some(&View { id: view, .. }) = self.membership.view() else { return };
         let message = Message::Ordered { view, number: self.log.last() + 1, entry };
-        let bytes = format::write(&message);
+        let bytes = message.write(self.membership.view());
         // Moves the entry back out of the message, to avoid a copy.
         let Message::Ordered { entry, .. } = message else { return };
         for member in self.cluster().other_members().collect::<Vec<_>>() {
@@ -75,7 +77,7 @@ impl Node {
 
     /// Sends a message on the reliable channel, or past its backlog if the message allows that.
     pub(super) fn send(&mut self, to: NodeId, message: &Message) {
-        let bytes = format::write(message);
+        let bytes = message.write(self.membership.view());
         if message.may_overtake() && self.transport.overtake(to, &bytes) {
             return;
         }

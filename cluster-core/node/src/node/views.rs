@@ -10,7 +10,6 @@ use crate::membership::{EarlyEntry, EarlyMessages, EarlyStored, Membership, View
 use crate::replica::Replica;
 use crate::replica::config::Configuration;
 use crate::replica::entry::Entry;
-use crate::replica::records;
 use crate::watchdog::Watchdog;
 use crate::wire::{Install, Message};
 
@@ -25,7 +24,7 @@ impl Node {
             // unique.
             let dc_without_quorum = installed.members.get(&dc).copied().filter(|_| !installed.quorum.quorate);
             self.counters.entries += 1;
-            if let Some(edits) = records::of_entry(&entry) {
+            if let Entry::Records(edits) = entry {
                 let is_alone = self.cluster().is_in_split();
                 self.replica(|r, cx| r.on_records(cx, (view, number), edits, is_alone));
                 self.controller(Controller::on_records);

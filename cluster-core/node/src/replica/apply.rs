@@ -47,6 +47,8 @@ impl Replica {
                 self.status.tickets.restrict(ticket, values, position);
                 self.save_tickets(cx);
             }
+            // See `on_records`.
+            Entry::Records(_) => {}
             Entry::Fenced { node, incarnation } => self.apply_fenced(cx, *node, *incarnation, position),
             Entry::FenceEvent { key, event } => self.status.fencings.set(*key, event.as_deref()),
             Entry::FenceHistoryCleaned { target } => self.clean_fence_history(cx, target.as_deref()),

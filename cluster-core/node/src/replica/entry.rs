@@ -2,6 +2,7 @@
 
 use super::config::Stamp;
 use super::fencings;
+use super::records::edit::Edit;
 use super::status::{OpRecord, target_rc_in};
 use crate::config::CorosyncConf;
 use crate::context::Env;
@@ -32,6 +33,8 @@ pub enum Entry {
     Ticket { ticket: String, values: Option<BTreeMap<String, Option<String>>> },
     /// A revocation or standby by a partition that may not decide for the cluster.
     TicketRestricted { ticket: String, values: BTreeMap<String, Option<String>> },
+    /// An agent's records.
+    Records(Vec<Edit>),
     /// The fencing of this incarnation is confirmed.
     Fenced { node: NodeId, incarnation: Incarnation },
     /// The state of a fencing operation, from its owner. `None`: it was cancelled.

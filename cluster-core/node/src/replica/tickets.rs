@@ -24,10 +24,6 @@ pub struct Tickets {
     /// The restrictions that `states` has taken into account: the latest of each ticket, kind and proposer.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     restrictions: Vec<Restriction>,
-    /// Only in the messages of a view change: the agents' records. They are here because the released types of those
-    /// messages cannot get a field.
-    #[serde(default, skip_serializing_if = "crate::format::is_default")]
-    pub(crate) records: super::records::Table,
 }
 
 /// A change of a ticket's attributes. `None` deletes one.

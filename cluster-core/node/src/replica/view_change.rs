@@ -47,7 +47,7 @@ impl Replica {
             self.committed.lineage.set_origin(origin);
         }
         self.committed.lineage.set_horizon(install.lineage.horizon());
-        self.adopt_records(cx, install.status.tickets.records.clone(), &held_records);
+        self.adopt_records(cx, install.records.clone(), &held_records);
         if let Some(dropped) = dropped {
             cover!(DroppedChangeRemembered);
             self.save_rollback(cx, &dropped);
@@ -71,8 +71,7 @@ impl Replica {
     }
 
     /// Replaces the status with that of the view, and saves the parts that the next process needs.
-    pub fn adopt_status(&mut self, cx: &mut Context, mut status: Status, updates: u64) {
-        status.tickets.records = Default::default();
+    pub fn adopt_status(&mut self, cx: &mut Context, status: Status, updates: u64) {
         let before = std::mem::replace(&mut self.status, status);
         self.spent.defer(before, &self.status);
         self.updates = updates;

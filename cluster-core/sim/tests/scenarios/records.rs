@@ -145,6 +145,18 @@ fn sound_disks_store_a_record_first_and_a_minority_refuses_one() {
 }
 
 #[test]
+fn a_record_needs_no_disk_beside_a_member_of_the_last_release() {
+    for (seed, older) in seeds().flat_map(|seed| [0, 1, 2].map(|older| (seed, older))) {
+        let mut plan = on_failing_disks(seed, 3, 15_000);
+        plan.power_on[older] = 10;
+        plan.inject(1, "older", move |world| world.machines[older].speaks = Versions(1, 5));
+        record(&mut plan, 8000, 1);
+        let report = run(seed, plan, true);
+        must(&report, goes_on(&report, 8.0), "the agent goes on within a second").unwrap();
+    }
+}
+
+#[test]
 #[cfg(debug_assertions)]
 fn the_checker_finds_the_planted_bugs() {
     let violation = |bug, scenario: fn(u64) -> Result<(), String>| {

@@ -41,6 +41,7 @@ fn inquorate(config: &Configuration) -> FlushState {
         withdrawn: None,
         owes_note: false,
         ballot: None,
+        records: Default::default(),
     }
 }
 

@@ -35,8 +35,8 @@ struct Pair {
 
 /// Sets or deletes one value.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Edit {
-    pub key: Key,
+pub struct Edit {
+    pub(crate) key: Key,
     pair: Option<Pair>,
     /// The agent's resource, if that was promoted on its node.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -16,24 +16,24 @@ use std::collections::BTreeMap;
 
 /// The latest quorate view that the member knows to be on a quorum of disks.
 fn durable_view(flush: &FlushState) -> ViewId {
-    flush.others.tickets.records.since.max(flush.persistent.since)
+    flush.records.since.max(flush.persistent.since)
 }
 
 fn quorate_view(flush: &FlushState) -> ViewId {
-    flush.others.tickets.records.quorate_view.max(durable_view(flush))
+    flush.records.quorate_view.max(durable_view(flush))
 }
 
 /// Whether a node was in the member's last quorate view, and after a restart in that of `other`.
 fn has_restarted_into(flush: &FlushState, other: &FlushState) -> bool {
-    let later_members = &other.others.tickets.records.quorate_members;
-    let mut members = flush.others.tickets.records.quorate_members.iter();
+    let later_members = &other.records.quorate_members;
+    let mut members = flush.records.quorate_members.iter();
     members.any(|(id, incarnation)| later_members.get(id).is_some_and(|later| later > incarnation))
 }
 
 /// Whether `other` has gone on without the member, even if its view has a lower number. Numbers that no quorum of disks
 /// has can be used again after a power cut.
 fn is_left_behind(flush: &FlushState, other: &FlushState) -> bool {
-    let has_records = !flush.others.tickets.records.records.is_empty();
+    let has_records = !flush.records.records.is_empty();
     // A change of a view that the member knows is ordered against its records by the horizon. And no quorum can have
     // acknowledged another one while the member has had the only quorum.
     let may_be_later = other.stamp.made_in > durable_view(flush) && (other.was_quorate || !flush.was_quorate);
@@ -81,7 +81,7 @@ pub(crate) fn tables(
     };
     let is_current = |flush: &&FlushState| rank(flush) == best && !has_lost_split(flush);
     for flush in related().filter(|flush| is_current(flush) || planted!(RevivesRecords)) {
-        let Table { records, split, .. } = &flush.others.tickets.records;
+        let Table { records, split, .. } = &flush.records;
         for mut record in
             records.iter().filter(|record| reunion.is_none() || !split.contains(record)).cloned()
         {
@@ -94,13 +94,13 @@ pub(crate) fn tables(
     if let Some(reunion) = reunion {
         reunion.merge_into(&mut merged, view, winner_id, configuration);
     } else if flushes.len() == 1 {
-        merged.split.clone_from(&winner.others.tickets.records.split);
+        merged.split.clone_from(&winner.records.split);
     }
     if planted!(DropsRecordsInMerge) {
         merged.records.clear();
     }
     cover!(RecordsMerged, !merged.records.is_empty() && flushes.len() > 1);
-    let latest = related().filter(is_current).map(|flush| &flush.others.tickets.records);
+    let latest = related().filter(is_current).map(|flush| &flush.records);
     let latest = latest.max_by_key(|table| table.quorate_view);
     Table {
         quorate_members: latest.map(|table| table.quorate_members.clone()).unwrap_or_default(),

@@ -10,7 +10,6 @@ pub(super) mod on_disk;
 pub(crate) mod split;
 
 use super::config::Configuration;
-use super::entry::Entry;
 use super::facts::Mark;
 use super::{Context, Replica};
 use crate::bugs::planted;
@@ -94,27 +93,6 @@ pub(super) struct Records {
     is_overdue: bool,
     /// The executor has a table.
     is_saved: bool,
-}
-
-/// `Entry` cannot get a variant, so records travel as a restriction without values, which no client can cause.
-pub(crate) fn to_entry(edits: &[Edit]) -> Entry {
-    Entry::TicketRestricted { ticket: to_json(edits), values: BTreeMap::new() }
-}
-
-/// The inverse of [`to_entry`].
-pub(crate) fn of_entry(entry: &Entry) -> Option<Vec<Edit>> {
-    match entry {
-        Entry::TicketRestricted { ticket, values } if values.is_empty() => from_json(ticket),
-        _ => None,
-    }
-}
-
-pub(crate) fn to_json(edits: &[Edit]) -> String {
-    String::from_utf8_lossy(&kept::write(&edits)).into_owned()
-}
-
-pub(crate) fn from_json(json: &str) -> Option<Vec<Edit>> {
-    kept::read(json.as_bytes())
 }
 
 /// The data of an event about a record that is refused, lost or not stored.

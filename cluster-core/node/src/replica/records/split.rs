@@ -100,7 +100,7 @@ impl Split {
 }
 
 fn split_of(flush: &FlushState) -> &Split {
-    &flush.others.tickets.records.split
+    &flush.records.split
 }
 
 /// Both nodes of a two-node cluster in a view change.

@@ -123,6 +123,7 @@ impl Machine {
             withdrawn: None,
             owes_note: false,
             ballot,
+            records: Default::default(),
         }
     }
 }

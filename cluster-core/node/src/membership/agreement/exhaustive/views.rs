@@ -115,6 +115,7 @@ impl Cluster {
             updates: 0,
             at_rest: BTreeSet::new(),
             awaits_disks: false,
+            records: Default::default(),
         };
         (install, winner.held)
     }
