@@ -43,6 +43,7 @@ the packages of pcs, crmsh, Pacemaker and Corosync.
 cp -al %{stage}/rhapsody/. %{stage}/commands/. %{buildroot}
 
 %pretrans -p <lua>
+%include %{stage}/refuse-upgrade.lua
 -- If this transaction has a pacemaker-cli, the script of 0.5.0 would copy its tools through these links, over our program.
 local kept = "/usr/lib/rhapsody-commands/pacemaker-cli/"
 for _, name in ipairs(posix.dir(kept) or {}) do

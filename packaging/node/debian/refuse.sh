@@ -1,6 +1,6 @@
 # shellcheck shell=sh
-# For each preinst: refuses a takeover that would do harm. dpkg goes on with its other packages after a failure, so each
-# package judges the whole run, and all come to the same result. It needs both files of ../refusals.
+# For each preinst: refuses a takeover or an upgrade that would do harm. dpkg goes on with its other packages after a failure, so each
+# package judges the whole run, and all come to the same result. It needs all files of ../refusals.
 action=$1
 
 # Prints the files that this run of dpkg installs. apt passes a directory if they are many.
@@ -62,7 +62,7 @@ hold_original() {
 
 refuse() {
   printf 'Error: %s\n' "$1" >&2
-  hold_original
+  is_own_upgrade || hold_original
   exit 1
 }
 
@@ -86,6 +86,10 @@ stop_or_refuse() {
   done
 }
 
+if [ "$action" != abort-upgrade ]; then
+  reason=$(release_refusal)
+  [ -z "$reason" ] || refuse "$reason"
+fi
 if [ "$action" != abort-upgrade ] && ! is_own_upgrade && replaces pcs crmsh corosync pacemaker pacemaker-cli-utils; then
   if replaces corosync pacemaker pacemaker-cli-utils; then
     reason=$(cib_refusal)
