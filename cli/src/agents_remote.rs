@@ -88,7 +88,7 @@ impl Agents for RemoteAgents {
         }
         let mut request = ValidateOptions::default();
         (request.agent, request.options) = (name.to_string(), options.iter().cloned().collect());
-        // A reader may plan, but may not run agents. A pcsd of 0.5.0 lacks the command.
+        // A reader may plan, but may not run agents.
         match self.ask(AGENT_VALIDATE, &request, &["NOT_AUTHORIZED", "COMMAND_UNKNOWN"]) {
             Ok(Some(Ok(()))) => Validation::Valid,
             Ok(Some(Err(output))) => Validation::Invalid(output),

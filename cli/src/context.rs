@@ -146,7 +146,7 @@ impl Context {
     }
 
     /// Like [`Context::change`], for an operation that `--force` allows beside a node that is not fenced. The override is
-    /// sent only after a refusal, because an older pcsd rejects it.
+    /// sent only after a refusal, because only a running cluster takes it.
     pub(crate) fn restrict<R: Serialize>(&mut self, call: Call<R, ()>, request: &R) -> Result<(), Failure> {
         let has_error = |response: &Response, code: &str| {
             response.reports.iter().any(|report| report.is_error() && report.message.code == code)
@@ -155,10 +155,7 @@ impl Context {
         if self.options.force() && has_error(&response, &messages::cluster_request_failed("").code) {
             let mut params = with_wait(call.params(request), self.wait()?);
             params["may_be_lost"] = true.into();
-            let forced = self.send(call.name, params)?;
-            if !has_error(&forced, &messages::command_invalid_payload("").code) {
-                response = forced;
-            }
+            response = self.send(call.name, params)?;
         }
         self.decode_response(call, response)
     }

@@ -192,9 +192,8 @@ mod tests {
         assert_eq!(explained.len(), all().count(), "a code is explained twice");
         let missing: Vec<&String> = used.difference(&explained).collect();
         assert!(missing.is_empty(), "not explained in cli/src/explain/*.txt: {missing:?}");
-        // A node of version 0.3.0 still gives that warning.
-        let is_used = |code: &&String| *code == "NOT_PROVEN" || Kind::find(code).is_some();
-        let unused: Vec<&String> = explained.difference(&used).filter(|code| !is_used(code)).collect();
+        let unused: Vec<&String> =
+            explained.difference(&used).filter(|code| Kind::find(code).is_none()).collect();
         assert!(unused.is_empty(), "explained in cli/src/explain/*.txt and not used: {unused:?}");
     }
 

@@ -319,43 +319,6 @@ async fn a_start_does_not_overtake_a_stop() {
 }
 
 #[tokio::test]
-async fn fencing_history_is_read_and_forgotten_per_node() {
-    use rhapsody_api::core::{FenceEvent, FenceState};
-    let (pcsd, core, token) = with_core().await;
-    let mut journal = String::new();
-    for (number, target, at) in [(1, "n4", 500), (2, "n2", 1000), (3, "n3", 2000), (4, "n2", 3000)] {
-        let event = json!({"number": number, "wall_ms": at * 1000, "mono_ms": 0, "code": "fenced", "text": "",
-                           "fields": {"node": target}});
-        journal += &format!("{event}\n");
-        // The entry of n4 has been cleaned up.
-        if target != "n4" {
-            let (target, state, completed) = (target.into(), FenceState::Success, Some(at));
-            let entry = FenceEvent { target, state, completed, ..FenceEvent::default() };
-            core.state.lock().unwrap().fence_history.push(entry);
-        }
-    }
-    std::fs::write(pcsd.root.join("var/log/rhapsody/journal.jsonl"), journal).unwrap();
-    let numbers = async || -> Vec<u64> {
-        let part = pcsd.run_command(&token, "rhapsody.stonith.history_part", json!({})).await;
-        part["result"].as_array().unwrap().iter().filter_map(|event| event["number"].as_u64()).collect()
-    };
-    assert_eq!(numbers().await, [2, 3, 4]);
-
-    let params = json!({"node": null, "until_ms": 2_500_000});
-    let answer = pcsd.run_command(&token, "rhapsody.stonith.history_forget", params).await;
-    assert_eq!(answer["task_finish_type"], "SUCCESS", "{answer}");
-    assert_eq!(numbers().await, [4]);
-    let mut asked = core.state.lock().unwrap().asked.clone();
-    asked.retain(|request| {
-        !matches!(
-            request,
-            Request::Note { .. } | Request::Quorum | Request::Members | Request::GetAttribute { .. }
-        )
-    });
-    assert_eq!(asked, [Request::CleanFenceHistory { node: Some("n3".into()) }], "n2 has a later entry");
-}
-
-#[tokio::test]
 async fn ticket_cleanup_keeps_the_tickets_of_all_booth_instances() {
     let (pcsd, core, token) = with_core().await;
     let states = ["a", "b", "old"].map(|id| format!("<ticket_state id='{id}' granted='true'/>")).concat();

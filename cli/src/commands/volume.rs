@@ -34,13 +34,7 @@ pub const NOUN: Noun = Noun {
 
 fn list(context: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
-    let response = context.run_raw(rest::VOLUME_MEASURE, &Nothing {})?;
-    let is_older = response.reports.iter().any(|report| report.message.code == "COMMAND_UNKNOWN");
-    let volumes = if is_older {
-        context.run(rest::VOLUME_LIST, &Nothing {})?
-    } else {
-        context.decode_response(rest::VOLUME_MEASURE, response)?
-    };
+    let volumes = context.run(rest::VOLUME_MEASURE, &Nothing {})?;
     if context.wants_json() {
         return context.json(&volumes);
     }

@@ -2,13 +2,12 @@
 
 use super::line::Line;
 use super::{REMOTE_TIMEOUT, TIMEOUT};
-use crate::live::{Live, Remote, Selection, error_of};
+use crate::live::{Live, Remote, Selection};
 use rhapsody_api::core::{Request, Response};
 use rhapsody_api::task::TaskResult;
 use rhapsody_cib::Cib;
 use rhapsody_engine::session::Session;
 use rhapsody_rest::names::{Names, NamesOf};
-use rhapsody_rest::state::CibOf;
 use rhapsody_rest::{self as rest, Call};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -34,12 +33,7 @@ impl<'a> Source<'a> {
         } else if let Some(cib) = self.cib_of_engine() {
             cib
         } else {
-            let task = self.run(rest::CLUSTER_NAMES, request)?;
-            if error_of(&task.reports).is_none_or(|error| error.code != "COMMAND_UNKNOWN") {
-                return rest::CLUSTER_NAMES.answer(task.result).ok();
-            }
-            // A pcsd before 0.7.0 has only the whole CIB.
-            self.ask(rest::CLUSTER_CIB, &CibOf::default())?
+            return self.ask(rest::CLUSTER_NAMES, request);
         };
         Some(Names::of(&Cib::parse(&cib).ok()?, request))
     }

@@ -43,7 +43,7 @@ pub fn accept(hosts: &[&str]) -> Option<ClusterContext> {
 
 /// Whether a host still takes the token of this login, which no other machine has issued.
 pub fn is_recognized(name: &str, login: &known_hosts::Host) -> bool {
-    Live::with_login(name, login).and_then(|host| super::survey::ask(&host, true)).is_ok()
+    Live::with_login(name, login).and_then(|host| super::survey::ask(&host)).is_ok()
 }
 
 /// Like [`accept`], for the hosts to which the user has just logged in.

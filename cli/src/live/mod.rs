@@ -16,7 +16,6 @@ mod identity;
 mod kept;
 pub mod known_hosts;
 pub mod memory;
-mod older;
 mod remote;
 pub mod selection;
 mod survey;
@@ -31,7 +30,7 @@ pub use selection::Selection;
 use environment::Accepted;
 use rhapsody_api::task::{Command, CommandOptions, TaskResult};
 use rhapsody_api::{Message, Report};
-use rhapsody_host::Paths;
+use rhapsody_host::{Paths, release};
 use rhapsody_ops::Call;
 use serde::Serialize;
 use serde_json::Value;
@@ -42,6 +41,7 @@ use std::time::Duration;
 pub use rhapsody_host::known_hosts::DEFAULT_PORT as PORT;
 
 const TASK_RUN_PATH: &str = "/api/v2/task/run";
+const VERSIONS_PATH: &str = "/remote/get_sw_versions";
 
 /// Whether this user is root, or has its rights in a tree below `RHAPSODY_ROOT`.
 pub fn is_root() -> bool {
@@ -155,19 +155,43 @@ impl Live {
         let envelope = Command { command_name: command.to_owned(), params, options };
         let body = serde_json::to_vec(&envelope)
             .map_err(|error| LiveError::BadResponse { text: error.to_string() })?;
-        let response = match self {
-            Live::Socket(path) => unix::post(path, TASK_RUN_PATH, &body, timeout)?,
-            Live::Https(peer) => peer.post(TASK_RUN_PATH, &body, timeout)?,
-        };
+        let response = self.post(TASK_RUN_PATH, &body, timeout)?;
         match response.status {
-            http::OK => serde_json::from_slice(&response.body)
-                .map_err(|error| LiveError::BadResponse { text: format!("not a task result: {error}") }),
+            http::OK => {
+                let task: TaskResult = serde_json::from_slice(&response.body).map_err(|error| {
+                    LiveError::BadResponse { text: format!("not a task result: {error}") }
+                })?;
+                if error_of(&task.reports).is_some_and(|error| error.code == "COMMAND_UNKNOWN") {
+                    self.refuse_old_release(timeout)?;
+                }
+                Ok(task)
+            }
             http::UNAUTHORIZED if matches!(self, Live::Https(peer) if peer.has_api_token) => {
                 Err(LiveError::WrongToken { host: self.name() })
             }
             http::UNAUTHORIZED => Err(LiveError::NotAuthenticated { host: self.name() }),
             http::FORBIDDEN => Err(LiveError::NotPermitted { host: self.name() }),
             status => Err(LiveError::Refused { host: self.name(), status, text: response.message() }),
+        }
+    }
+
+    fn post(&self, path: &str, body: &[u8], timeout: Duration) -> Result<http::Response, LiveError> {
+        match self {
+            Live::Socket(socket) => unix::post(socket, path, body, timeout),
+            Live::Https(peer) => peer.post(path, body, timeout),
+        }
+    }
+
+    /// Fails if the host reports a release that is too old. Call it when an answer lacks something.
+    fn refuse_old_release(&self, timeout: Duration) -> Result<(), LiveError> {
+        let response = self.post(VERSIONS_PATH, b"", timeout.min(survey::TIMEOUT)).ok();
+        let versions: Value =
+            response.and_then(|it| serde_json::from_slice(&it.body).ok()).unwrap_or_default();
+        match versions["rhapsody"].as_str().and_then(|version| release::refusal(&self.name(), version)) {
+            Some(reason) => {
+                Err(LiveError::Unusable(format!("{reason}; upgrade it, or run the command there")))
+            }
+            None => Ok(()),
         }
     }
 

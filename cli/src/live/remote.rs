@@ -205,7 +205,7 @@ impl Remote {
     pub(super) fn heading(&self) -> Result<Option<String>, LiveError> {
         self.allow_change()?;
         if self.names_one_node() {
-            let summary = self.host(&self.names()?.concat()).and_then(|host| survey::ask(&host, true));
+            let summary = self.host(&self.names()?.concat()).and_then(|host| survey::ask(&host));
             return Ok(Some(heading_of_host(&self.list, summary.map(|summary| summary.cluster_name))));
         }
         if self.chosen().is_none() {
@@ -226,7 +226,7 @@ impl Remote {
             .or(state.seen.values().next().map(|it| &it.name))
             .cloned();
         drop(state);
-        known.or_else(|| survey::ask(&self.chosen()?, true).ok()?.cluster_name)
+        known.or_else(|| survey::ask(&self.chosen()?).ok()?.cluster_name)
     }
 
     fn cluster_line(&self) -> Option<String> {
@@ -385,7 +385,7 @@ impl Chosen {
     /// A host that loses its quorum during a wait sees all resources stop, although the majority may run them.
     fn confirm_wait(&self) -> Result<(), LiveError> {
         let is_in_doubt = self.is_for_quorum && self.since.elapsed() >= CHANGE_LIFETIME;
-        if !is_in_doubt || survey::ask(&self.host, true).is_ok_and(|summary| summary.quorate == Some(true)) {
+        if !is_in_doubt || survey::ask(&self.host).is_ok_and(|summary| summary.quorate == Some(true)) {
             return Ok(());
         }
         Err(LiveError::Unusable(format!(

@@ -5,7 +5,7 @@ mod peers;
 pub use peers::pairs;
 pub use rhapsody_rest::workstation::Answer;
 
-use super::{Live, LiveError, error_of, older};
+use super::{Live, LiveError, error_of};
 use rhapsody_rest::workstation::{HostSummary, PeerInstances};
 use rhapsody_rest::{self as rest, Nothing};
 use std::collections::BTreeMap;
@@ -32,7 +32,7 @@ pub struct Survey {
 }
 
 impl Survey {
-    /// With `is_hurried`, slow hosts get less time, and older ones no further request.
+    /// With `is_hurried`, slow hosts get less time.
     pub fn of(hosts: Vec<(String, Result<Live, LiveError>)>, is_hurried: bool) -> Survey {
         let (sender, receiver) = channel();
         let mut results = Vec::new();
@@ -40,9 +40,7 @@ impl Survey {
             results.push((name.clone(), Err(LiveError::Silent { host: name })));
             let sender = sender.clone();
             // The thread is not joined, because the lookup of a name cannot be interrupted.
-            std::thread::spawn(move || {
-                drop(sender.send((index, host.and_then(|host| ask(&host, is_hurried)))))
-            });
+            std::thread::spawn(move || drop(sender.send((index, host.and_then(|host| ask(&host))))));
         }
         drop(sender);
         let grace = if is_hurried { HURRIED_GRACE } else { GRACE };
@@ -80,18 +78,15 @@ impl Survey {
     }
 }
 
-pub fn ask(host: &Live, is_hurried: bool) -> Result<HostSummary, LiveError> {
+pub fn ask(host: &Live) -> Result<HostSummary, LiveError> {
     let task = host.run_for(rest::HOST_SUMMARY, &Nothing {}, TIMEOUT)?;
-    let (mut summary, is_enough) = match error_of(&task.reports) {
-        None => (
-            rest::HOST_SUMMARY.answer(task.result).map_err(|text| LiveError::BadResponse { text })?,
-            is_hurried,
-        ),
-        Some(error) if error.code == "COMMAND_UNKNOWN" => (HostSummary::default(), false),
-        Some(_) => return Err(LiveError::NotPermitted { host: host.name() }),
-    };
-    if !(is_enough || summary.is_complete || summary.is_limited) {
-        older::complete(host, &mut summary)?;
+    if error_of(&task.reports).is_some() {
+        return Err(LiveError::NotPermitted { host: host.name() });
+    }
+    let summary = rest::HOST_SUMMARY.answer(task.result).map_err(|text| LiveError::BadResponse { text })?;
+    if !summary.is_complete {
+        host.refuse_old_release(TIMEOUT)?;
+        return Err(LiveError::BadResponse { text: format!("the summary of {} is incomplete", host.name()) });
     }
     Ok(summary)
 }

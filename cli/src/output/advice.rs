@@ -5,7 +5,6 @@ use crate::context::Context;
 use crate::live::Remote;
 use rhapsody_api::conditions::released::parse_advice;
 use rhapsody_api::conditions::{Command, Condition};
-use rhapsody_api::problems::Problem;
 use rhapsody_api::{Report, messages};
 use serde::Deserialize;
 use serde_json::Value;
@@ -47,15 +46,9 @@ fn answering_host(remote: &Remote) -> String {
     remote.chosen().filter(|_| remote.is_list()).map_or_else(|| remote.list().to_owned(), |host| host.name())
 }
 
-/// The problems in the answer to `status`. A pcsd of 0.6.0 sends only their sentences, and an older one none.
+/// The problems in the answer to `status`.
 pub fn problems_of(answer: &Value) -> Vec<Condition> {
-    Vec::deserialize(&answer["conditions"]).unwrap_or_else(|_| {
-        Vec::<Problem>::deserialize(&answer["status"]["problems"])
-            .iter()
-            .flatten()
-            .map(Condition::from)
-            .collect()
-    })
+    Vec::deserialize(&answer["conditions"]).unwrap_or_default()
 }
 
 /// Words the advice of a report for its reader.

@@ -14,19 +14,18 @@ use std::collections::BTreeMap;
 pub struct Checked {
     #[serde(flatten)]
     pub readiness: Readiness,
-    /// A pcsd of 0.4.0 sends none.
     pub tested: Option<Tested>,
-    /// Whether a resource's failure was predicted on a part of the configuration. This is no line of `unchecked`,
-    /// because a client of 0.4.0 takes such a line as a doubt.
+    /// Whether a resource's failure was predicted on a part of the configuration. That is no doubt, and so no line
+    /// of `unchecked`.
     #[serde(default)]
     pub simplified: bool,
-    /// What is wrong now. A pcsd of 0.5.0 sends none.
+    /// What is wrong now.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub problems: Vec<Problem>,
     /// Why services are down already. The problems are made from it.
     #[serde(skip)]
     pub stopped: Vec<Condition>,
-    /// The sentences in the other fields are made from these. A pcsd of 0.6.0 sends none.
+    /// The sentences in the other fields are made from these.
     #[serde(default)]
     pub conditions: Conditions,
 }
@@ -187,7 +186,7 @@ pub struct FencingRecord {
     pub failures: BTreeMap<String, i64>,
     /// The last one of each service.
     pub takeovers: BTreeMap<String, Takeover>,
-    /// The last one by node and device. A pcsd of 0.5.0 drops them.
+    /// The last one by node and device.
     pub device_tests: BTreeMap<String, BTreeMap<String, DeviceTest>>,
 }
 

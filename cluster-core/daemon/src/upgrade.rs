@@ -2,16 +2,11 @@
 
 mod fencing;
 mod rules;
+mod versions;
 
 use crate::store;
-use rhapsody_client::{Client, ClientError};
+use rhapsody_client::Client;
 use rhapsody_host::{Paths, format};
-use rhapsody_protocol::{CoreError, Request};
-
-const CORE_TOO_OLD: &str = "\
-the running core uses version 0 of the cluster protocol, which this program does not support. Restarted \
-alone, this node could not rejoin and would be fenced. Install this version on all nodes, then run \
-'rhapsody cluster stop --all' and 'rhapsody cluster start --all'";
 
 /// Fails if a newer version has stored data here. Changes nothing.
 pub fn check_stored(paths: &Paths) -> anyhow::Result<()> {
@@ -35,9 +30,6 @@ pub fn check_formats(paths: &Paths) -> anyhow::Result<Option<Client>> {
     check_stored(paths)?;
     // Without a running core, only the stored data matters.
     let Ok(mut client) = Client::connect_to(&paths.core_socket(), "rhapsody-core") else { return Ok(None) };
-    // Cores do not report their protocol version, but only those of version 0 lack this request.
-    match client.request(Request::FenceHistory) {
-        Err(ClientError::Core(CoreError::Unsupported)) => anyhow::bail!(CORE_TOO_OLD),
-        _ => Ok(Some(client)),
-    }
+    versions::check(&mut client)?;
+    Ok(Some(client))
 }

@@ -31,6 +31,7 @@ pub mod names;
 pub mod netlink;
 mod paths;
 mod process;
+pub mod release;
 #[doc(hidden)]
 pub mod reset;
 #[doc(hidden)]

@@ -135,7 +135,7 @@ impl Watch {
     async fn tidy(&mut self, ctx: &Ctx, view: &View) -> Done<bool> {
         let restored = self.seen.get_or_insert_with(|| ctx.load_seen()).restored(&view.cib);
         let outdated = timers::outdated_reasons(&view.cib);
-        // A node of version 0.3.0 ends a return without knowing of its constraints.
+        // A drain's constraints can outlive its record, as after a manual change.
         let has_leftovers = records::read_all::<Drain>(&view.cib, DRAIN).is_empty()
             && !preferences::find(&view.cib, preferences::OF_DRAIN).is_empty();
         let is_held = records::rehearsal(&view.cib).is_some_and(|(_, record)| record.held.is_some());

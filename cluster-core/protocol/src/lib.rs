@@ -34,7 +34,7 @@ pub const REPORT_FAILURE: &str = "#report-failure-";
 pub const CRASHED: &str = "#crashed-";
 
 /// The prefix of a transient attribute whose name ends in a resource id. It is set while that resource is being
-/// restarted in place. It begins with [`CRASHED`], so that nodes of 0.4.0 also take it for a mark that only informs.
+/// restarted in place. It begins with [`CRASHED`], because it is also a mark that only informs.
 #[doc(hidden)]
 pub const RESTARTING: &str = "#crashed-#restarting-";
 
@@ -57,12 +57,10 @@ pub struct Hello {
 pub struct RequestFrame {
     pub id: u64,
     pub request: Request,
+    /// Lets a [`Request::Snapshot`] leave out the probes that change nothing in the status of a node or a resource.
+    #[serde(rename = "brief", default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_brief: bool,
 }
-
-/// A field beside those of [`RequestFrame`]. If it is true, a [`Request::Snapshot`] may leave out the probes that
-/// change nothing in the status of a node or a resource. An older core ignores it.
-#[doc(hidden)]
-pub const BRIEF_FIELD: &str = "brief";
 
 /// A response, with the id of its request.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -89,8 +87,7 @@ pub enum Request {
     /// Change the configuration: a patchset (format 2) made from `base`.
     ///
     /// A client that has found nothing to change in `base` sends an empty patch. Such a request waits for the
-    /// pending changes, and is refused whenever a change would be. Otherwise the response is `Done`, or `Invalid` from
-    /// an older DC.
+    /// pending changes, and is refused whenever a change would be. Otherwise the response is `Done`.
     Apply {
         patch: String,
         base: ConfigVersion,

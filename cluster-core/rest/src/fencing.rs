@@ -122,17 +122,6 @@ pub struct CleanHistory {
     pub node: Option<String>,
 }
 
-/// Makes one node omit earlier fencing actions from its history, up to a point in time.
-#[derive(Default, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct ForgetHistory {
-    /// The target whose history is omitted. The default is all targets.
-    #[serde(default)]
-    pub node: Option<String>,
-    /// The end of the omitted history, in milliseconds since 1970.
-    pub until_ms: u64,
-}
-
 /// Disables sbd on all nodes.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]

@@ -20,7 +20,7 @@ pub struct Entry {
 #[derive(Serialize, Deserialize, JsonSchema)]
 pub struct Listed {
     pub permissions: Vec<Entry>,
-    /// The version of the permissions. Older releases omit it.
+    /// The version of the permissions.
     pub data_version: Option<u64>,
 }
 

@@ -79,13 +79,6 @@ pub struct CheckChange {
     pub cib: String,
 }
 
-/// The request of `rhapsody.cluster.check_share`, which passes the results of probes to another node.
-#[derive(Default, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Share {
-    pub evidence: Evidence,
-}
-
 /// One node's record of past fencings.
 #[doc(hidden)]
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
@@ -94,7 +87,7 @@ pub struct NodeFencings {
     pub record: FencingRecord,
     /// It changes with each boot of the node.
     pub boot: Option<String>,
-    /// The age of that boot. A pcsd of 0.5.0 sends none.
+    /// The age of that boot.
     pub uptime_ms: Option<u64>,
 }
 

@@ -264,7 +264,6 @@ pub struct WaitOf {
     pub node: Option<String>,
 }
 
-/// A pcsd of version 0.3.0 refuses a field that it does not know.
 pub(crate) fn is_unforced(flags: &ForceFlags) -> bool {
     flags.0.is_empty()
 }

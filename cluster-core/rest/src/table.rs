@@ -351,7 +351,6 @@ commands! {
         readiness::Document => readiness::Document { effect: Internal };
     CLUSTER_CHECK_FILES "rhapsody.cluster.check_files" Superuser:
         readiness::Document => readiness::Document { effect: Internal };
-    CLUSTER_CHECK_SHARE "rhapsody.cluster.check_share" Superuser: readiness::Share => () { effect: Internal };
 
     CLUSTER_CIB "rhapsody.cluster.cib" Read: state::CibOf => String { effect: Read };
     #[doc(hidden)]
@@ -383,9 +382,6 @@ commands! {
 
     // Fencing.
     STONITH_HISTORY "rhapsody.stonith.history" Read: Nothing => Vec<FenceEvent> { effect: Read };
-    STONITH_HISTORY_PART "rhapsody.stonith.history_part" Read: Nothing => Vec<Event> { effect: Read, internal };
-    STONITH_HISTORY_FORGET "rhapsody.stonith.history_forget" Write:
-        fencing::ForgetHistory => () { effect: Action, internal };
     STONITH_HISTORY_CLEANUP "rhapsody.stonith.history_cleanup" Write:
         fencing::CleanHistory => () { effect: Action };
     STONITH_FENCE "rhapsody.stonith.fence" Write:
@@ -452,8 +448,6 @@ commands! {
         rolling::WaitOf => Option<String> { effect: Read, internal };
     CLUSTER_SURVEY_PART "rhapsody.cluster.survey_part" Superuser:
         readiness::Document => readiness::Document { effect: Internal };
-    CLUSTER_FINGERPRINTS "rhapsody.cluster.fingerprints" Superuser:
-        Nothing => BTreeMap<String, String> { effect: Internal };
     NODE_WAIT "rhapsody.node.wait" Read: wait::Idle => () { effect: Read, waits: Idle };
 
     // Diagnostic reports.

@@ -22,7 +22,7 @@ pub struct HostSummary {
     pub quorate: Option<bool>,
     /// The caller has a token for some resources, and may not read the configuration.
     pub is_limited: bool,
-    /// False for a pcsd of 0.6.0, which lacks the fields from here on.
+    /// False for a pcsd that is too old to be used.
     #[doc(hidden)]
     pub is_complete: bool,
     /// The names of all nodes in corosync.conf.
@@ -51,7 +51,7 @@ pub struct HostSummary {
     /// When the caller's login ends, in seconds since 1970. 0 means never.
     #[doc(hidden)]
     pub login_expires: Option<u64>,
-    /// The random id of the pcsd process, which no copy of the machine's disk has. `None` up to 0.7.0.
+    /// The random id of the pcsd process, which no copy of the machine's disk has.
     #[doc(hidden)]
     pub instance: Option<String>,
     /// The version of the pcsd. `None` up to 0.8.0.

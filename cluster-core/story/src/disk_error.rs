@@ -2,7 +2,7 @@
 
 use std::io::{Error, ErrorKind};
 
-/// The node attribute with the cause. It is absent while a disk is only slow, and on nodes of 0.7.0.
+/// The node attribute with the cause. It is absent while a disk is only slow.
 pub const ATTRIBUTE: &str = "#disk-error";
 
 const FULL: &str = "full";

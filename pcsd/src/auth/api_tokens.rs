@@ -3,8 +3,8 @@
 //! Each token is a replicated record, which has version 0 until it is revoked, and version 1 from then on. A revoked token
 //! stays in the list until it has expired: otherwise a node that was off would bring it back.
 //!
-//! The resources of a limited token are part of its record's [`key`]. A node of 0.3.0 drops a field that it does not know,
-//! but it keeps a key as it is, and finds no secret under such a one.
+//! The resources of a limited token are part of its record's [`key`]. So a reader that ignores limits
+//! finds no secret under such a key.
 
 use super::{SECONDS_PER_DAY, User};
 use crate::replication::{Record, Records, Replica, merge};
@@ -26,7 +26,7 @@ pub const PREFIX: &str = "rhp_";
 /// An expired token is listed for this long, which also covers nodes whose clocks differ.
 const RETENTION_SECONDS: u64 = 7 * SECONDS_PER_DAY;
 
-/// The field that a stored or sent record has in addition. A node of 0.3.0 drops it.
+/// The field that a stored or sent record has in addition.
 const CHECKSUM: &str = "checksum";
 
 /// Identifies one version of the file.
@@ -326,7 +326,7 @@ mod tests {
         let (name, created_by) = ("ci".to_owned(), "root".to_owned());
         let token = Token { name, scope: Scope::Write, created_by, created_at: 0, expires_at: u64::MAX };
         let secret = tokens.create(token, &["shop".to_owned(), "db".to_owned()]).unwrap();
-        // An older node has only these fields, and looks a token up by the hash of its secret.
+        // A reader that ignores limits looks a token up by the hash of its secret.
         let record = tokens.records().unwrap().remove(0);
         assert!(!record.sha256.contains(&fingerprint(secret.as_bytes())));
         let (_copy, restored) = store(std::slice::from_ref(&record));

@@ -60,7 +60,7 @@ impl Cookies<'_> {
     }
 }
 
-/// The cookies that carry these groups, each after a separator. pcs and older nodes split their cookie at white space,
+/// The cookies that carry these groups, each after a separator. pcs splits its cookie at white space,
 /// so it gets no name that has any. If the groups are too many, none is sent, and the receiver looks them up.
 pub fn of_groups(groups: &[String]) -> String {
     let (spaced, plain): (Vec<&str>, Vec<&str>) =

@@ -128,9 +128,8 @@ async fn run_trial(ctx: &Ctx, old: &Cib, new: &Cib, trial: &Trial, nodes: &[Stri
             Ok(Outcome::NoAgent) => {
                 problems.push(messages::check_agent_missing(id, &node, "it lacks the agent"));
             }
-            // A pcsd that does not know this command refuses it, and its version lacks the agents too.
-            Err(PeerError::Refused(_)) => {
-                problems.push(messages::check_agent_missing(id, &node, "it runs an older Rhapsody"));
+            Err(PeerError::Refused(reason)) => {
+                problems.push(messages::check_agent_missing(id, &node, &reason))
             }
             Err(error) => super::hosts::warn_unreachable(ctx, &node, CHECK_PART.name, &error),
         }

@@ -276,7 +276,6 @@ handlers! {
     CLUSTER_CHECK_FENCED => probes::fencings::receive;
     CLUSTER_CHECK_FENCINGS => probes::fencings::own_record;
     CLUSTER_CHECK_FILES => crate::state_files::swap;
-    CLUSTER_CHECK_SHARE => probes::receive_from_older;
 
     CLUSTER_CIB => cib::get;
     CLUSTER_NAMES => cib::names;
@@ -291,8 +290,6 @@ handlers! {
     RESOURCE_RELOCATE_CLEAR => resource::relocate::clear;
 
     STONITH_HISTORY => fence_history::show;
-    STONITH_HISTORY_PART => fence_history::journal_events;
-    STONITH_HISTORY_FORGET => fence_history::forget;
     STONITH_HISTORY_CLEANUP => fence_history::cleanup;
     STONITH_FENCE => cluster::fence, preview cluster::preview_fence;
     STONITH_CONFIRM => cluster::confirm;
@@ -324,7 +321,6 @@ handlers! {
     CLUSTER_REHEARSAL_END => rolling::handlers::end_rehearsal;
     CLUSTER_PLANNED_WAIT => rolling::waits::query;
     CLUSTER_SURVEY_PART => rolling::survey::answer;
-    CLUSTER_FINGERPRINTS => probes::fingerprints;
     NODE_WAIT => wait::command;
 
     CLUSTER_REPORT => report::run;

@@ -159,7 +159,7 @@ impl KnownHosts {
         }
     }
 
-    /// Adopts a whole file from pcs or a node of 0.3.0 if it is newer, or with `force`. Returns whether that file is in use
+    /// Adopts a whole file from pcs if it is newer, or with `force`. Returns whether that file is in use
     /// afterwards.
     ///
     /// Pins learned here are kept for hosts that the sender knows with the same token.

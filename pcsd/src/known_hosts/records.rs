@@ -1,6 +1,6 @@
 //! Presents the known hosts that were distributed as records. This module does no I/O.
 //!
-//! The file's field `records` has the version and checksum of each such host. pcs, Ansible and nodes of 0.3.0 change hosts
+//! The file's field `records` has the version and checksum of each such host. pcs and Ansible change hosts
 //! without updating it. A host that differs from its checksum, or has none, therefore belongs to this node alone.
 
 use super::{Host, HostsFile};

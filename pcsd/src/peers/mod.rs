@@ -2,6 +2,7 @@
 
 mod client;
 mod error;
+mod release;
 mod request;
 mod single;
 
@@ -43,6 +44,7 @@ pub async fn call_all<R: Serialize, T: DeserializeOwned>(
     for (name, response) in send_all(app, names, &peer_request).await {
         responses.push((name, response.and_then(parse)));
     }
+    release::name_old_releases(app, call.name, user, timeout, &mut responses).await;
     responses
 }
 

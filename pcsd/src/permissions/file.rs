@@ -44,7 +44,7 @@ impl Document {
             ["format_version", "data_version", "checksum"].map(|name| fields.shift_remove(name));
         let file = Record { version: version.and_then(|version| version.as_u64()).unwrap_or(0), value };
         let is_foreign = checksum.is_none() && !history::is_in(&file.value);
-        // pcs and nodes of 0.3.0 raise the version and keep the old checksum, which then says nothing.
+        // pcs raises the version and keeps the old checksum, which then says nothing.
         let checksum = checksum
             .as_ref()
             .and_then(Value::as_str)
@@ -198,7 +198,7 @@ pub fn parse(bytes: &[u8], own: &Records) -> anyhow::Result<Records> {
 
 /// Compares the `text` of another node's file with this node's records.
 pub fn compare(text: Option<&str>, offer: &Records) -> Comparison {
-    // A node of 0.3.0 presents a damaged file as an empty list of version 0, which no change produces.
+    // No change produces an empty list of version 0, so that stands for a missing file.
     let is_real =
         |theirs: &Document| theirs.file.version > 0 || !history::listed(&theirs.file.value).is_empty();
     let theirs = text.and_then(|text| Document::parse(text.as_bytes()).ok()).filter(is_real);
@@ -368,7 +368,7 @@ mod tests {
         assert!(
             offer(&paths).unwrap().is_empty() && compare(Some(&edited_text), &of_others).theirs.is_empty()
         );
-        // This is also how pcs and a node of 0.3.0 change the file.
+        // This is also how pcs changes the file.
         std::fs::write(
             paths.permissions(),
             edited_text.replace("\"data_version\": 4", "\"data_version\": 5"),

@@ -5,8 +5,8 @@
 //! only what all of them grant. An account without a change has what the base gives it: the list before the first change,
 //! which is merged as a whole.
 //!
-//! The file has the resulting list where pcs and older nodes expect it, and the records in its field `history`. They
-//! preserve that field, so a difference between the two is a change that they have made.
+//! The file has the resulting list where pcs expects it, and the records in its field `history`. If another program
+//! preserves that field, a difference between the two is a change that it has made.
 
 use super::{LEVELS, level_includes};
 use crate::replication::{Record, Records, merge};
@@ -20,7 +20,7 @@ const FIELD: &str = "history";
 /// The key of the base. Its value has all other fields of the file too.
 const BASE: &str = "permissions";
 /// The version of this record and the number of changes add up to `data_version`. So that grows with each merge that
-/// brings a change, and older nodes adopt the result.
+/// brings a change, and pcs adopts the result.
 const OFFSET: &str = "data_version";
 // The versions of a change.
 const CURRENT: u64 = 1;
@@ -90,7 +90,7 @@ fn in_both(a: Vec<Entry>, b: Vec<Entry>) -> Vec<Entry> {
     ))
 }
 
-/// The tie rule. Different bases of one version mean that older nodes were changed independently.
+/// The tie rule. Different bases of one version mean that files without a history were changed independently.
 pub fn granted_by_both(a: &Value, b: &Value) -> Value {
     let joined = merge::all_fields(a, b);
     if a["permissions"] == b["permissions"] {
@@ -196,7 +196,7 @@ pub fn from_foreign_file(file: &Record, own: &Records) -> Records {
     records
 }
 
-/// The inverse of [`from_file`]. The collections are objects, which a node of 0.4.0 unites when it merges two files.
+/// The inverse of [`from_file`].
 pub fn to_file(records: &Records) -> Record {
     let (base, version) = (records.get(BASE), data_version(records));
     if let Some(base) = base.filter(|base| base.version == version && !has_changes(records)) {

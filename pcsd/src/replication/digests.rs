@@ -4,7 +4,7 @@
 //! node, which answers when its digests change. So a node also learns of a change on one that cannot reach it.
 //!
 //! A digest is compared only with the same node's at the last exchange, because an edited record may differ between nodes
-//! for good. A node without digests, such as one of 0.4.0, gets regular exchanges.
+//! for good. A node without digests gets regular exchanges.
 
 use super::{INTERVAL, Kind};
 use crate::app::App;

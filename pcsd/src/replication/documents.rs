@@ -16,8 +16,8 @@ pub const TIMEOUT: Duration = Duration::from_secs(10);
 /// The result of comparing another node's file with this node's records.
 pub struct Comparison {
     pub theirs: Records,
-    /// The file that the node should have, if it lacks something. It is whole and has a higher `data_version`, because a
-    /// node of 0.3.0 does not merge.
+    /// The file that the node should have, if it lacks something. It is whole and has a higher `data_version`, because
+    /// pcs does not merge.
     pub update: Option<String>,
 }
 

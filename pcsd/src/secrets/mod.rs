@@ -67,7 +67,7 @@ fn encode(app: &App, records: &Records) -> SecretRecords {
     }
 }
 
-/// Drops an empty value: `cibsecret sync` on a node of 0.3.0 sends one for a damaged file.
+/// Drops an empty value, which only a damaged file has.
 pub fn decode(records: Vec<SecretRecord>) -> Records {
     let usable = records
         .into_iter()

@@ -32,7 +32,7 @@ const QUORATE_VERSION_MIN: u64 = 1_000_000_000_000_000;
 struct Version {
     number: u64,
     deleted: bool,
-    /// The checksum of the record. A node of 0.3.0 writes none.
+    /// The checksum of the record. 0.3.0 has stored none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     checksum: Option<String>,
 }
@@ -132,7 +132,7 @@ impl Store {
                 .filter(|version| !version.deleted)
                 .and_then(|version| version.matches(name, Some(&value)));
             match (is_distributed, files.matches_checksum(&value)) {
-                // `cibsecret sync` of 0.3.0 gives an emptied file a new checksum.
+                // `cibsecret sync` of 0.3.0 has given an emptied file a new checksum.
                 _ if value.is_empty() => Err(Damage::invalid(files.path(), "it is empty")),
                 (Some(true), _) | (_, Some(true)) | (None, None) => Ok(value),
                 _ => Err(Damage::invalid(files.path(), "it does not match its checksum")),
@@ -265,7 +265,7 @@ impl Store {
             let files = self.files(&name)?;
             let old = distributed.get(&key).map(|old| old.value.as_str().unwrap_or_default());
             match record.value.as_str() {
-                // A node of 0.3.0 can send a file that was cut short as a new version.
+                // A value that only shortens the former one may come from a file that was cut short.
                 Some(value) => files.write(value, old.is_none_or(|old| old.starts_with(value)))?,
                 None => files.remove()?,
             }

@@ -96,7 +96,7 @@ impl StateFiles {
     }
 }
 
-/// Checks this node's files, and swaps reports with the other nodes. A node of 0.3.0 has none.
+/// Checks this node's files, and swaps reports with the other nodes.
 pub async fn refresh(app: &Arc<App>, wants_new_report: bool) {
     exchange(app, Swap { report: check_own_files(app).await, wants_new_report }).await;
 }

@@ -1,4 +1,4 @@
-//! A client that was generated from the OpenAPI document of a release keeps working.
+//! A client that was generated from the OpenAPI document of the last release keeps working.
 
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -109,23 +109,20 @@ fn breaks(old: &Value, new: &Value) -> BTreeSet<String> {
 }
 
 #[tokio::test]
-async fn the_document_offers_all_that_each_release_did() {
-    let of_release = |name| super::read_json(super::fixture(name).join("openapi.json"));
+async fn the_document_offers_all_that_the_last_release_did() {
+    let old = super::read_json(super::fixture("0.8.0").join("openapi.json"));
     let pcsd = crate::common::Pcsd::start();
     let served = crate::common::client().get(pcsd.url("/openapi.json")).send().await.unwrap();
     let mut new: Value = serde_json::from_str(&served.text().await.unwrap()).unwrap();
-    for name in ["c8ab2d3", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0"] {
-        assert_eq!(breaks(&of_release(name), &new), BTreeSet::new(), "{name}");
-    }
+    assert_eq!(breaks(&old, &new), BTreeSet::new());
 
     // A generated client has a class for each schema.
-    for (name, schema) in fields(&of_release("0.5.0")["components"]["schemas"]) {
+    for (name, schema) in fields(&old["components"]["schemas"]) {
         for (field, _) in fields(&schema["properties"]) {
             assert!(!new["components"]["schemas"][name]["properties"][field].is_null(), "{name}.{field}");
         }
     }
 
-    let old = of_release("c8ab2d3");
     new["components"]["schemas"]["Cluster"]["properties"]["local_node"] = json!({"type": "integer"});
     new["paths"]["/v1/resources"] = json!({});
     let found = breaks(&old, &new);

@@ -154,7 +154,7 @@ pub fn regressions(context: &Context, before: &Cib, after: &Cib) -> Vec<String> 
     }
 }
 
-/// Has pcsd compare `after` with the live CIB. Errors are ignored: an older pcsd lacks this command, and a user who is
+/// Has pcsd compare `after` with the live CIB. Errors are ignored, because a user who is
 /// subject to ACLs gets no result.
 fn live_regressions(context: &Context, after: &Cib) -> Option<Vec<String>> {
     let mut live = LiveTarget::new(&context.options, context.remote.clone()).ok()?;

@@ -32,7 +32,7 @@ pub fn add(context: &mut Context, words: &[String]) -> Done {
     };
     forward::for_addition(context, &name)?;
     context.run(rest::CLUSTER_ADD_NODES, &request)?;
-    // An older host cannot confirm the new node, but it has just added it.
+    // The host that has just added the node shares its context, even if it cannot confirm the node yet.
     let adder = context.remote.as_ref().and_then(|remote| remote.chosen()).map(|host| host.name());
     let hosts: Vec<&str> = [name.as_str()].into_iter().chain(adder.as_deref()).collect();
     crate::live::contexts::accept(&hosts);

@@ -118,12 +118,8 @@ fn request_plan(context: &mut Context, resources: &[String]) -> Result<Vec<Rehea
     let mut request = RehearsalRequest::default();
     request.resources = resources.to_vec();
     request.dry_run = context.options.has("--dry-run");
-    let mut plan = context.run(rest::CLUSTER_REHEARSAL_PLAN, &request)?;
-    // A pcsd of 0.3.0 refuses the flag, so it is sent only if it can make a difference.
-    if context.options.force() && plan.iter().any(|planned| planned.result == MoveResult::Skipped) {
-        request.force_flags = context.force_flags();
-        plan = context.run(rest::CLUSTER_REHEARSAL_PLAN, &request)?;
-    }
+    request.force_flags = context.force_flags();
+    let plan = context.run(rest::CLUSTER_REHEARSAL_PLAN, &request)?;
     if plan.is_empty() {
         return Err(Failure::message("there is nothing to rehearse: no running service has a spare"));
     }

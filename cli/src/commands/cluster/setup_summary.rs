@@ -38,7 +38,7 @@ pub fn shorten(reports: Vec<Report>) -> Vec<Report> {
                         "Removed the old {}",
                         Vec::from_iter(files.iter().filter_map(Value::as_str)).join(", ")
                     ),
-                    // An older pcsd does not tell.
+                    // pcs's pcsd does not tell.
                     None => "Removed the files of an earlier cluster, if there were any".to_owned(),
                 }
             }

@@ -71,7 +71,7 @@ fn heading(checkpoint: &Checkpoint, is_damaged: bool) -> String {
     }
 }
 
-/// The numbers of the checkpoints that cannot be restored. An older pcsd does not know the request, and names none.
+/// The numbers of the checkpoints that cannot be restored. There are none if pcsd refuses the request.
 fn damaged_numbers(context: &mut Context) -> Result<Vec<u64>, Failure> {
     let response = context.run_raw(rest::CONFIG_CHECKPOINTS_DAMAGED, &Nothing {})?;
     Ok(rest::CONFIG_CHECKPOINTS_DAMAGED.answer(response.result).unwrap_or_default())

@@ -33,9 +33,6 @@ fn forward(context: &mut Context, names: &[&str], replace_nodes: bool) -> Done {
     }
     let response = context.run_raw(HOST_EXCHANGE_LOGINS, &request)?;
     match error_of(&response.reports) {
-        Some(error) if error.code == "COMMAND_UNKNOWN" => {
-            warn("its version is older, and needs root's 'host auth' on a node");
-        }
         Some(error) if error.code == "NOT_AUTHORIZED" || context.options.has("--skip-offline") => {
             warn(&error.message);
         }

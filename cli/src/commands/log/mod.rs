@@ -123,7 +123,6 @@ pub fn read(
     about: Option<Vec<String>>,
 ) -> Result<Vec<OfNode>, Failure> {
     let response = context.run_raw(rest::LOG, request)?;
-    // A pcsd of 0.4.0 has neither this warning nor the search.
     if about.is_some() && response.reports.iter().any(|report| report.message.code == "LOG_INCOMPLETE") {
         return context.run(rest::LOG_SEARCH, &Search::new(request, about));
     }

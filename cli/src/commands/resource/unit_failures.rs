@@ -27,7 +27,7 @@ pub fn lines(context: &mut Context, resource: Option<&str>) -> Vec<String> {
     lines.iter().map(|line| printable::line(line).into_owned()).collect()
 }
 
-/// Returns `None` for a file target, and if the request fails, as it does with an older pcsd that lacks the command.
+/// Returns `None` for a file target, and if the request fails.
 fn query(context: &mut Context, resource: Option<&str>) -> Option<Vec<UnitFailure>> {
     if context.target().ok()?.is_file() {
         return None;

@@ -64,7 +64,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     Ok(())
 }
 
-/// The running cluster's problems that concern the instances, and whether they are an outage. A file and a pcsd of 0.5.0 have none.
+/// The running cluster's problems that concern the instances, and whether they are an outage. A file has none.
 fn problem_lines(context: &mut Context, cib: &Cib, instances: &[Reasons]) -> Option<(Vec<String>, bool)> {
     if context.target().ok()?.is_file() {
         return None;

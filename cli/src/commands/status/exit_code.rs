@@ -43,14 +43,13 @@ pub fn of(context: &mut Context, mut status: Value) -> Done {
     if has_problem(&status) { Err(Failure::Code(HAS_PROBLEM)) } else { Ok(()) }
 }
 
-/// Returns `None` for a file and for a pcsd before 0.6.0. Their status has no list of problems.
+/// Returns `None` for a file, whose status has no list of problems.
 fn host_summary(context: &mut Context) -> Result<Option<Value>, Failure> {
     if context.options.has("-f") {
         return Ok(None);
     }
     let response = context.run_raw(HOST_SUMMARY, &Nothing {})?;
-    let is_older = response.reports.iter().any(|report| report.message.code == "COMMAND_UNKNOWN");
-    if is_older { Ok(None) } else { context.handle_response(response).map(Some) }
+    context.handle_response(response).map(Some)
 }
 
 fn has_problem(status: &Value) -> bool {

@@ -99,8 +99,6 @@ impl Store {
         }
         match self.send(Request::FenceHistory) {
             Ok(Response::FenceHistory { events }) => Ok(events),
-            // During an upgrade, an older core may not support this request.
-            Err(ClientError::Core(CoreError::Unsupported)) => Ok(Vec::new()),
             other => Err(unexpected(&other?)),
         }
     }

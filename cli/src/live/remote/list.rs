@@ -4,7 +4,7 @@ use super::{Remote, Source};
 use crate::live::identity::Identity;
 use crate::live::memory::Memory;
 use crate::live::survey::{Answer, Survey, pairs};
-use crate::live::{Live, LiveError, Need, contexts, older};
+use crate::live::{Live, LiveError, Need, contexts};
 use std::time::Duration;
 
 /// Each host of a list gets a thread.
@@ -70,14 +70,6 @@ impl Remote {
         for (_, error) in survey.missing.iter().filter(|(_, error)| !error.is_outage()) {
             self.say_once(format!("Warning: {error}"));
         }
-        if need == Need::Cluster && survey.is_stopped() {
-            for Answer { host, summary } in &mut survey.answers {
-                if !summary.is_complete && !summary.is_limited && summary.cluster_name.is_some() {
-                    summary.stored =
-                        Some(older::stored_copy(&self.host(host)?).map_err(|error| format!("{error:#}")));
-                }
-            }
-        }
         Ok(survey)
     }
 
@@ -130,8 +122,9 @@ impl Remote {
                 .retain(|(host, _)| context.hosts.contains(host) || context.candidates.contains(host));
             self.state().context = Some(context);
         } else if let Some((one, other)) = pairs(&survey.answers).find(|(one, other)| {
-            let is_older = one.summary.instance.is_none() || other.summary.instance.is_none();
-            is_older
+            // A token for some resources shows no instance.
+            let is_anonymous = one.summary.instance.is_none() || other.summary.instance.is_none();
+            is_anonymous
                 && one.summary.cluster_name == other.summary.cluster_name
                 && memory.are_rivals(&one.host, &other.host)
         }) {

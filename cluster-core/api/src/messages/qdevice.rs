@@ -10,13 +10,6 @@ const MODEL: &str = "net";
 
 // The section in corosync.conf.
 
-/// No command reports this. It exists for programs written against 0.1.0.
-pub fn qdevice_not_built() -> Message {
-    let text = "Quorum devices are not built yet: its votes would never come, and the loss of a node \
-                could stop the cluster. Add a third node instead";
-    Message::new(code::QDEVICE_NOT_BUILT, text)
-}
-
 pub fn qdevice_already_defined() -> Message {
     Message::new(code::QDEVICE_ALREADY_DEFINED, "quorum device is already defined")
 }

@@ -82,10 +82,6 @@ pub fn fence_history_cleaned_up(node: Option<&str>) -> Message {
     Message::new(code::FENCE_HISTORY_CLEANED_UP, text).with("node", node)
 }
 
-pub fn fence_history_command_error(reason: impl Display) -> Message {
-    prefixed_reason(code::FENCE_HISTORY_COMMAND_ERROR, "Unable to clean up the fencing history: ", reason)
-}
-
 // Unfencing with SCSI reservations.
 
 pub fn stonith_unfencing_failed(reason: impl Display) -> Message {

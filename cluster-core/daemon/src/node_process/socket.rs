@@ -11,9 +11,7 @@ use crate::{log, threads};
 use anyhow::{Context, anyhow, bail};
 use rhapsody_client::frame;
 use rhapsody_host::Paths;
-use rhapsody_protocol::{
-    BRIEF_FIELD, CoreError, Hello, PROTOCOL, Request, RequestFrame, Response, ResponseFrame,
-};
+use rhapsody_protocol::{CoreError, Hello, PROTOCOL, Request, RequestFrame, Response, ResponseFrame};
 use std::fs;
 use std::io::{BufWriter, Write};
 use std::net::Shutdown;
@@ -181,17 +179,16 @@ impl Connection {
             // The frame is parsed in two steps, so that an unknown request is refused under its id.
             let value: serde_json::Value = frame::read_bounded(&mut stream, REQUEST_BYTES_MAX)?;
             let id = value.get("id").and_then(serde_json::Value::as_u64).unwrap_or(0);
-            let is_brief = value.get(BRIEF_FIELD) == Some(&serde_json::Value::Bool(true));
-            match serde_json::from_value::<RequestFrame>(value).map(|frame| frame.request) {
-                Ok(Request::Events { .. }) if is_streaming => {
+            match serde_json::from_value::<RequestFrame>(value).map(|frame| (frame.request, frame.is_brief)) {
+                Ok((Request::Events { .. }, _)) if is_streaming => {
                     let text = "this connection has a stream of events".to_owned();
                     self.refuse(id, CoreError::Refused { text })?;
                 }
-                Ok(Request::Events { since }) => {
+                Ok((Request::Events { since }, _)) => {
                     is_streaming = true;
                     self.start_event_stream(id, since)?;
                 }
-                Ok(request) => self.pass_to_loop(id, request, is_brief)?,
+                Ok((request, is_brief)) => self.pass_to_loop(id, request, is_brief)?,
                 Err(_) => self.refuse(id, CoreError::Unsupported)?,
             }
         }

@@ -104,27 +104,52 @@ fn newer_formats_are_refused_and_left_untouched() {
     }
 }
 
-#[test]
-fn core_of_protocol_version_0_is_not_detached() {
+/// Runs `subcommand` beside a core of version `own`, whose peer n2 has `other`. Returns that core's requests too.
+fn beside_core(cluster: &Cluster, subcommand: &str, own: &str, other: &str) -> (Output, Vec<Request>) {
     use rhapsody_client::frame;
-    use rhapsody_protocol::{CoreError, Hello, PROTOCOL, RequestFrame, ResponseFrame};
-    let cluster = Cluster::new(63, 1, 300);
-    let run = cluster.root(1).join("run/rhapsody");
-    fs::create_dir_all(&run).unwrap();
-    let listener = std::os::unix::net::UnixListener::bind(run.join("core.sock")).unwrap();
-    // Answers as that core does to a request that it does not know.
-    let old_core = std::thread::spawn(move || {
+    use rhapsody_protocol::{Hello, PROTOCOL, RequestFrame, ResponseFrame};
+    let socket = cluster.root(1).join("run/rhapsody/core.sock");
+    fs::create_dir_all(socket.parent().unwrap()).unwrap();
+    let listener = std::os::unix::net::UnixListener::bind(&socket).unwrap();
+    let hello = Hello { protocol: PROTOCOL, build: format!("rhapsody-core {own}"), name: "n1".into() };
+    let cib = format!(
+        "<cib><configuration><crm_config/><nodes/><resources/><constraints/></configuration><status>\
+         <node_state id='2' uname='n2' crmd='online'><transient_attributes id='2'><instance_attributes id='s'>\
+         <nvpair id='p' name='#program' value='{other}-rhapsody'/></instance_attributes></transient_attributes>\
+         </node_state></status></cib>"
+    );
+    let running = std::thread::spawn(move || {
         let (mut stream, _) = listener.accept().unwrap();
-        frame::write(&mut stream, &Hello { protocol: PROTOCOL, build: "old".into(), name: "n1".into() })
-            .unwrap();
+        frame::write(&mut stream, &hello).unwrap();
         let _: Hello = frame::read(&mut stream).unwrap();
-        let RequestFrame { id, request } = frame::read(&mut stream).unwrap();
-        frame::write(&mut stream, &ResponseFrame { id, response: Response::Error(CoreError::Unsupported) })
-            .unwrap();
-        request
+        let mut requests = Vec::new();
+        while let Ok(RequestFrame { id, request, .. }) = frame::read(&mut stream) {
+            requests.push(request);
+            let response = Response::Snapshot { cib: cib.clone() };
+            frame::write(&mut stream, &ResponseFrame { id, response }).unwrap();
+        }
+        requests
     });
-    let output = core(&cluster, &["detach"]);
-    let error = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.code() == Some(1) && error.contains("cluster stop --all"), "{error}");
-    assert_eq!(old_core.join().unwrap(), Request::FenceHistory);
+    let output = core(cluster, &[subcommand]);
+    fs::remove_file(socket).unwrap();
+    (output, running.join().unwrap())
+}
+
+#[test]
+fn a_core_is_not_replaced_while_it_or_a_member_is_too_old() {
+    let cluster = Cluster::new(63, 1, 300);
+    for subcommand in ["detach", "check-upgrade", "check-formats"] {
+        for (own, other, reason) in [
+            ("0.7.0", "0.8.0", "the running core has version 0.7.0"),
+            ("0.8.0", "0.6.0", "n2 has version 0.6.0"),
+        ] {
+            let (output, requests) = beside_core(&cluster, subcommand, own, other);
+            let error = String::from_utf8_lossy(&output.stderr);
+            assert!(output.status.code() == Some(1) && error.contains(reason), "{error}");
+            assert!(error.contains("Upgrade all nodes to 0.8.0 first, or stop the cluster."), "{error}");
+            assert!(requests.iter().all(|request| *request == Request::Snapshot), "{requests:?}");
+        }
+    }
+    let (output, _) = beside_core(&cluster, "check-upgrade", "0.8.0", "0.8.0");
+    assert!(output.status.success(), "{output:?}");
 }

@@ -2,9 +2,7 @@
 //! responses, and hands each to the caller that waits for its id.
 
 use crate::{EngineError, Result, timeout};
-use rhapsody_api::core::{
-    BRIEF_FIELD, FRAME_BYTES_MAX, Hello, PROTOCOL, Request, RequestFrame, Response, ResponseFrame,
-};
+use rhapsody_api::core::{FRAME_BYTES_MAX, Hello, PROTOCOL, Request, RequestFrame, Response, ResponseFrame};
 use std::collections::HashMap;
 use std::io;
 use std::path::Path;
@@ -34,7 +32,7 @@ pub struct Connection {
     shared: Arc<Shared>,
 }
 
-/// A request, and whether its frame has [`BRIEF_FIELD`].
+/// A request, and its [`RequestFrame::is_brief`].
 pub struct Call {
     pub request: Request,
     pub is_brief: bool,
@@ -44,15 +42,6 @@ impl From<Request> for Call {
     fn from(request: Request) -> Call {
         Call { request, is_brief: false }
     }
-}
-
-/// A [`RequestFrame`] with the fields that were added after that type was released.
-#[derive(serde::Serialize)]
-struct Frame {
-    #[serde(flatten)]
-    released: RequestFrame,
-    #[serde(flatten)]
-    added: HashMap<&'static str, bool>,
 }
 
 /// The state that the callers share with the two tasks.
@@ -137,8 +126,7 @@ impl Connection {
     /// Registers the waiter and queues the request. Returns the id of the request.
     async fn send(&self, Call { request, is_brief }: Call, waiter: Waiter) -> Result<u64> {
         let id = self.shared.next_id.fetch_add(1, Ordering::Relaxed);
-        let added = is_brief.then_some((BRIEF_FIELD, true)).into_iter().collect();
-        let frame = encode(&Frame { released: RequestFrame { id, request }, added })
+        let frame = encode(&RequestFrame { id, request, is_brief })
             .map_err(|error| EngineError::Failed(format!("cannot encode the request: {error}")))?;
         self.shared.waiting().insert(id, waiter);
         if self.to_core.send(frame).await.is_err() || self.is_closed() {

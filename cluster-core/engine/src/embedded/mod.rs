@@ -32,7 +32,7 @@ use rhapsody_host::Paths;
 use rhapsody_status::{Warning, effects};
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use supervisor::Supervisor;
 use tokio::sync::{Mutex, RwLock};
@@ -61,8 +61,6 @@ pub struct Embedded {
     core: CoreProcess,
     pub supervisor: Arc<Supervisor>,
     version: Coalesced<Result<Option<VersionKey>>>,
-    /// Set if the running core does not support `Request::Version`.
-    lacks_version_request: AtomicBool,
     /// Stops take this lock shared, and a start takes it exclusively. Otherwise a start could find a core that has
     /// not yet received its stop request, and report it as started.
     lifecycle: RwLock<()>,
@@ -78,7 +76,6 @@ impl Embedded {
             core: CoreProcess::new(paths),
             supervisor: Arc::new(Supervisor::new(paths)),
             version: Coalesced::default(),
-            lacks_version_request: AtomicBool::new(false),
             lifecycle: RwLock::default(),
         }
     }
@@ -92,8 +89,6 @@ impl Embedded {
         let mut connection = Connection::open(&self.socket).await?;
         connection.number = self.connections_opened.fetch_add(1, Ordering::Relaxed);
         let connection = Arc::new(connection);
-        // The core behind a new connection may be of a newer version.
-        self.lacks_version_request.store(false, Ordering::Relaxed);
         *cached = Some(connection.clone());
         Ok(connection)
     }
@@ -142,25 +137,15 @@ impl Embedded {
         }
     }
 
-    /// Returns `None` if the running core is too old for `Request::Version`. That is remembered until the next
-    /// connection, so the request is not repeated.
     async fn request_version(&self) -> Result<Option<VersionKey>> {
         let connection = self.connection().await?;
-        if self.lacks_version_request.load(Ordering::Relaxed) {
-            return Ok(None);
-        }
-        match connection.call(Request::Version, timeout::requested_or(READ_TIMEOUT)).await {
-            Ok(Response::Version { admin_epoch, epoch, num_updates, event }) => {
+        match connection.call(Request::Version, timeout::requested_or(READ_TIMEOUT)).await? {
+            Response::Version { admin_epoch, epoch, num_updates, event } => {
                 // A restarted core counts from the beginning, and so can repeat a version with another CIB.
                 let counter = event.wrapping_add(connection.number << CONNECTION_SHIFT);
                 Ok(Some((admin_epoch, epoch, num_updates, counter)))
             }
-            Ok(other) => Err(unexpected(&other)),
-            Err(EngineError::Core(CoreError::Unsupported)) => {
-                self.lacks_version_request.store(true, Ordering::Relaxed);
-                Ok(None)
-            }
-            Err(error) => Err(error),
+            other => Err(unexpected(&other)),
         }
     }
 }
@@ -216,10 +201,8 @@ impl Engine for Embedded {
             let request = Request::Apply { patch, base, force, user: Some(user), groups };
             match self.call_while_alive(request, APPLY_LIVENESS_TIMEOUT, APPLY_TIMEOUT).await {
                 Ok(Response::Applied { version }) => Ok(version),
-                // An empty patch only checks its base. An older core rejects such a patch as invalid.
-                Ok(Response::Done) | Err(EngineError::Core(CoreError::Invalid { .. })) if is_empty => {
-                    Ok(base)
-                }
+                // An empty patch only checks its base.
+                Ok(Response::Done) if is_empty => Ok(base),
                 Err(error) if !is_empty && leaves_outcome_unknown(&error) => Err(error.into_uncertain()),
                 other => Err(unexpected(&other?)),
             }
@@ -241,8 +224,6 @@ impl Engine for Embedded {
                 Ok(Response::FenceHistory { events }) => {
                     Ok(fence_history::without_hidden(&self.paths, events))
                 }
-                // During an upgrade, an older core that keeps no fencing history may still be running.
-                Err(EngineError::Core(CoreError::Unsupported)) => Ok(Vec::new()),
                 other => Err(unexpected(&other?)),
             }
         })

@@ -39,7 +39,7 @@ pub struct ResourceSpec {
     pub utilization: Attributes,
 }
 
-/// A field that only requests have. [`ResourceSpec`] is released, and cannot gain it.
+/// A field that only requests have. It is no state of a resource, so [`ResourceSpec`] lacks it.
 const DEFAULT_OPERATIONS: &str = "default_operations";
 
 fn add_default_operations(schema: &mut Schema) {

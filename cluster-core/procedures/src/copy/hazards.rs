@@ -16,10 +16,6 @@ impl Plan {
     pub(super) fn object_to_hazards(&mut self, request: &CopyFiles, source: &str, listings: &Listings) {
         self.object_to_writers(request, listings);
         for (node, listing) in listings {
-            if listing.is_superficial {
-                let reason = "cannot be checked for open files and hard links, because this node is older";
-                self.object(node, &request.paths.join(", "), reason, true);
-            }
             let origin = listings.get(source).filter(|_| !request.undo);
             let mut open_directories = BTreeSet::new();
             for change in self.work[node].changes.clone() {
@@ -85,12 +81,6 @@ impl Plan {
 fn loss(change: &Change, listing: &Listing, origin: Option<&Listing>) -> Option<(String, bool)> {
     let Change { path, from, to, .. } = change;
     let original = origin.map(|origin| found(origin, path)).unwrap_or_default();
-    // Without its ACL, the mask would become the permission of the file's group.
-    let has_unknown_acl = origin.is_some_and(|origin| origin.is_superficial)
-        && original.caveat.as_ref().is_some_and(|caveat| caveat.contains("ACL"));
-    if has_unknown_acl || (listing.is_superficial && !to.attributes.is_empty()) {
-        return Some(("has attributes, which an older node cannot copy; upgrade it".to_owned(), false));
-    }
     let lost = from.copied_attributes().map(|(name, _)| name).find(|name| !to.attributes.contains_key(*name));
     let reason = if found(listing, path).has_other_names {
         "has several names (hard links), and the others would keep the old contents".to_owned()
@@ -137,7 +127,7 @@ impl Gate<'_> {
 
 /// A directory above the copied paths that keeps users from the file on the source, while nothing would on the target.
 fn missing_protection<'a>(change: &Change, origin: &'a Listing, target: &Listing) -> Option<&'a String> {
-    change.to.digest().filter(|_| !target.is_superficial)?;
+    change.to.digest()?;
     let leads_there = |(directory, _): &(&String, &Version)| is_within(&change.path, directory);
     let copied = origin.found.iter().map(|(path, found)| (path, &found.version));
     let afterwards = target.above.iter().chain(copied).filter(leads_there);

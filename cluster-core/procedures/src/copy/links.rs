@@ -61,7 +61,7 @@ impl Plan {
         }
         let changes = self.work.values().flat_map(|work| &work.changes);
         links.extend(changes.filter(|it| is_link(&it.to.content)).map(|it| (it.path.clone(), !request.undo)));
-        let asked = self.work.iter().filter(|(node, _)| !links.is_empty() && !listings[*node].is_superficial);
+        let asked = self.work.iter().filter(|_| !links.is_empty());
         let queries = asked.map(|(node, work)| {
             let changes = work.changes.iter().map(|it| (it.path.clone(), it.to.content.clone())).collect();
             (node.clone(), LinkQuery { links: links.clone(), changes, roots: request.paths.clone() })

@@ -46,18 +46,13 @@ pub trait Copies {
     fn own_notes(&self) -> Notes;
     /// Offers notes to a node, which stores those that are newer than its own, and replies with all that it has.
     fn swap_notes<'a>(&'a self, node: &'a str, notes: &'a Notes) -> Pending<'a, Reply<Notes>>;
-    fn list_files<'a>(&'a self, node: &'a str, paths: &'a [String]) -> Pending<'a, Reply<Listing>>;
-    /// As [`Copies::list_files`]. The node need not read the `excluded` paths.
-    #[doc(hidden)]
-    fn list_files_except<'a>(
+    /// The node need not read the `excluded` paths.
+    fn list_files<'a>(
         &'a self,
         node: &'a str,
         paths: &'a [String],
-        _excluded: &'a [String],
-    ) -> Pending<'a, Reply<Listing>> {
-        self.list_files(node, paths)
-    }
-    #[doc(hidden)]
+        excluded: &'a [String],
+    ) -> Pending<'a, Reply<Listing>>;
     fn follow_links<'a>(&'a self, _node: &'a str, _query: &'a LinkQuery) -> Pending<'a, Reply<Routes>> {
         Box::pin(async { Ok(Routes::new()) })
     }

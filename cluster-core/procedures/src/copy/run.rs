@@ -215,7 +215,7 @@ async fn list(
     nodes: &[String],
 ) -> Done<(Listings, Vec<String>)> {
     let CopyFiles { paths, exclude, .. } = request;
-    let replies = join_all(nodes.iter().map(|node| ctx.list_files_except(node, paths, exclude))).await;
+    let replies = join_all(nodes.iter().map(|node| ctx.list_files(node, paths, exclude))).await;
     let is_included = |path: &String| !exclude.iter().any(|excluded| is_within(path, excluded));
     let (mut listings, mut away) = (Listings::new(), Vec::new());
     for (node, reply) in nodes.iter().zip(replies) {

@@ -80,10 +80,6 @@ pub struct Listing {
     #[doc(hidden)]
     #[serde(default)]
     pub above: BTreeMap<String, Version>,
-    /// It comes from a node of 0.4.0, which reports no writers, names or attributes.
-    #[doc(hidden)]
-    #[serde(skip)]
-    pub is_superficial: bool,
 }
 
 /// The version that a copy has replaced.
@@ -178,7 +174,7 @@ impl Version {
         attribute.starts_with("trusted.SGI_ACL_")
     }
 
-    /// A version that 0.5.0 has sent or stored may include the aliases.
+    /// A version that 0.5.0 has stored may include the aliases.
     #[doc(hidden)]
     pub fn copied_attributes(&self) -> impl DoubleEndedIterator<Item = (&String, &String)> {
         self.attributes.iter().filter(|(name, _)| !Version::is_acl_alias(name))

@@ -213,7 +213,7 @@ async fn pass_gate(ctx: &Ctx, node: &str, record: &Drain, pace: Pace) -> Done<Re
 }
 
 /// Whether the drain of `record` may still be completed or undone. A complete drain is left alone, because the
-/// administrator may be working on the node. But a pcsd of version 0.3.0 marks it as complete without any watch.
+/// administrator may be working on the node. But a record that 0.3.0 has stored is complete without any watch.
 pub fn is_under_way(cib: &Cib, node: &str, record: &Drain) -> bool {
     active_drain(cib, node).is_some_and(|stored| {
         let is_unwatched = stored.start.is_none() && record.start.is_some();

@@ -16,7 +16,7 @@ pub struct Disk {
     pub size: u64,
     /// For a partition it is that of the whole disk.
     pub serial: Option<String>,
-    /// The size of a logical sector. Version 0.7.0 does not tell it.
+    /// The size of a logical sector. A record of 0.7.0 lacks it.
     #[serde(default)]
     pub sector_bytes: Option<u32>,
     pub signatures: Vec<Signature>,

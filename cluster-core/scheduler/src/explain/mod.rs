@@ -35,6 +35,8 @@ pub struct Reasons {
     pub promotion_score: Option<i32>,
     /// Conditions of the resource itself, such as being disabled, unmanaged or failed.
     pub conditions: Vec<String>,
+    /// It is in a group or clone, which the first of `conditions` names.
+    pub has_parent: bool,
     /// The reason for the next role, if a setting or a lack of nodes determined it.
     pub role_reason: Option<String>,
     /// Every node is banned or unavailable.

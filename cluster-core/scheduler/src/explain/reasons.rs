@@ -29,6 +29,7 @@ impl Decision<'_> {
             assigned: placed.node.map(node_name),
             promotion_score: placed.promotion_score,
             conditions: self.conditions(primitive),
+            has_parent: config[primitive].parent.is_some(),
             role_reason: self.role_reason(primitive).map(str::to_owned),
             lacks_node: placed.node.is_none() && !config.node_indices().any(is_allowed),
             change: changes.iter().find_map(own_change),

@@ -229,7 +229,12 @@ impl Copies for Pcsd {
         Box::pin(self.request("Notes", move || on_node(node, swap)))
     }
 
-    fn list_files<'a>(&'a self, node: &'a str, _: &'a [String]) -> Pending<'a, Reply<Listing>> {
+    fn list_files<'a>(
+        &'a self,
+        node: &'a str,
+        _: &'a [String],
+        _: &'a [String],
+    ) -> Pending<'a, Reply<Listing>> {
         let list = |disk: &mut Disk, _| {
             let mut listing = Listing::default();
             listing.found.entry(ROOT.to_owned()).or_default().version.content = Content::Directory;

@@ -12,9 +12,9 @@ pub fn render(explanations: &[Reasons]) -> Html {
         @for (index, reasons) in explanations.iter().enumerate() {
             details open[index == 0] data-key=(reasons.id) {
                 summary { b { (reasons.id) } " " (verdict(reasons)) }
-                @for condition in &reasons.conditions {
+                @for (position, condition) in reasons.conditions.iter().enumerate() {
                     // Being a member of a group or clone is no problem.
-                    @if condition.starts_with("it is part of ") { p.muted { (condition) } }
+                    @if position == 0 && reasons.has_parent { p.muted { (condition) } }
                     @else { p.notice.warn { (condition) } }
                 }
                 @if let Some(change) = &reasons.change {

@@ -20,10 +20,9 @@ use crate::diagnosis::spares;
 use crate::peers::PeerError;
 use futures_util::future::join_all;
 use rhapsody_api::conditions::{Advice, Condition, Kind};
-use rhapsody_api::messages;
 use rhapsody_cib::Cib;
 use rhapsody_procedures::copy::{
-    self, Contents, Copies, Failure, Found, LinkQuery, Listing, Notes, Reply, Routes, Step, Work,
+    self, Contents, Copies, Failure, LinkQuery, Listing, Notes, Reply, Routes, Step, Work,
 };
 use rhapsody_procedures::runner::Pending;
 use rhapsody_readiness::Layout;
@@ -51,8 +50,6 @@ pub enum Part {
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum FileRequest {
-    /// The request of 0.4.0, whose plans know nothing of writers, hard links and attributes.
-    List(Vec<String>),
     /// The paths, and those that are excluded.
     Examine(Vec<String>, Vec<String>),
     FollowLinks(LinkQuery),
@@ -121,24 +118,14 @@ async fn ask<T: DeserializeOwned>(ctx: &Ctx, node: &str, part: Part) -> Reply<T>
     let asking =
         on_nodes::run::<_, Result<T, String>>(ctx, &nodes, expecting(CLUSTER_COPY_PART), part, timeout);
     let response = tokio::time::timeout(timeout, asking).await.ok().and_then(|mut all| all.pop());
-    let is_unknown = |text: &str| {
-        // pcs's pcsd refuses the request in a form of its own.
-        text == messages::command_unknown(CLUSTER_COPY_PART.name).message || text.starts_with('{')
-    };
-    let older =
-        || Failure::Refused("its pcsd cannot copy files; upgrade it, or leave it out with --to".into());
     match response.map_or(Err(PeerError::TimedOut(timeout)), |(_, response)| response) {
         Ok(result) => result.map_err(Failure::Refused),
-        Err(PeerError::Refused(text)) if is_unknown(&text) => Err(older()),
-        Err(PeerError::UnexpectedStatus(404)) => Err(older()),
+        Err(error) if error.is_unknown_to_any_pcsd(CLUSTER_COPY_PART.name) => {
+            Err(Failure::Refused("its pcsd cannot copy files; upgrade it, or leave it out with --to".into()))
+        }
         Err(error) if error.is_silence() => Err(Failure::Silent(error.message("cluster copy").into())),
         Err(error) => Err(Failure::Refused(error.to_string())),
     }
-}
-
-/// Whether a node of 0.4.0 has refused a request that it does not know.
-fn is_unknown_part(reason: &str) -> bool {
-    reason.contains("unknown variant")
 }
 
 impl Copies for Ctx {
@@ -150,28 +137,13 @@ impl Copies for Ctx {
         Box::pin(ask(self, node, Part::Notes(notes.clone())))
     }
 
-    fn list_files<'a>(&'a self, node: &'a str, paths: &'a [String]) -> Pending<'a, Reply<Listing>> {
-        self.list_files_except(node, paths, &[])
-    }
-
-    fn list_files_except<'a>(
+    fn list_files<'a>(
         &'a self,
         node: &'a str,
         paths: &'a [String],
         excluded: &'a [String],
     ) -> Pending<'a, Reply<Listing>> {
-        Box::pin(async move {
-            match ask(self, node, Part::Files(FileRequest::Examine(paths.to_vec(), excluded.to_vec()))).await
-            {
-                Err(Failure::Refused(reason)) if is_unknown_part(&reason) => {
-                    let mut listing: Listing =
-                        ask(self, node, Part::Files(FileRequest::List(paths.to_vec()))).await?;
-                    listing.is_superficial = true;
-                    Ok(listing)
-                }
-                reply => reply,
-            }
-        })
+        Box::pin(ask(self, node, Part::Files(FileRequest::Examine(paths.to_vec(), excluded.to_vec()))))
     }
 
     fn follow_links<'a>(&'a self, node: &'a str, query: &'a LinkQuery) -> Pending<'a, Reply<Routes>> {
@@ -245,17 +217,6 @@ fn handle_files(app: &App, layout: &Layout, request: FileRequest) -> Result<Resp
         Ok(listing)
     };
     match request {
-        FileRequest::List(paths) => {
-            let listing = list(&paths, &[])?;
-            let is_plain =
-                |it: &Found| it.writer.is_none() && !it.has_other_names && it.version.attributes.is_empty();
-            match listing.found.iter().find(|(_, found)| !is_plain(found)) {
-                Some((path, _)) => Err(format!(
-                    "{path} is open, or has hard links or attributes; run the command on an upgraded node"
-                )),
-                None => Ok(Response::Listing(listing.into())),
-            }
-        }
         FileRequest::Examine(paths, excluded) => Ok(Response::Listing(list(&paths, &excluded)?.into())),
         FileRequest::FollowLinks(query) => Ok(Response::Routes(links::follow(&tree, &query)?)),
         FileRequest::Fetch(wanted) => Ok(Response::Contents(apply::fetch(&tree, &store, wanted)?)),

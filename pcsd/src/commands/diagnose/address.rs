@@ -53,17 +53,14 @@ pub fn judge(notes: &mut Notes, seen: &Seen, is_reached: bool) {
     let Seen { ip, holder, .. } = seen;
     let mut add = |weight, text: String| notes.add(Step::Address, weight, text);
     match seen.surveys.get(holder) {
-        Some(Ok(Survey { interface: None, is_on_loopback: Some(true), .. })) if seen.is_routed => {
+        Some(Ok(Survey { interface: None, is_on_loopback: true, .. })) if seen.is_routed => {
             add(
                 Weight::Sound,
                 format!("{ip} is on the loopback interface of {holder}, as its resource says"),
             );
         }
-        Some(Ok(Survey { interface: None, is_on_loopback: Some(true), .. })) => {
+        Some(Ok(Survey { interface: None, is_on_loopback: true, .. })) => {
             add(Weight::Cause, format!("{ip} is only on the loopback interface of {holder}"));
-        }
-        Some(Ok(Survey { interface: None, is_on_loopback: None, .. })) if seen.is_routed => {
-            add(Weight::Skipped, format!("the loopback interface of {holder}, which runs an older Rhapsody"));
         }
         Some(Ok(Survey { interface: None, .. })) => {
             add(
@@ -202,12 +199,9 @@ mod tests {
 
     #[test]
     fn an_address_on_the_loopback_interface_is_a_cause_unless_its_resource_puts_it_there() {
-        for (is_routed, is_on_loopback, weight) in [
-            (true, Some(true), Weight::Sound),
-            (true, None, Weight::Skipped),
-            (true, Some(false), Weight::Cause),
-            (false, Some(true), Weight::Cause),
-        ] {
+        for (is_routed, is_on_loopback, weight) in
+            [(true, true, Weight::Sound), (true, false, Weight::Cause), (false, true, Weight::Cause)]
+        {
             let surveys = [("n1".to_owned(), Ok(Survey { is_on_loopback, ..Survey::default() }))].into();
             let (ip, holder, mut notes) = ("192.0.2.1".parse().unwrap(), "n1".to_owned(), Notes::default());
             judge(&mut notes, &Seen { ip, holder, is_routed, surveys, visit: None }, false);

@@ -54,7 +54,7 @@ pub async fn ask<T: DeserializeOwned>(
         Some((_, Ok(response))) => response,
         None | Some((_, Err(PeerError::TimedOut(_)))) => Err("its pcsd does not respond in time".to_owned()),
         Some((_, Err(error))) if error.is_silence() => Err("its pcsd cannot be reached".to_owned()),
-        Some((_, Err(PeerError::Refused(reason)))) => Err(format!("it may run an older Rhapsody ({reason})")),
+        Some((_, Err(PeerError::Refused(reason)))) => Err(reason),
         Some((_, Err(error))) => Err(error.to_string()),
     }
 }

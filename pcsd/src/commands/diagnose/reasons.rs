@@ -51,17 +51,13 @@ pub fn find(
             let program = program_on(node);
             let run = program.and_then(|it| it.failed_run.as_ref()).filter(|run| is_of(run, failure, age_s));
             let mut logs = run.map(|run| run.logs.clone()).unwrap_or_default();
-            // An older node knows no runs, and gives only an excerpt of the journal.
-            let is_wanted = |it: &&UnitFailure| {
-                it.resource == part.id
-                    && it.node == *node
-                    && (it.unit.is_empty() || program.is_some_and(|it| !it.knows_runs))
-            };
+            // The journal of a unit is already among the logs of its run.
+            let is_wanted =
+                |it: &&UnitFailure| it.resource == part.id && it.node == *node && it.unit.is_empty();
             let lines = |lines: &[String]| Vec::from_iter(lines.iter().map(|line| Entry::new(line)));
-            logs.extend(of_agents.iter().rfind(is_wanted).map(|it| match it.unit.as_str() {
-                "" => ("the agent's log".to_owned(), lines(&it.log)),
-                unit => (format!("the journal of {unit}"), lines(&it.log)),
-            }));
+            logs.extend(
+                of_agents.iter().rfind(is_wanted).map(|it| ("the agent's log".to_owned(), lines(&it.log))),
+            );
             let output = part.failures().filter(|it| it.node == *node).last();
             logs.extend(output.map(|it| ("the agent's output".to_owned(), lines(&it.stderr))));
             add(node, age_s, logs, &failure.exit_reason);

@@ -6,7 +6,7 @@ mod selection;
 use super::hosts::warn_unreachable;
 use super::{Ctx, Done};
 use crate::event_filter::EventFilter;
-use crate::peers::{PeerError, Responses};
+use crate::peers::Responses;
 use crate::{cluster_files, peers};
 use rhapsody_api::core::Event;
 use rhapsody_api::{Report, messages};
@@ -81,7 +81,7 @@ pub async fn search(ctx: &Ctx, search: Search) -> Done<Vec<OfNode>> {
                 }
                 by_node.push(OfNode { node, events });
             }
-            Err(error) => warn_unreachable(ctx, &node, rest::LOG_PART.name, &error),
+            Err(error) => warn_unreachable(ctx, &node, rest::LOG_SEARCH_PART.name, &error),
         }
     }
     Ok(by_node)
@@ -89,20 +89,5 @@ pub async fn search(ctx: &Ctx, search: Search) -> Done<Vec<OfNode>> {
 
 async fn search_on_others(ctx: &Ctx, search: &Search) -> Responses<Found> {
     let (others, timeout) = (cluster_files::other_names(&ctx.app), ctx.request_timeout(NODE_TIMEOUT));
-    let mut responses =
-        peers::call_all(&ctx.app, &others, rest::LOG_SEARCH_PART, search, &ctx.user, timeout).await;
-    // A node of 0.4.0 has only its newest events to offer.
-    let refused = responses.extract_if(.., |(_, response)| matches!(response, Err(PeerError::Refused(_))));
-    let older: Vec<String> = refused.map(|(node, _)| node).collect();
-    let period = Period { from: search.from, to: search.to };
-    let with_gap = |events: Vec<Event>| {
-        let gap = (events.len() >= EVENTS_MAX).then(|| too_many(events[0].wall_ms));
-        Found::new(events, Vec::from_iter(gap))
-    };
-    for (node, response) in
-        peers::call_all(&ctx.app, &older, rest::LOG_PART, &period, &ctx.user, timeout).await
-    {
-        responses.push((node, response.map(with_gap)));
-    }
-    responses
+    peers::call_all(&ctx.app, &others, rest::LOG_SEARCH_PART, search, &ctx.user, timeout).await
 }

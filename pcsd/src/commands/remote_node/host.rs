@@ -57,12 +57,10 @@ pub async fn ask(
     let (nodes, request) = ([node.to_owned()], Json::from(Request { name: node.to_owned(), ..request }));
     let mut responses =
         peers::call_all(app, &nodes, REMOTE_NODE_PART, &request, &User::superuser(), timeout).await;
-    let older = || PeerError::Refused("it needs rhapsody-pcsd 0.7.0 or later".to_owned());
     match responses.pop().ok_or_else(|| PeerError::Unknown(node.to_owned()))?.1 {
-        Err(PeerError::UnexpectedStatus(404)) => Err(older()),
-        Err(PeerError::Refused(text)) if text == messages::command_unknown(REMOTE_NODE_PART.name).message => {
-            Err(older())
-        }
+        Err(error) if error.is_unknown_to_any_pcsd(REMOTE_NODE_PART.name) => Err(PeerError::Refused(
+            format!("it needs rhapsody-pcsd {} or later", rhapsody_host::release::OLDEST),
+        )),
         response => response.map(|response| response.json),
     }
 }

@@ -50,15 +50,8 @@ pub fn compare(
     }
 }
 
-/// Finds a node among the peers of another. Only a pcsd of 0.4.0 gives no ids, and needs the host name.
-pub fn find<'a>(
-    peers: &'a BTreeMap<String, Vec<String>>,
-    id: Option<&str>,
-    host: &str,
-) -> Option<&'a Vec<String>> {
+/// Finds a node among the peers of another. DRBD 8.4 has no ids.
+pub fn find<'a>(peers: &'a BTreeMap<String, Vec<String>>, id: Option<&str>) -> Option<&'a Vec<String>> {
     let has_ids = peers.keys().any(|key| key.starts_with("node-id:"));
-    match id.filter(|_| has_ids) {
-        Some(id) => peers.get(id),
-        None => peers.get(ONLY_PEER).or(peers.get(host)),
-    }
+    peers.get(id.filter(|_| has_ids).unwrap_or(ONLY_PEER))
 }

@@ -214,8 +214,8 @@ pub fn compare(primary: &Reading, replica: &Reading) -> Comparison {
                 Comparison::Behind("is still in an earlier file of the log".to_owned())
             }
         }
-        (Reading::Disks { peers: of_primary, .. }, Reading::Disks { host, id, own, peers }) => {
-            drbd::compare(drbd::find(of_primary, id.as_deref(), host), own, peers)
+        (Reading::Disks { peers: of_primary, .. }, Reading::Disks { id, own, peers, .. }) => {
+            drbd::compare(drbd::find(of_primary, id.as_deref()), own, peers)
         }
         _ => Comparison::Failed("the two instances have answered in different ways".to_owned()),
     }

@@ -150,18 +150,6 @@ fn a_diskless_client_needs_a_peer_with_the_data_and_a_failed_disk_is_no_client()
 }
 
 #[test]
-fn the_answers_of_an_older_pcsd_are_compared() {
-    let old = |json: &str| serde_json::from_str::<Reading>(json).unwrap();
-    let secondary = old(r#"{"disks":{"host":"n2","own":["UpToDate"],"peers":{}}}"#);
-    assert_eq!(compare(&drbd::parse(DRBD_9, "n1").unwrap(), &secondary), Comparison::CaughtUp);
-    let primary = old(r#"{"disks":{"host":"n1","own":["UpToDate"],"peers":{"n2":["UpToDate"]}}}"#);
-    let secondary = drbd::parse("r0 node-id:2\n  disk:UpToDate\n", "n2").unwrap();
-    assert_eq!(compare(&primary, &secondary), Comparison::CaughtUp);
-    let log = old(r#"{"log":{"source":"1","offset":[10,400]}}"#);
-    assert_eq!(compare(&log, &log), Comparison::CaughtUp);
-}
-
-#[test]
 fn gtid_sets_prove_that_nothing_was_skipped() {
     let check = |mode: &str, set: &str| {
         let primary = format!("Value: {mode}\n{MYSQL_PRIMARY}Executed_Gtid_Set: a-1:1-9,\nb-2:1-3:tag:1-2\n");

@@ -73,8 +73,7 @@ fn checks_within(cib: &Cib, id: &str) -> Vec<String> {
     checks.map(|health_check| tree::id(cib, health_check)).collect()
 }
 
-/// Deletes the notices that the covered checks have left on nodes where they no longer run. A check of version
-/// 0.4.0 does not send its service to a node with such a mark.
+/// Deletes the notices that the covered checks have left on nodes where they no longer run.
 async fn remove_marks(
     ctx: &Ctx,
     cib: &Cib,

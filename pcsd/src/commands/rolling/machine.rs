@@ -41,7 +41,7 @@ pub async fn first_obstacle(ctx: &Ctx, nodes: &[String]) -> Option<(String, Stri
         peers::call_all(&ctx.app, &others, CLUSTER_REBOOT_OBSTACLE, &Nothing {}, &user, NODE_TIMEOUT).await;
     let local_response = local.into_iter().map(|node| (node, Ok(obstacle(&ctx.app))));
     local_response.chain(peer_responses).find_map(|(node, response)| {
-        let silence = |error| Some(format!("its rhapsody-pcsd is stopped or older than this one ({error})"));
+        let silence = |error| Some(format!("its rhapsody-pcsd is stopped or cannot tell ({error})"));
         Some((node, response.unwrap_or_else(silence)?))
     })
 }

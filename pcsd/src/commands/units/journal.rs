@@ -22,10 +22,10 @@ pub struct Request {
     pub unit: String,
     pub began_s: i64,
     pub ended_s: i64,
-    /// Asks for the last lines, of whichever run. A pcsd of 0.3.0 ignores it, and gives those of the last run.
+    /// Asks for the last lines, of whichever run.
     #[serde(default)]
     pub is_tail: bool,
-    /// Asks for the errors of this resource's OCF agent instead. A pcsd of 0.5.0 ignores it, and finds no such unit.
+    /// Asks for the errors of this resource's OCF agent instead.
     #[serde(default)]
     pub agent_of: Option<String>,
 }

@@ -24,8 +24,8 @@ pub struct UnitOnNode {
     pub unit: String,
 }
 
-/// Watches the units, and returns how those ended that did not stay up. A node that does not respond, such as one with
-/// an older pcsd, counts as no failure.
+/// Watches the units, and returns how those ended that did not stay up. A node that does not respond
+/// counts as no failure.
 pub async fn watch(ctx: &Ctx, watched: BTreeSet<UnitOnNode>) -> BTreeMap<UnitOnNode, String> {
     let mut by_node: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for UnitOnNode { node, unit } in watched {

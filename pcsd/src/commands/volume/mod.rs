@@ -248,17 +248,13 @@ async fn send<T: DeserializeOwned>(ctx: &Ctx, node: &str, part: Part) -> Result<
 }
 
 fn unanswered<T>(error: PeerError) -> Reply<T> {
-    // pcs's pcsd refuses the request in a form of its own.
-    let is_unknown =
-        |text: &str| text == messages::command_unknown(VOLUME_PART.name).message || text.starts_with('{');
     match error {
-        PeerError::Refused(text) if is_unknown(&text) => Err(OLDER.to_owned()),
-        PeerError::UnexpectedStatus(404) => Err(OLDER.to_owned()),
+        error if error.is_unknown_to_any_pcsd(VOLUME_PART.name) => Err(NO_VOLUMES.to_owned()),
         error => Err(format!("its pcsd has not answered: {error}")),
     }
 }
 
-const OLDER: &str = "its pcsd does not know volumes; upgrade it";
+const NO_VOLUMES: &str = "its pcsd does not know volumes; upgrade it";
 
 pub async fn handle_request(ctx: &Ctx, request: Json<Part>) -> Done<Json<Reply<Value>>> {
     // A step goes on if its caller has gone, so that it takes DRBD down again.

@@ -184,7 +184,7 @@ pub async fn list(ctx: &Ctx, _: Nothing) -> Done<Vec<Volume>> {
         match reply {
             Ok(found) => unfinished.extend(found),
             // Such a node cannot have begun a creation.
-            Err(reason) if reason == super::OLDER => {}
+            Err(reason) if reason == super::NO_VOLUMES => {}
             Err(reason) => {
                 let message =
                     messages::volume_failed(&format!("its unfinished creations are not known: {reason}"));

@@ -32,11 +32,9 @@ use rhapsody_engine::EngineError;
 use rhapsody_host::unix_seconds;
 use rhapsody_readiness::tested::{FencingRecord, LastRuns};
 use rhapsody_readiness::{Evidence, Layout, NodeEvidence, Standings, acknowledged};
+use rhapsody_rest::Nothing;
 use rhapsody_rest::fencing::{ProbeDevices, Probed};
-use rhapsody_rest::readiness::Share;
-use rhapsody_rest::{CLUSTER_CHECK_SHARE, Nothing};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -44,7 +42,7 @@ use std::time::Duration;
 const NODE_TIMEOUT: Duration = Duration::from_secs(40);
 pub const SHARE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The evidence as it is sent to other nodes. An older pcsd ignores the fields that it does not know.
+/// The evidence as it is sent to other nodes.
 #[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Results {
@@ -139,15 +137,7 @@ async fn probe_nodes(
 /// Sends the results to the nodes. Failures are ignored: such a node keeps its earlier evidence until that expires.
 async fn send_results(ctx: &Ctx, nodes: &[String], results: &Results, alike: &spares::Alike) {
     let request = Json::from((results.clone(), alike.clone()));
-    let responses =
-        peers::call_all(&ctx.app, nodes, CLUSTER_CHECK_RESULTS, &request, &ctx.user, SHARE_TIMEOUT).await;
-    // A node that failed may run the pcsd of 0.2.0, so send it the older request, which has only the evidence.
-    let older: Vec<String> =
-        responses.into_iter().filter(|(_, response)| response.is_err()).map(|(node, _)| node).collect();
-    if !older.is_empty() {
-        let share = Share { evidence: results.evidence.clone() };
-        peers::call_all(&ctx.app, &older, CLUSTER_CHECK_SHARE, &share, &ctx.user, SHARE_TIMEOUT).await;
-    }
+    peers::call_all(&ctx.app, nodes, CLUSTER_CHECK_RESULTS, &request, &ctx.user, SHARE_TIMEOUT).await;
 }
 
 /// Handles a peer's request for this node's probes, with validations.
@@ -204,32 +194,12 @@ pub async fn query_devices(ctx: &Ctx, request: ProbeDevices) -> Done<Probed> {
     survey::query(ctx, request).await
 }
 
-/// Receives evidence from a pcsd of 0.2.0, which does not compare spares.
-pub async fn receive_from_older(ctx: &Ctx, Share { mut evidence }: Share) -> Done {
-    if let Ok(cib) = cib::whole(ctx).await {
-        let layout = blocking(move || Layout::new(&cib, unix_seconds() as i64)).await;
-        let reason = "the last probes were those of an older pcsd; run 'rhapsody cluster check' on this node";
-        spares::mark_not_compared(&layout.unwrap_or_default(), &mut evidence, |_, _| Some(reason.to_owned()));
-    }
-    store_evidence(ctx, Results { evidence, ..Results::default() }, spares::Alike::new());
-    Ok(())
-}
-
-/// Answers a pcsd of 0.3.0, which counts no rehearsal as a proof without such a value.
-pub async fn fingerprints(_: &Ctx, _: Nothing) -> Done<BTreeMap<String, String>> {
-    Ok(BTreeMap::new())
-}
-
 /// Receives the evidence and the comparison of the spares from the node that has collected them.
 pub async fn receive_results(ctx: &Ctx, request: Json<(Results, spares::Alike)>) -> Done {
-    let (results, alike) = request.json;
+    let (mut results, alike) = request.json;
     fencings::merge(&ctx.app, vec![results.fencings.clone()]).await;
-    store_evidence(ctx, results, alike);
-    Ok(())
-}
-
-fn store_evidence(ctx: &Ctx, mut results: Results, alike: spares::Alike) {
     // Use this node's clock, because the evidence expires by it.
     results.evidence.taken_at = unix_seconds() as i64;
     ctx.app.readiness.set_results(results, alike);
+    Ok(())
 }

@@ -70,7 +70,7 @@ fn may_bind_any(address: std::net::IpAddr) -> bool {
 pub fn add_state_of_inputs(host: &Host, candidate: &Candidate, usage: &mut Usage) {
     let (id, here) = (&candidate.id, &host.name);
     let run = Run::observe(host, candidate, usage, None);
-    usage.inputs = Some(run.inputs.describe(host, usage));
+    usage.inputs = run.inputs.describe(host, usage);
     if let Some(name) = run.untried_input(host, id, usage) {
         let text = format!(
             "{name} has changed on {here} since {id} started, so {id} may not start again on any node"

@@ -36,7 +36,7 @@ pub struct Comparison {
     /// The ids of the warnings that no earlier run outweighs, because a service can start in spite of their cause, or
     /// because that comes and goes without a change of any file.
     pub lasting: BTreeSet<String>,
-    /// It is `None` from a pcsd of 0.4.0, whose `proof` follows other rules.
+    /// `None` if the spare has not judged its runs.
     #[serde(rename = "run")]
     pub proof: Option<Proof>,
     /// The condition behind the reason in `proof`.
@@ -189,7 +189,7 @@ impl Spare<'_> {
             Container::of(host, candidate).map(|container| container.compose_files).unwrap_or_default();
         let (common, extra): (Vec<_>, Vec<_>) =
             files.iter().partition(|path| usage.paths.iter().any(|used| used.path == **path));
-        // An older pcsd lists no Compose file at all.
+        // If no file is common, those of the active node are not known.
         for path in extra.into_iter().filter(|_| !common.is_empty()) {
             let text =
                 format!("{path} changes the containers of {id} on {here}, and is not on {active_node}");

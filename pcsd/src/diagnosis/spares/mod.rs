@@ -30,7 +30,7 @@ pub use containers::harms::Harms;
 pub use files::{automounts, is_shared_file_system, mounts};
 pub use masks::Masks;
 pub use network::own_addresses;
-pub use results::{Alike, Comparisons, mark_not_compared};
+pub use results::{Alike, Comparisons};
 pub use usage::Port;
 pub use users::users_of;
 

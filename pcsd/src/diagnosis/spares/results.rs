@@ -138,7 +138,7 @@ fn add_comparison(
 ///
 /// `reason_for` receives the spare and the service's active node, and returns `None` if they were compared. A problem
 /// that is already recorded for the service on that spare is kept.
-pub fn mark_not_compared(
+fn mark_not_compared(
     layout: &Layout,
     evidence: &mut Evidence,
     mut reason_for: impl FnMut(&str, &str) -> Option<String>,

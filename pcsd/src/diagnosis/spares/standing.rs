@@ -29,11 +29,7 @@ pub fn decide(
     acknowledged: &BTreeMap<String, String>,
 ) -> Option<Result<i64, Condition>> {
     let Spare { id, node, has_process, comparison, .. } = *spare;
-    let Some(proof) = comparison.proof.as_ref().filter(|_| usage.inputs.is_some()) else {
-        // Without a process, the comparison of an older pcsd is evidence enough.
-        let older = if usage.inputs.is_some() { node } else { &usage.node };
-        return has_process.then_some(Err(not_compared(older)));
-    };
+    let Some(proof) = &comparison.proof else { return has_process.then_some(Err(not_compared(node))) };
     let counts = |finding: &&Condition| finding.acknowledgement(acknowledged).is_none();
     let lasting = comparison.warnings.iter().filter(|warning| comparison.lasting.contains(&warning.id()));
     let of_node = spare.findings.iter().filter(|it| {
@@ -77,7 +73,7 @@ mod tests {
     }
 
     fn usage() -> Usage {
-        Usage { node: "n1".to_owned(), inputs: Some(BTreeMap::new()), ..Usage::default() }
+        Usage { node: "n1".to_owned(), ..Usage::default() }
     }
 
     #[test]
@@ -98,11 +94,9 @@ mod tests {
     }
 
     #[test]
-    fn no_run_counts_if_the_active_node_has_a_doubt_or_cannot_tell() {
+    fn no_run_counts_if_the_active_node_has_a_doubt() {
         let comparison = Comparison { proof: Some(HOLDS), ..Comparison::default() };
         let changed = Usage { doubts: vec![Kind::ChangedSinceStart.says("").of("svc")], ..usage() };
         assert!(standing(&comparison, &changed, "").unwrap().unwrap_err().contains("changed-since-start"));
-        let older = Usage { inputs: None, ..usage() };
-        assert!(standing(&comparison, &older, "").unwrap().unwrap_err().contains("pcsd on n1 is older"));
     }
 }

@@ -31,8 +31,8 @@ pub struct Usage {
     pub has_default_route: bool,
     /// The directories that systemd creates for the unit.
     pub directories: Vec<String>,
-    /// All files and accounts of the run. It is `None` from a pcsd of 0.4.0.
-    pub inputs: Option<BTreeMap<String, Input>>,
+    /// All files and accounts of the run.
+    pub inputs: BTreeMap<String, Input>,
     /// The findings about the active node that leave no spare proven.
     pub doubts: Vec<Condition>,
     /// Its other findings.
@@ -94,7 +94,7 @@ pub struct PathUse {
     pub owner: String,
     /// The permission bits.
     pub mode: u32,
-    /// The size, which a pcsd of 0.4.0 requires.
+    /// The size.
     pub bytes: u64,
     /// True for a directory on a file system where files can be created.
     pub is_writable: bool,
@@ -102,7 +102,7 @@ pub struct PathUse {
     pub digests: Vec<String>,
     /// The file names, if this is a directory with configuration files.
     pub entries: Option<Vec<String>>,
-    /// The path with its links resolved. It is empty from a pcsd of 0.3.0.
+    /// The path with its links resolved.
     #[serde(default)]
     pub target: String,
     /// True if nothing names the path, and it was only seen in a process. Another release may use another one.

@@ -85,7 +85,7 @@ fn response(description: &str, content_type: &str, schema: Value) -> Value {
     json!({"description": description, "content": {media_type: {"schema": portable(schema)}}})
 }
 
-/// pcs's login, which older nodes have too. Its row is among pcs's routes.
+/// pcs's login. Its row is among pcs's routes.
 fn pcs_login() -> Value {
     let text = json!({"type": "string"});
     let form = json!({

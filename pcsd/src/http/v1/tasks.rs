@@ -1,7 +1,7 @@
 //! `?async=true` and `/v1/tasks`, on the store that `/api/v2` uses.
 //!
 //! A task stays in the pcsd that started it. Other nodes reach it through that node's `/api/v2`, which serves only
-//! its own tasks, also in older releases.
+//! its own tasks.
 
 use super::conditions::Conditions;
 use super::dispatch::{Call, HandlerResult};

@@ -24,8 +24,7 @@ const AGENT_MARGIN_MS: u64 = 2000;
 pub struct Survey {
     pub macs: BTreeSet<String>,
     pub interface: Option<String>,
-    /// `None` from a node of 0.7.0.
-    pub is_on_loopback: Option<bool>,
+    pub is_on_loopback: bool,
     pub is_link_down: bool,
     pub answers: Option<Vec<Answer>>,
     pub obstacle: Option<String>,

@@ -52,7 +52,7 @@ pub struct Program {
     pub uses: Vec<Use>,
     pub logs: Vec<Log>,
     pub failed_run: Option<FailedRun>,
-    /// False from a pcsd of 0.7.0, which does not look for a failed run.
+    /// Always true. Without it, a pcsd of 0.8.0 would quote the journal beside `failed_run`.
     pub knows_runs: bool,
     pub notes: Notes,
 }

@@ -48,8 +48,7 @@ impl Spare<'_> {
 
     /// Compares the contents of the further files that both nodes have, such as modules and binary lists.
     pub(super) fn compare_inputs(&mut self) {
-        for (path, input) in self.usage.inputs.iter().flatten().filter(|(_, input)| !input.digests.is_empty())
-        {
+        for (path, input) in self.usage.inputs.iter().filter(|(_, input)| !input.digests.is_empty()) {
             if inputs::digests(self.host, path).is_some_and(|ours| !masks::agree(&ours, &input.digests)) {
                 self.warn_of_contents(path, None);
             }

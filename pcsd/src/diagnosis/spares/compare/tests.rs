@@ -161,7 +161,7 @@ fn no_run_outweighs_a_different_text_or_binary_file() {
     let path = file.path().to_str().unwrap();
     std::fs::write(path, b"\0old").unwrap();
     let input = Input { digests: runs::inputs::digests(&host("n1"), path).unwrap(), ..Input::default() };
-    let usage = Usage { inputs: Some([(path.to_owned(), input)].into()), ..Usage::default() };
+    let usage = Usage { inputs: [(path.to_owned(), input)].into(), ..Usage::default() };
     assert!(compare_on(&host("n2"), &usage).is_alike());
     std::fs::write(path, b"\0new").unwrap();
     assert!(compare_on(&host("n2"), &usage).lasting.contains(&format!("file-differs@{path}")));

@@ -185,7 +185,7 @@ pub fn proof(
 
 /// Describes an input that only one of the two nodes has changed since the run, unless that has made them alike.
 fn one_sided_change(host: &Host, usage: &Usage, ours: &BTreeSet<String>, run_age_ms: i64) -> Option<String> {
-    let active = usage.inputs.as_ref()?;
+    let active = &usage.inputs;
     let theirs = active.iter().filter(|(_, input)| input.age_ms.is_some_and(|age_ms| age_ms < run_age_ms));
     let theirs: BTreeSet<String> = theirs.map(|(name, _)| name.clone()).collect();
     let differs = |name: &&String| match (active.get(*name), inputs::state(&host.reader, name)) {

@@ -88,14 +88,14 @@ impl Node {
     /// This node as the active one, on which nothing has changed for a long time.
     fn unchanged(&self) -> Usage {
         let mut usage = self.usage(0);
-        usage.inputs.iter_mut().flatten().for_each(|(_, input)| input.age_ms = Some(HOUR_MS));
+        usage.inputs.iter_mut().for_each(|(_, input)| input.age_ms = Some(HOUR_MS));
         usage
     }
 
     /// The same with a file that has just got other contents.
     fn with_changed(&self, name: &str) -> Usage {
         let mut usage = self.unchanged();
-        let input = usage.inputs.as_mut().unwrap().get_mut(&self.path(name)).unwrap();
+        let input = usage.inputs.get_mut(&self.path(name)).unwrap();
         (input.age_ms, input.state) = (Some(-1), "other".to_owned());
         usage
     }
