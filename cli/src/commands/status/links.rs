@@ -78,7 +78,7 @@ fn link_states(peer: &Peer) -> String {
     if states.is_empty() {
         return "no link".to_owned();
     }
-    states.join(", ") + if peer.older_cipher { "; older cipher until that node is upgraded" } else { "" }
+    states.join(", ") + if peer.older_cipher { "; refused until that node is upgraded" } else { "" }
 }
 
 fn link_state(peer: &Peer, number: usize) -> String {
