@@ -1,5 +1,7 @@
 //! A core starts on the files that earlier releases wrote (`tests/fixtures`), and refuses those of later ones.
 
+mod fencing;
+
 use crate::support::{Cluster, until};
 use rhapsody_protocol::{FenceState, Request, Response};
 use std::fs;
