@@ -166,7 +166,7 @@ pub struct FlushState {
     pub ballot: Option<Ballot>,
     /// The agents' records that the member holds.
     #[serde(default, skip_serializing_if = "format::is_default")]
-    pub(crate) records: Table,
+    pub records: Table,
 }
 
 /// A member's state with the witness.
@@ -214,7 +214,7 @@ pub struct Install {
     pub awaits_disks: bool,
     /// The merged records of the agents.
     #[serde(default, skip_serializing_if = "format::is_default")]
-    pub(crate) records: Table,
+    pub records: Table,
 }
 
 /// An entry or request that a member sends to the DC.

@@ -103,5 +103,6 @@ fn at_start(copy: &StoredCopy) -> Option<FlushState> {
         withdrawn: None,
         owes_note: false,
         ballot: None,
+        records: Default::default(),
     })
 }

@@ -40,7 +40,7 @@ struct Record {
 /// The latest record of each attribute.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub(crate) struct Table {
+pub struct Table {
     records: Vec<Record>,
     /// The latest quorate view that has had this table.
     quorate_view: ViewId,
