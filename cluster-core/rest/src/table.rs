@@ -332,6 +332,8 @@ commands! {
         Nothing => readiness::NodeEvidence { effect: Internal };
     CLUSTER_CHECK_READ "rhapsody.cluster.check_read" Superuser:
         Nothing => readiness::NodeEvidence { effect: Internal };
+    CLUSTER_CHECK_CIB "rhapsody.cluster.check_cib" Superuser:
+        readiness::Document => () { effect: Internal, secret: &["json"] };
     CLUSTER_CHECK_DEVICES "rhapsody.cluster.check_devices" Superuser:
         fencing::ProbeDevices => fencing::Probed { effect: Internal };
     CLUSTER_CHECK_USAGE "rhapsody.cluster.check_usage" Superuser:

@@ -38,6 +38,7 @@ macro_rules! calls {
 calls! {
     ALERT_TEST_PART: Json<Option<String>> => Json<Vec<alerts::Delivery>>;
     CHECK_PART: Json<checks::Trial> => Json<checks::Outcome>;
+    CLUSTER_CHECK_CIB: Json<String> => ();
     CLUSTER_CHECK_COMPARE: Json<spares::Usages> => Json<spares::ByService>;
     CLUSTER_CHECK_FENCED: Json<FencingRecord> => ();
     CLUSTER_CHECK_FILES: Json<state_files::Swap> => Json<state_files::Report>;

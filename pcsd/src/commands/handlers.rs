@@ -268,6 +268,7 @@ handlers! {
     CLUSTER_CHECK_CHANGE => readiness::check_change;
     CLUSTER_CHECK_NODE => probes::validate_node;
     CLUSTER_CHECK_READ => probes::read_node;
+    CLUSTER_CHECK_CIB => probes::handed_cib::receive;
     CLUSTER_CHECK_DEVICES => probes::query_devices;
     CLUSTER_CHECK_USAGE => spares::describe_usage;
     CLUSTER_CHECK_COMPARE => spares::compare_locally;

@@ -35,6 +35,7 @@ pub struct Cache {
     pub predicting: tokio::sync::Mutex<Progress>,
     /// Lets one round of probes run at a time.
     pub probing: tokio::sync::Mutex<()>,
+    pub handed: super::handed_cib::Handed,
     pub runs: Store<spares::runs::Records>,
     pub fencings: Store<FencingRecord>,
 }

@@ -4,6 +4,7 @@ mod addresses;
 pub mod boot;
 pub mod cache;
 pub mod fencings;
+pub mod handed_cib;
 pub mod host;
 pub mod monitor;
 mod replica_errors;
@@ -83,7 +84,10 @@ pub async fn renew(app: &Arc<App>, depth: Depth) -> Result<(), EngineError> {
     let ctx = Ctx::new(app.clone(), User::superuser(), CommandOptions::default(), Sink::default());
     let (snapshot, view) = tokio::try_join!(app.engine().snapshot(), app.engine().members())?;
     let others = view.members.iter().filter(|member| member.online && member.name != view.local);
-    let (remote, silent) = reach::introduce(app).await;
+    app.readiness.handed.forget();
+    let (remote, mut silent) = reach::introduce(app).await;
+    let (remote, without_cib) = handed_cib::send(&ctx, remote, &snapshot.cib).await;
+    silent.extend(without_cib);
     let others: Vec<String> = others.map(|member| member.name.clone()).chain(remote.clone()).collect();
     let taken_at = unix_seconds() as i64;
     let describe = move |cib: Cib| {
@@ -153,7 +157,7 @@ pub async fn read_node(ctx: &Ctx, _: Nothing) -> Done<NodeResults> {
 /// Runs this node's probes. Agents and parameters come from the CIB, never from the request.
 async fn probe_node(ctx: &Ctx, depth: Depth) -> Done<NodeResults> {
     let mut own_addresses = spares::own_addresses();
-    let cib = cib::whole(ctx).await?;
+    let cib = handed_cib::or_live(ctx).await?;
     if cluster_files::is_remote_node(&ctx.app) {
         Box::pin(spares::runs::recorder::record_on_remote_node(&ctx.app, &cib)).await;
     }

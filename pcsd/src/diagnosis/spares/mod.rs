@@ -34,6 +34,7 @@ pub use results::{Alike, Comparisons};
 pub use usage::Port;
 pub use users::users_of;
 
+use super::probes::handed_cib;
 use super::{blocking, by_node};
 use crate::commands::calls::{CLUSTER_CHECK_COMPARE, CLUSTER_CHECK_USAGE, Json};
 use crate::commands::{Ctx, Done, cib, cluster};
@@ -41,6 +42,7 @@ use crate::peers;
 use host::Host;
 use rhapsody_api::conditions::Condition;
 use rhapsody_api::messages;
+use rhapsody_cib::Cib;
 use rhapsody_readiness::Candidate;
 use rhapsody_rest::Nothing;
 use std::collections::{BTreeMap, BTreeSet};
@@ -88,13 +90,13 @@ pub async fn run(ctx: &Ctx, here: &str, others: &[String]) -> Comparisons {
 
 /// The first step: describes the services that are active on this node.
 pub async fn describe_usage(ctx: &Ctx, _: Nothing) -> Done<Json<Usages>> {
-    let usages = on_host(ctx, collect::describe_services).await?;
+    let usages = in_round(ctx, collect::describe_services).await?;
     Ok(usages.into())
 }
 
 /// The second step: compares this node with the descriptions.
 pub async fn compare_locally(ctx: &Ctx, request: Json<Usages>) -> Done<Json<ByService>> {
-    let comparisons = on_host(ctx, move |host| compare::compare_services(host, &request.json)).await?;
+    let comparisons = in_round(ctx, move |host| compare::compare_services(host, &request.json)).await?;
     Ok(comparisons.into())
 }
 
@@ -126,7 +128,20 @@ pub async fn container_harms(ctx: &Ctx, candidates: Vec<Candidate>) -> Done<Harm
 
 /// Reads the facts about this node and runs `work` on them, on a blocking thread and within [`STEP_TIMEOUT`].
 async fn on_host<T: Send + 'static>(ctx: &Ctx, work: impl FnOnce(&Host) -> T + Send + 'static) -> Done<T> {
-    let (cib, app) = (cib::whole(ctx).await?, ctx.app.clone());
+    with_cib(ctx, cib::whole(ctx).await?, work).await
+}
+
+/// Like [`on_host`], for a step of a round of probes.
+async fn in_round<T: Send + 'static>(ctx: &Ctx, work: impl FnOnce(&Host) -> T + Send + 'static) -> Done<T> {
+    with_cib(ctx, handed_cib::or_live(ctx).await?, work).await
+}
+
+async fn with_cib<T: Send + 'static>(
+    ctx: &Ctx,
+    cib: Cib,
+    work: impl FnOnce(&Host) -> T + Send + 'static,
+) -> Done<T> {
+    let app = ctx.app.clone();
     let reading = async {
         let permit = READERS.acquire().await;
         blocking(move || {

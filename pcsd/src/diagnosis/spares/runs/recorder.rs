@@ -9,7 +9,7 @@ use crate::diagnosis::probes::cache::SMALL_CIB_BYTES;
 use crate::diagnosis::probes::fencings::{self, Tracker};
 use crate::diagnosis::spares::reader::Reader;
 use crate::diagnosis::spares::usage::Port;
-use crate::diagnosis::spares::{Host, collect, on_host};
+use crate::diagnosis::spares::{Host, collect, in_round, on_host};
 use crate::duties::{Next, Work, observer};
 use rhapsody_api::core::CRASHED;
 use rhapsody_cib::Cib;
@@ -130,7 +130,7 @@ async fn update(ctx: &Ctx, view: Arc<View>, here: String) -> Done<Option<i64>> {
     let mut next = young.iter().map(|run| due(run) + 1).min();
     if !ripe.is_empty() {
         let app = ctx.app.clone();
-        let restarted = on_host(ctx, move |host| record_runs(&app, host, &ripe, true)).await?;
+        let restarted = in_round(ctx, move |host| record_runs(&app, host, &ripe, true)).await?;
         next = next.into_iter().chain(restarted).min();
     }
     Ok(next)
