@@ -5,6 +5,7 @@ use crate::live::Need;
 use crate::options::Options;
 
 const EXCEPTIONS: &[(Need, &[&str])] = &[
+    (Need::Backup, &["config backup"]),
     (Need::Nodes, &["cluster start", "cluster stop", "cluster enable", "cluster disable"]),
     (
         Need::NamedView,
@@ -84,14 +85,9 @@ mod tests {
         for command in EXCEPTIONS.iter().flat_map(|(_, commands)| *commands) {
             assert_eq!(command_of(&words(command)).as_deref(), Some(*command));
         }
-        for line in [
-            "status query resource a exists",
-            "status wait",
-            "config export",
-            "config backup",
-            "cluster cib",
-            "plan a",
-        ] {
+        for line in
+            ["status query resource a exists", "status wait", "config export", "cluster cib", "plan a"]
+        {
             assert_eq!(of(&words(line)), Need::Cluster, "{line}");
         }
     }

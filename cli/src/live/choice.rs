@@ -12,6 +12,8 @@ use std::cmp::Reverse;
 pub enum Need {
     /// The state of the whole cluster: it has quorum, or the newest configuration of a stopped cluster.
     Cluster,
+    /// The same, and the nodes that the list omits count too.
+    Backup,
     /// The nodes, to start or stop them.
     Nodes,
     /// Only its own view, for a person who looks for a fault.
@@ -41,15 +43,22 @@ pub fn choose(survey: &Survey, need: Need) -> Result<Choice<'_>, String> {
     let (host, has_quorum) = (&answer.host, answer.summary.quorate == Some(true));
     let mut notes = Vec::new();
     match need {
-        Need::Cluster if survey.is_split() => {
+        Need::Cluster | Need::Backup if survey.is_split() => {
             return Err(format!("hosts have quorum in different views ({})", views(survey)));
         }
-        Need::Cluster if has_quorum => {}
-        Need::Cluster if survey.is_stopped() => {
+        Need::Cluster | Need::Backup if has_quorum => {}
+        Need::Cluster | Need::Backup if survey.is_stopped() => {
             answer = newest.map_err(|reason| format!("the cluster is stopped, and {reason}"))?;
-            notes.extend(unasked_nodes(survey, answer));
+            match unasked_nodes(survey, answer) {
+                Some(doubt) if need == Need::Cluster => notes.push(format!("Warning: {doubt}")),
+                // A later pcsd than that of 0.8.0 compares all nodes itself.
+                Some(doubt) if answer.summary.release.is_none() => return Err(doubt),
+                _ => {}
+            }
         }
-        Need::Cluster => return Err(format!("no host that answers has quorum ({})", states(survey))),
+        Need::Cluster | Need::Backup => {
+            return Err(format!("no host that answers has quorum ({})", states(survey)));
+        }
         Need::Nodes => notes.extend(doubts_about_nodes(survey, answer)),
         Need::View | Need::NamedView if survey.is_split() => {
             notes.push(format!(
@@ -71,7 +80,7 @@ fn unasked_nodes(survey: &Survey, chosen: &Answer) -> Option<String> {
     let (host, nodes) = (&chosen.host, &chosen.summary.nodes);
     (asked < nodes.len()).then(|| {
         format!(
-            "Warning: {host} is stopped, and only {asked} of the nodes {} could be compared; another may run, or have \
+            "{host} is stopped, and only {asked} of the nodes {} could be compared; another may run, or have \
              a newer configuration",
             nodes.join(", ")
         )

@@ -57,7 +57,7 @@ impl Remote {
             if let Some((one, other)) = survey.twins() {
                 return Err(self.names_twins(&one.host, &other.host));
             }
-            if need == Need::Cluster && survey.is_split() && round < SURVEYS_MAX {
+            if matches!(need, Need::Cluster | Need::Backup) && survey.is_split() && round < SURVEYS_MAX {
                 std::thread::sleep(SURVEY_PAUSE);
             } else if self.names()?.iter().all(|name| names.contains(name)) {
                 break;
