@@ -69,7 +69,6 @@ pub struct Fetched {
     pub text: String,
     pub status: Value,
     pub problems: Vec<Condition>,
-    /// A pcsd before 0.8.0 sends none.
     pub overview: Option<Overview>,
 }
 

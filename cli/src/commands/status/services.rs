@@ -50,7 +50,6 @@ fn get(context: &mut Context) -> Result<Overview, Failure> {
     if is_live && let Some(overview) = full::fetch(context)?.overview {
         return Ok(overview);
     }
-    // A pcsd before 0.8.0 sends none.
     Ok(of_cib(None, &model::cib(context)?).0)
 }
 

@@ -82,7 +82,6 @@ pub async fn position(ctx: &Ctx, node: &str, id: &str, role: Role) -> Reading {
     match ask(ctx, node, Request::Position { id: id.to_owned(), role }).await {
         Ok(Reading::Failed(reason)) => Reading::Failed(format!("on {node}, {reason}")),
         Ok(reading) => reading,
-        Err(error) if is_older(&error) => Reading::Unsupported(format!("rhapsody-pcsd on {node} is older")),
         Err(error) => Reading::Failed(format!("rhapsody-pcsd on {node} gives no answer: {error}")),
     }
 }
@@ -140,7 +139,7 @@ async fn ask<T: DeserializeOwned>(ctx: &Ctx, node: &str, request: Request) -> Re
 }
 
 pub fn is_older(error: &PeerError) -> bool {
-    matches!(error, PeerError::Refused(text) if *text == messages::command_unknown(CLUSTER_SURVEY_PART.name).message)
+    error.is_unknown_command(CLUSTER_SURVEY_PART.name)
 }
 
 /// Answers for this node. Programs and parameters come from the CIB, never from the request.

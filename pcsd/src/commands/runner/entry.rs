@@ -44,14 +44,10 @@ pub async fn handle_request(ctx: &Ctx, request: Json<Option<Entry>>) -> Done<Jso
 }
 
 pub(super) async fn exchange(ctx: &Ctx, nodes: &[String], offer: Option<&Entry>) -> Vec<(String, Reply)> {
-    let unknown = messages::command_unknown(CLUSTER_PROCEDURE_PART.name).message;
     let reply = |response: Result<Result<Entry, String>, PeerError>| match response {
         Ok(Ok(entry)) => Reply::Has(Box::new(entry)),
         Ok(Err(reason)) => Reply::Failed(reason),
-        Err(PeerError::Refused(text)) if text == unknown => Reply::KeepsNone,
-        // pcs's pcsd refuses the request in a form of its own.
-        Err(PeerError::Refused(text)) if text.starts_with('{') => Reply::KeepsNone,
-        Err(PeerError::UnexpectedStatus(404)) => Reply::KeepsNone,
+        Err(error) if error.is_unknown_to_any_pcsd(CLUSTER_PROCEDURE_PART.name) => Reply::KeepsNone,
         Err(error) => Reply::Failed(error.to_string()),
     };
     let responses =

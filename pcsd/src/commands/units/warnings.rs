@@ -2,7 +2,7 @@
 
 use crate::cluster_files;
 use crate::commands::calls::{CLUSTER_SURVEY_PART, expecting};
-use crate::commands::rolling::survey::{self, Request};
+use crate::commands::rolling::survey::Request;
 use crate::commands::{Ctx, Done, checks, cib, hosts, on_nodes};
 use crate::diagnosis::probes::{NodeResults, units};
 use crate::diagnosis::spares;
@@ -30,9 +30,7 @@ pub async fn report(ctx: &Ctx, id: String) {
     let (call, mut reported) = (expecting(CLUSTER_SURVEY_PART), BTreeSet::new());
     for (node, response) in on_nodes::run(ctx, &nodes, call, Request::UnitWarnings(id), NODE_TIMEOUT).await {
         let findings: Vec<Condition> = response.unwrap_or_else(|error| {
-            if !survey::is_older(&error) {
-                hosts::warn_unreachable(ctx, &node, CLUSTER_SURVEY_PART.name, &error);
-            }
+            hosts::warn_unreachable(ctx, &node, CLUSTER_SURVEY_PART.name, &error);
             Vec::new()
         });
         for finding in findings {
