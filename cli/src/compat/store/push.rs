@@ -40,6 +40,8 @@ impl Store {
             let present = cib.clone();
             change(cib)?;
             let mut warnings = Vec::from_iter(cib_push::keep_data_state(&present, cib, replacement));
+            // What the guards have added to an earlier push is not undone by this one.
+            guards::complete(&present, cib);
             let copy = source.as_ref().and_then(|source| saved_copy(source, &present));
             let reviewed = copy.as_ref().filter(|copy| !copy.is_rollback());
             match reviewed.and_then(|copy| copy.review(&present, cib, Override::current().is_given)) {

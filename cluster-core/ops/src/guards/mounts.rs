@@ -76,7 +76,7 @@ pub(super) fn describe<'a>(
 /// Compares by mount point, so that a file system may be renamed or replaced.
 pub(super) fn losses<'a>(old: &'a Cib, new: &Cib) -> Vec<Loss<'a>> {
     let points = mount_points(old);
-    if points.is_empty() {
+    if points.is_empty() || has_same_ties(old, new) {
         return Vec::new();
     }
     let (before, after, present) =
@@ -94,6 +94,28 @@ pub(super) fn losses<'a>(old: &'a Cib, new: &Cib) -> Vec<Loss<'a>> {
         }
     }
     Vec::from_iter(losses)
+}
+
+/// Whether the resources, constraints and tags differ at most in `target-role`. That is far cheaper than their ties.
+fn has_same_ties(old: &Cib, new: &Cib) -> bool {
+    fn elements(cib: &Cib) -> impl Iterator<Item = Element> {
+        let is_relevant = move |&it: &Element| ["resources", "constraints", "tags"].contains(&cib.name(it));
+        let sections =
+            cib.configuration().into_iter().flat_map(move |all| cib.children(all)).filter(is_relevant);
+        sections.flat_map(move |section| cib.descendants(section)).filter(move |&it| match cib.name(it) {
+            "meta_attributes" => false,
+            "nvpair" => cib.attr(it, "name") != Some("target-role"),
+            _ => true,
+        })
+    }
+    fn owner(cib: &Cib, element: Element) -> Option<&str> {
+        let mut outer = std::iter::successors(cib.parent(element), |&it| cib.parent(it));
+        cib.attr(outer.find(|&it| cib.name(it) != "meta_attributes")?, "id")
+    }
+    let mut later = elements(new);
+    let is_same =
+        |a, b| old.name(a) == new.name(b) && old.attrs(a).eq(new.attrs(b)) && owner(old, a) == owner(new, b);
+    elements(old).all(|a| later.next().is_some_and(|b| is_same(a, b))) && later.next().is_none()
 }
 
 pub(super) fn primitives_by_id(cib: &Cib) -> HashMap<&str, Element> {
