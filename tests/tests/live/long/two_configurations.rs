@@ -64,7 +64,7 @@ fn the_node_that_stopped_first_replaces_nothing_newer() {
     c.refused("n1", removal, &["only on 'n2'"]);
     c.ok("n1", backup);
 
-    c.must(&["fault", "power-off", "n2"]);
+    c.must(&["crash", "n2"]);
     let nightly = "rhapsody config backup /run/nightly --request-timeout=2";
     c.refused("n1", nightly, &["n2 does not answer", "--skip-offline"]);
     c.ok("n1", &format!("{nightly} --skip-offline"));
