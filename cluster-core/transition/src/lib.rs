@@ -63,6 +63,9 @@ pub struct Action {
     pub params: BTreeMap<String, String>,
     /// The reason for fencing a node, for display. It is not part of the graph.
     pub reason: Option<String>,
+    /// The resource whose failure is that reason. It is not part of the graph either.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failed_resource: Option<String>,
     /// Nodes that are down once this action is complete (node ids).
     pub downed: Vec<String>,
     /// Actions with a higher priority are fired first. The default is 0.

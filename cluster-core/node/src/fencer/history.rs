@@ -9,6 +9,7 @@ use crate::replica::entry::Entry;
 use crate::replica::fencings::Key;
 use crate::resources::base;
 use rhapsody_protocol::{EventData, FenceEvent, FenceState};
+use rhapsody_transition::Action;
 
 /// The names of clients and delegates, as Pacemaker's history shows them.
 const CLIENT_CLUSTER: &str = "rhapsody-core";
@@ -20,9 +21,9 @@ const REASON_CHARS_MAX: usize = 200;
 impl Reads<'_> {
     /// Adds the failed operation and the agent's words to the scheduler's reason, if that blames a resource. The fencing
     /// erases both from the status.
-    pub(super) fn explain(&self, target: &str, reason: &str) -> String {
+    pub(super) fn explain(&self, target: &str, action: &Action) -> String {
         let with_failure = || {
-            let id = reason.strip_suffix(" failed there")?;
+            let id = action.failed_resource.as_deref()?;
             let histories = &self.state_of(self.id_of(target)?)?.resources;
             let failure = histories.get(id).or(histories.get(base(id)))?.ops.get(LAST_FAILURE_SLOT)?;
             let words = match failure.exit_reason.trim_end_matches('.') {
@@ -32,7 +33,8 @@ impl Reads<'_> {
             };
             Some(format!("the {} of {} has failed there ({words})", failure.task, base(id)))
         };
-        with_failure().unwrap_or_else(|| reason.to_owned())
+        with_failure()
+            .unwrap_or_else(|| action.reason.as_deref().unwrap_or("the cluster needs it").to_owned())
     }
 }
 

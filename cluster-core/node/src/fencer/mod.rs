@@ -175,8 +175,7 @@ impl Fencer {
         let Some(target) = transition_action.node.clone() else { return };
         let action = FenceAction::of(transition_action);
         let mut order = FenceOrder { for_transition: true, ..FenceOrder::new(&target, action) };
-        order.reason =
-            cx.explain(&target, transition_action.reason.as_deref().unwrap_or("the cluster needs it"));
+        order.reason = cx.explain(&target, transition_action);
         if action == FenceAction::On {
             for (name, meta) in DIGESTS {
                 let value = transition_action.meta(meta).filter(|digests| !digests.is_empty());

@@ -252,6 +252,7 @@ pub fn action(id: u32, task: &str, resource: &str, params: &str) -> Action {
         }),
         params,
         reason: None,
+        failed_resource: None,
         downed: Vec::new(),
         priority: 0,
         inputs: Vec::new(),

@@ -71,6 +71,9 @@ impl<'a> Exporter<'a> {
             Task::Unfence => self.plan.steps.unfencings[node.index()].as_ref()?.reason.clone(),
             _ => None,
         });
+        let fenced = step.node.filter(|_| step.task == Task::Fence);
+        let failed = fenced.and_then(|node| self.ctx.observed[node].unclean_by_failure_of);
+        action.failed_resource = failed.map(|primitive| self.ctx.config[primitive].id.to_string());
         action
     }
 
@@ -99,6 +102,7 @@ impl<'a> Exporter<'a> {
             resource: None,
             params: BTreeMap::new(),
             reason: None,
+            failed_resource: None,
             downed: Vec::new(),
             priority: 0,
             inputs: Vec::new(),

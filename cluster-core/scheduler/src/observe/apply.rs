@@ -115,7 +115,12 @@ impl StateBuilder<'_> {
                 state.standby_on_fail = true;
             }
             OnFail::Fence => {
-                self.request_fencing(node, &format!("{} failed there", self.config[primitive].id))
+                let was_clean = self.observed[node].unclean.is_none();
+                self.request_fencing(node, &format!("{} failed there", self.config[primitive].id));
+                let state = &mut self.observed.nodes[node.index()];
+                if was_clean && state.unclean.is_some() {
+                    state.unclean_by_failure_of = Some(primitive);
+                }
             }
             OnFail::RestartContainer => {
                 self.mark_for_recovery(primitive);

@@ -47,6 +47,8 @@ pub struct NodeState {
     pub expected_up: bool,
     /// Why it has to be fenced, in the words of the transition summary. It may be online all the same.
     pub unclean: Option<String>,
+    /// The primitive whose failure is that reason.
+    pub unclean_by_failure_of: Option<ResourceIdx>,
     /// It is fenced because it dropped out, so `priority-fencing-delay` applies.
     pub is_lost: bool,
     /// The status has no information on the node yet. A remote node that is unseen and unclean need not be fenced

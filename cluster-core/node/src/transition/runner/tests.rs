@@ -37,6 +37,7 @@ fn parse_action(word: &str) -> Action {
         resource: None,
         params: BTreeMap::new(),
         reason: None,
+        failed_resource: None,
         downed: Vec::new(),
         priority,
         inputs: inputs.split(',').filter_map(|input| input.parse().ok().map(ActionId)).collect(),
