@@ -2,6 +2,8 @@
 //! agent logs its starts and stops, and the journal records when fencing was confirmed. Both use the host's monotonic
 //! clock.
 
+mod long;
+
 use rhapsody_tests::{Cluster, can_run_live, until};
 use std::time::Duration;
 
