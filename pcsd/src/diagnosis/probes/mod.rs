@@ -22,7 +22,7 @@ use crate::auth::User;
 use crate::commands::calls::{CLUSTER_CHECK_NODE, CLUSTER_CHECK_READ, CLUSTER_CHECK_RESULTS, Json};
 use crate::commands::fence_test::survey;
 use crate::commands::remote_node::reach;
-use crate::commands::{Ctx, Done, Sink, cib, cluster};
+use crate::commands::{Ctx, Done, Sink, cluster};
 use crate::{cluster_files, peers};
 use resources::Depth;
 use rhapsody_api::conditions::Condition;
