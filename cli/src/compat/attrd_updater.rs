@@ -4,6 +4,7 @@ use super::args::{Arg, Args, NO_LETTER, Opt};
 use super::exit::{Exit, Outcome, Problem};
 use super::live_attributes;
 use super::store::Store;
+use super::store::guards::Override;
 use super::xml::{add, print_success};
 use rhapsody_api::core::{AttributeValue, PRIVATE};
 use rhapsody_cib::{Document, duration};
@@ -46,6 +47,8 @@ const XML_API_VERSION: &str = "2.25";
 
 pub fn run(words: &[String]) -> Outcome {
     let args = Args::parse(OPTIONS, words)?.last_of_each(&[COMMANDS]);
+    // This tool has no option for that.
+    Override { is_given: false, usage: "'crm_attribute --lifetime reboot --force'" }.set();
     if args.has("help") {
         say!("{HELP}");
         return Ok(Exit::Ok);

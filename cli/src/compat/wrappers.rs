@@ -54,9 +54,10 @@ pub fn crm_master(words: &[String]) -> Outcome {
 
 /// Runs `crm_attribute` on a node's `standby` attribute.
 pub fn crm_standby(words: &[String]) -> Outcome {
-    let args = Args::parse(COMMON_OPTIONS, words)?.last_of_each(crm_attribute::ALTERNATIVES);
+    let options = [COMMON_OPTIONS, &[(NO_LETTER, "force", Arg::No)]].concat();
+    let args = Args::parse(&options, words)?.last_of_each(crm_attribute::ALTERNATIVES);
     if args.has("help") {
-        say!("Usage: crm_standby [-N NODE] [-l reboot|forever] -G | -v on|off | -D");
+        say!("Usage: crm_standby [-N NODE] [-l reboot|forever] -G | -v on|off [--force] | -D");
         return Ok(Exit::Ok);
     }
     let node = match args.value("node").or(args.value("uname")) {

@@ -56,6 +56,16 @@ struct Problem {
     text: String,
 }
 
+impl Problem {
+    fn found_in(self, owner: Owner<'_>, name: &str, value: &str, is_pacemaker: bool) -> Misread {
+        let Problem { certainty, text } = self;
+        let text = format!("{name}={} in {owner} {text}", shorten_and_quote(value));
+        let is_definite =
+            certainty == Certainty::Definite || certainty == Certainty::OnPacemaker && is_pacemaker;
+        Misread::new(owner.id(), name, text).of_value(value, is_definite)
+    }
+}
+
 impl Certainty {
     fn definite_if(is_definite: bool) -> Certainty {
         if is_definite { Certainty::Definite } else { Certainty::Odd }
@@ -118,6 +128,13 @@ pub fn all(cib: &Cib) -> Vec<Misread> {
     }
     search.misreads.extend(relations::all(cib));
     search.misreads
+}
+
+/// Judges one attribute of a node, which may also be a transient one.
+pub fn of_node_attribute(node: &str, name: &str, value: &str) -> Option<Misread> {
+    let problem =
+        matches!(name, "standby" | "maintenance").then(|| values::problem("boolean", name, value))??;
+    Some(problem.found_in(Owner::Node(node), name, value, false))
 }
 
 /// Finds those settings of `new` that `old` does not have. One that has only moved, or whose owner has a new id, is
@@ -224,11 +241,9 @@ impl Search<'_> {
 
     fn check_node(&mut self, node: Element) {
         let cib = self.cib;
-        let owner = Owner::Node(cib.attr(node, "uname").unwrap_or_default());
+        let node_name = cib.attr(node, "uname").unwrap_or_default();
         visit_pairs(cib, node, "instance_attributes", |name, value| {
-            if matches!(name, "standby" | "maintenance") {
-                self.check_value(owner, "boolean", name, value);
-            }
+            self.misreads.extend(of_node_attribute(node_name, name, value));
         });
     }
 
@@ -251,11 +266,7 @@ impl Search<'_> {
     }
 
     fn record_value(&mut self, owner: Owner<'_>, name: &str, value: &str, problem: Option<Problem>) {
-        let Some(Problem { certainty, text }) = problem else { return };
-        let text = format!("{name}={} in {owner} {text}", shorten_and_quote(value));
-        let is_definite =
-            certainty == Certainty::Definite || certainty == Certainty::OnPacemaker && self.is_pacemaker;
-        self.misreads.push(Misread::new(owner.id(), name, text).of_value(value, is_definite));
+        self.misreads.extend(problem.map(|problem| problem.found_in(owner, name, value, self.is_pacemaker)));
     }
 
     /// Records a finding that is not definite.

@@ -4,8 +4,9 @@ use crate::compat::exit::{Exit, Problem};
 use crate::compat::now;
 use crate::live::Live;
 use crate::output::reports;
+use rhapsody_api::core::Request;
 use rhapsody_api::{Message, Report};
-use rhapsody_cib::Cib;
+use rhapsody_cib::{Cib, misread};
 use rhapsody_engine::link_addresses::ServiceAddresses;
 use rhapsody_engine::{Capabilities, migration};
 use rhapsody_host::Paths;
@@ -72,6 +73,19 @@ pub(super) fn review(old: &Cib, new: &Cib) -> Result<(), Problem> {
         return Ok(());
     }
     Err(refusal(&harms.join("\n")))
+}
+
+/// Refuses a transient attribute that the cluster would misread. It is no change of the configuration.
+pub(super) fn review_request(request: &Request) -> Result<(), Problem> {
+    let Request::SetAttribute { node, name, value: Some(value), .. } = request else { return Ok(()) };
+    match misread::of_node_attribute(node.as_deref().unwrap_or_default(), name, value) {
+        Some(found) if found.is_definite && !Override::current().is_given => {
+            return Err(refusal(&found.text));
+        }
+        Some(found) => eprintln!("Warning: {found}"),
+        None => {}
+    }
+    Ok(())
 }
 
 /// The error for a harm, with the override of the running tool.

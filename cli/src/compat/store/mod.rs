@@ -132,6 +132,9 @@ impl Store {
             return Err(Problem::needs_cluster());
         }
         switch_guard().check_request(&request).map_err(refused)?;
+        if !is_called_by_agent() {
+            guards::review_request(&request)?;
+        }
         Ok(self.send(request)?)
     }
 

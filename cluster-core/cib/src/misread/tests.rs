@@ -124,3 +124,12 @@ fn a_renamed_owner_adds_nothing_but_a_second_one_does() {
     assert_eq!(since(&cib(&["a"]), &cib(&["b"])), []);
     assert_eq!(Vec::from_iter(since(&cib(&["a"]), &cib(&["b", "a"])).into_iter().map(|it| it.owner)), ["b"]);
 }
+
+#[test]
+fn only_the_switches_among_node_attributes_are_judged() {
+    assert!(of_node_attribute("n1", "maintenance", "ture").is_some_and(|it| it.is_definite));
+    assert_eq!(
+        [("standby", "on"), ("site", "ture")].map(|(name, value)| of_node_attribute("n1", name, value)),
+        [None, None]
+    );
+}

@@ -1,6 +1,7 @@
 //! Tests of rule evaluation.
 
 use super::*;
+use crate::time;
 
 /// Returns whether the rule passes, and the time at which that may change.
 fn check(rule: &str, ctx: &RuleContext) -> (bool, Option<i64>) {
@@ -10,9 +11,10 @@ fn check(rule: &str, ctx: &RuleContext) -> (bool, Option<i64>) {
     (passes, next.get())
 }
 
-/// A context in UTC, so that the tests do not depend on the machine's time zone.
+/// A context in UTC, so that the tests do not depend on the machine's time zone. It is strict, and the table in
+/// `tests/rules.rs` covers the tolerant dialect.
 fn utc<'a>(now: i64) -> RuleContext<'a> {
-    RuleContext { utc_offset_s: 0, ..RuleContext::at(now) }
+    RuleContext { reading: Some(Reading { utc_offset_s: 0, is_strict: true }), ..RuleContext::at(now) }
 }
 
 fn passes(rule: &str, ctx: &RuleContext) -> bool {
@@ -146,7 +148,7 @@ fn specs_match_the_calendar() {
 fn specs_use_the_time_zone_of_the_context() {
     // Friday in UTC, but already Saturday four hours to the east.
     let ctx = utc(timestamp("2026-11-20 21:05:30"));
-    let east = RuleContext { utc_offset_s: 4 * 3600, ..ctx };
+    let east = RuleContext { reading: Some(Reading { utc_offset_s: 4 * 3600, is_strict: true }), ..ctx };
     let saturday = date_spec("weekdays='6'");
     // The result may change at the next local midnight.
     assert_eq!(check(&saturday, &east), (true, Some(timestamp("2026-11-21 20:00"))));
