@@ -7,7 +7,6 @@ pub(crate) mod lenient;
 mod read;
 mod zone;
 
-pub use crate::released::zone;
 pub use read::{parse, parse_with_offset};
 #[doc(hidden)]
 pub use zone::local_zone;

@@ -23,7 +23,6 @@ pub mod names;
 pub mod permissions;
 pub mod preview;
 pub mod readiness;
-mod released;
 pub mod resource;
 pub mod rolling;
 pub mod secrets;
@@ -42,7 +41,6 @@ pub mod words;
 #[doc(hidden)]
 pub mod workstation;
 
-pub use released::{TOKEN_CREATE, TOKEN_LIST};
 pub use rhapsody_ops::{Call, Declaration, Effect, Waits};
 pub use table::*;
 

@@ -1,6 +1,5 @@
 //! Named API tokens, which are valid on every node of the cluster.
 
-pub use crate::released::{Create, Created};
 use rhapsody_ops::Permission;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
