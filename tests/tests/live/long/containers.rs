@@ -13,7 +13,7 @@ const SERVE: &str = "#!/busybox sh\nexec 3>> \"$2/orders.db\"\nexec /busybox htt
 const IMPORT: &str =
     r#"import --change 'CMD ["/serve", "--data", "/data"]' /root/image.tar localhost/orders"#;
 /// A node's disk is an overlay already, and its cgroups have no controllers.
-const SETTINGS: [(&str, &str); 3] = [
+pub const SETTINGS: [(&str, &str); 3] = [
     ("/etc/docker/daemon.json", r#"{"storage-driver": "vfs"}"#),
     ("/etc/containers/containers.conf", "[containers]\npids_limit = 0\n[engine]\nruntime = \"runc\"\n"),
     (
@@ -154,8 +154,10 @@ impl Site {
 
     fn plant_start_at_boot(&self) {
         self.c.ok("n1", "systemctl add-wants multi-user.target orders");
+        self.expect("ready", "");
+        self.c.ok("n1", "systemctl mask rhapsody-hold rhapsody-hold-early");
         self.expect_only("enabled-at-boot@orders-unit@n1");
-        self.c.ok("n1", "systemctl disable orders");
+        self.c.ok("n1", "systemctl disable orders && systemctl unmask rhapsody-hold rhapsody-hold-early");
     }
 
     fn copies(&self, node: &str) -> usize {
@@ -258,11 +260,11 @@ fn docker() {
                   [Install]\nWantedBy=multi-user.target\n";
     site.c.on_each(|node| site.c.write(node, "/etc/systemd/system/other.service", faulty));
     site.c.ok("n2", "systemctl enable other");
-    let said = site.run("resource create-service other unit=other");
-    for code in
-        ["container-outlives", "container-restarts", "container-unseen", "local-data", "enabled-at-boot"]
-    {
-        assert_eq!(said.matches(&format!("[{code}@other-unit")).count(), 1, "{code}: {said}");
+    let create = "resource create-service other unit=other";
+    site.c.refused("n1", &format!("rhapsody {create}"), &["[container-outlives@", "[container-restarts@"]);
+    let said = site.run(&format!("{create} --force"));
+    for code in ["container-outlives", "container-restarts", "container-unseen", "local-data"] {
+        assert!(said.contains(&format!("[{code}@other-unit")), "{code}: {said}");
     }
 }
 
