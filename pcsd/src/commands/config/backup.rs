@@ -98,10 +98,12 @@ async fn with_present_data_state(
 ) -> anyhow::Result<(Vec<u8>, Vec<String>)> {
     let backup = Backup::parse(&tarball)?;
     let mut restored = Cib::parse(&backup.cib())?;
-    let Ok(Newest { cib, mut doubts }) = newest::configuration(ctx, &nodes_of(&backup)).await else {
+    let members = nodes_of(&backup);
+    let Ok(Newest { cib, mut doubts }) = newest::configuration(ctx, &members).await else {
         anyhow::bail!("the present configuration cannot be examined");
     };
-    let present = cib.unwrap_or_else(Cib::empty);
+    let mut present = cib.unwrap_or_else(Cib::empty);
+    remove_later_members(&mut present, &members);
     let is_promotable = |it| restored.name(it) == "bundle" || tree::is_promotable(&restored, it);
     let has_replicas = restored.resources().is_some_and(|all| restored.children(all).any(is_promotable));
     if flags.is_data_restored() || !has_replicas {
@@ -115,6 +117,15 @@ async fn with_present_data_state(
     let tarball = if kept.is_some() { backup::with_cib(&tarball, &restored)? } else { tarball };
     ctx.report_all(kept.into_iter().chain(guards::mirror_warnings(&present, &restored)).collect());
     Ok((tarball, doubts))
+}
+
+/// A node that the backup does not know leaves the cluster, and its records must not bring it back into the CIB.
+fn remove_later_members(present: &mut Cib, members: &[String]) {
+    let is_member = |node| members.iter().any(|name| present.attr(node, "uname") == Some(name));
+    let nodes = present.nodes().into_iter().flat_map(|all| present.children(all));
+    let later: Vec<_> =
+        nodes.filter(|it| !is_member(*it) && present.attr(*it, "type") != Some("remote")).collect();
+    later.into_iter().for_each(|node| present.remove(node));
 }
 
 /// The nodes in the backup's corosync.conf.
