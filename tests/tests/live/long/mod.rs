@@ -6,6 +6,7 @@ mod damaged_files;
 mod guards;
 mod interrupted_switch;
 mod keepalived;
+mod older_copies;
 mod permits;
 mod reported_services;
 mod services;
