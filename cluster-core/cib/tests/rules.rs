@@ -219,7 +219,7 @@ fn check_crm_rule(table: &[(String, Passes)], input: &Path, version: u32) {
             && (version >= 3 || condition.contains("operation=") && *passes != NoButPacemaker2)
     }) {
         let doc = Document::parse(&format!("<rule>{condition}</rule>")).unwrap();
-        let expected = match effect(&doc, doc.root(), &utc(now, true)) {
+        let expected = match effect(&doc, doc.root(), &utc(now, version >= 3)) {
             Ok(Effect::InEffect | Effect::Satisfied) => &[0][..],
             Ok(Effect::Expired) => &[110],
             Ok(Effect::NotYet) => &[111],

@@ -166,6 +166,12 @@ pub fn parse(bytes: &[u8]) -> io::Result<Option<RouteNetlinkMessage>> {
         let field = |at| bytes_at(rest, at).map(u16::from_ne_bytes).ok_or_else(malformed);
         let (length, kind) = (usize::from(field(0)?), field(2)?);
         let value = rest.get(ATTRIBUTE_HEADER_BYTES..length).ok_or_else(malformed)?;
+        // The library would keep an address of another length as an unknown attribute.
+        let is_address = matches!(header.message_type, libc::RTM_NEWADDR | libc::RTM_DELADDR)
+            && matches!(kind, libc::IFA_ADDRESS | libc::IFA_LOCAL);
+        if is_address && !matches!(value.len(), 4 | 16) {
+            return Err(malformed());
+        }
         if wanted.contains(&kind) {
             let is_bad_text = text == Some(kind) && str::from_utf8(value).is_err();
             reduced.extend(&rest[..ATTRIBUTE_HEADER_BYTES]);
