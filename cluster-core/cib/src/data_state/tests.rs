@@ -32,10 +32,14 @@ fn cib([properties, nodes, resources, constraints]: [&str; 4]) -> Cib {
     .unwrap()
 }
 
+fn text(cib: &Cib) -> String {
+    cib.compact(cib.root())
+}
+
 /// The result of a replacement, and the numbers of what was kept and what was left out.
 fn replaced(present: &Cib, mut new: Cib, replacement: Replacement) -> (String, [usize; 2]) {
     let kept = keep(present, &mut new, replacement).unwrap_or_default();
-    (new.to_xml(), [kept.kept.len(), kept.left_out.len()])
+    (text(&new), [kept.kept.len(), kept.left_out.len()])
 }
 
 #[test]
@@ -49,37 +53,34 @@ fn a_copy_neither_drops_nor_revives_nor_redirects() {
         (without, state("n1"), [0, 3]),
         (state("n1"), state("n1"), [0, 0]),
     ] {
-        assert_eq!(replaced(&present, new, Replacement::Copy), (present.to_xml(), counts));
+        assert_eq!(replaced(&present, new, Replacement::Copy), (text(&present), counts));
     }
 }
 
 #[test]
 fn a_cluster_without_resources_takes_the_copy() {
     let new = cib([&primary("n1"), "", CLONE, &bar("n1")]);
-    assert_eq!(replaced(&cib([""; 4]), new.clone(), Replacement::Copy), (new.to_xml(), [0, 0]));
+    assert_eq!(replaced(&cib([""; 4]), new.clone(), Replacement::Copy), (text(&new), [0, 0]));
 }
 
 #[test]
 fn a_bar_follows_its_mirror_and_goes_with_it() {
     let present = cib(["", "", CLONE, &bar("n1")]);
     let gone = replaced(&present, cib(["", "", OTHER, &bar("n1")]), Replacement::Copy);
-    assert_eq!(gone, (cib(["", "", OTHER, ""]).to_xml(), [0, 0]));
+    assert_eq!(gone, (text(&cib(["", "", OTHER, ""])), [0, 0]));
     let renamed = CLONE.replace("'c'", "'d'");
     let expected = cib(["", "", &renamed, &bar("n1").replace("rsc='c'", "rsc='d'")]);
-    assert_eq!(
-        replaced(&present, cib(["", "", &renamed, ""]), Replacement::Copy),
-        (expected.to_xml(), [1, 0])
-    );
+    assert_eq!(replaced(&present, cib(["", "", &renamed, ""]), Replacement::Copy), (text(&expected), [1, 0]));
 }
 
 #[test]
 fn a_patch_changes_a_bar_only_if_it_changes_nothing_else() {
     let (barred, free) = (cib([&primary("n1"), "", CLONE, &bar("n1")]), cib([&primary("n1"), "", CLONE, ""]));
-    assert_eq!(replaced(&barred, free.clone(), Replacement::Patch), (free.to_xml(), [0, 0]));
-    assert_eq!(replaced(&free, barred.clone(), Replacement::Patch), (barred.to_xml(), [0, 0]));
+    assert_eq!(replaced(&barred, free.clone(), Replacement::Patch), (text(&free), [0, 0]));
+    assert_eq!(replaced(&free, barred.clone(), Replacement::Patch), (text(&barred), [0, 0]));
     let with_more = cib([&primary("n1"), "", &format!("{CLONE}{OTHER}"), ""]);
     assert_eq!(replaced(&barred, with_more, Replacement::Patch).1, [1, 0]);
-    assert_eq!(replaced(&free, cib(["", "", CLONE, ""]), Replacement::Patch), (free.to_xml(), [1, 0]));
+    assert_eq!(replaced(&free, cib(["", "", CLONE, ""]), Replacement::Patch), (text(&free), [1, 0]));
 }
 
 #[test]
@@ -93,7 +94,7 @@ fn the_settings_of_administrators_are_replaced() {
         ("standby", false),
     ] {
         let [present, new] = ["1", "2"].map(|value| cib(["", &node(name, value), CLONE, ""]));
-        let expected = if is_record { present.to_xml() } else { new.to_xml() };
+        let expected = if is_record { text(&present) } else { text(&new) };
         assert_eq!(replaced(&present, new, Replacement::Copy).0, expected, "{name}");
     }
 }
