@@ -100,7 +100,7 @@ mod tests {
     fn a_changed_setting_is_an_edit_also_after_a_crash_or_with_a_typo() {
         for has_crashed in [false, true] {
             assert!(is_edited_after(has_crashed, replace("false", "true")));
-            assert!(is_edited_after(has_crashed, replace("false\"", "true")));
+            assert!(is_edited_after(has_crashed, replace("false'", "true")));
         }
     }
 
@@ -108,7 +108,7 @@ mod tests {
     fn a_file_that_means_the_same_is_no_edit() {
         let of_role = "<nvpair id='w' name='stonith-watchdog-timeout' value='0'/></cluster_property_set>";
         assert!(!is_edited_after(false, |_| ()));
-        assert!(!is_edited_after(false, replace("epoch=\"2\"", "epoch=\"3\"")));
+        assert!(!is_edited_after(false, replace("epoch='2'", "epoch='3'")));
         assert!(!is_edited_after(false, replace("</cluster_property_set>", of_role)));
     }
 
