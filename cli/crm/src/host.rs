@@ -53,10 +53,8 @@ pub trait Host {
     /// Records that the session may make changes which the guards refuse.
     fn accept_harm(&mut self) {}
     /// Records that the user forces the changes of this session.
-    #[doc(hidden)]
     fn force(&mut self) {}
     /// Writes a configuration to a file that the user has named.
-    #[doc(hidden)]
     fn save(&self, file: &str, text: &str) -> std::io::Result<()> {
         rhapsody_host::text_file::replace(file.as_ref(), text)
     }

@@ -10,7 +10,6 @@ use std::sync::OnceLock;
 static OUTPUT_ERROR: OnceLock<String> = OnceLock::new();
 
 /// Takes the result of a write to stdout.
-#[doc(hidden)]
 pub fn note_output(written: io::Result<()>) {
     if let Err(error) = written
         && error.kind() != io::ErrorKind::BrokenPipe
@@ -20,7 +19,6 @@ pub fn note_output(written: io::Result<()>) {
 }
 
 /// Flushes stdout. Returns the reason if some of this process's output is lost.
-#[doc(hidden)]
 pub fn lost_output() -> Option<&'static str> {
     note_output(io::stdout().flush());
     OUTPUT_ERROR.get().map(String::as_str)

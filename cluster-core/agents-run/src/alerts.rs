@@ -29,7 +29,6 @@ const EXIT_NOT_FOUND: i32 = 127;
 
 /// The kind of an alert, which agents get as `CRM_alert_kind`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Kind {
     Node,
     Fencing,
@@ -65,7 +64,6 @@ impl Kind {
 
 /// One run of an alert agent: an alert combined with one of its recipients, or the alert alone if it has none.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Target {
     /// The ids of the alert and of the recipient, separated by a space.
     pub id: String,

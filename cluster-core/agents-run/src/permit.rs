@@ -26,7 +26,6 @@ const QUERY_RETRY_PAUSE: Duration = Duration::from_millis(200);
 /// The purpose of a permit, which decides its priority against the operations of the cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum Kind {
     /// A run of `validate-all`. Any operation of the cluster revokes the permit.
     Probe,
@@ -38,7 +37,6 @@ pub enum Kind {
 
 /// The first message of a client.
 #[derive(Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Request {
     pub kind: Kind,
     /// The id of the resource or fence device.

@@ -11,16 +11,13 @@
 //! - [`core`]: the protocol of the core's local socket
 
 pub mod code;
-#[doc(hidden)]
 pub mod conditions;
 pub mod engine;
 pub mod messages;
-#[doc(hidden)]
 pub mod problems;
 pub mod readiness;
 pub mod report;
 pub mod task;
-#[doc(hidden)]
 pub mod tested;
 
 pub use code::Class;

@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 /// How urgent a problem is. The worst comes first.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
-#[non_exhaustive]
 pub enum Urgency {
     /// A service is down, data are in danger, or the cluster cannot act.
     Critical,
@@ -19,7 +18,6 @@ pub enum Urgency {
 #[serde(default)]
 // `Problem` is the schema of the API's errors.
 #[schemars(rename = "ClusterProblem")]
-#[non_exhaustive]
 pub struct Problem {
     /// A report code, such as `RESOURCE_FAILS`.
     pub code: String,

@@ -29,7 +29,6 @@ pub struct Readiness {
 /// The component whose failure is simulated.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum FailureKind {
     #[default]
     Node,

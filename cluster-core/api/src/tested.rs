@@ -10,7 +10,6 @@ use std::collections::BTreeMap;
 
 /// The predictions with the facts.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Checked {
     #[serde(flatten)]
     pub readiness: Readiness,
@@ -59,7 +58,6 @@ impl std::ops::Deref for Checked {
 /// What has really been tested, and when.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Tested {
     pub services: BTreeMap<String, ServiceFacts>,
     pub nodes: BTreeMap<String, NodeFacts>,
@@ -74,7 +72,6 @@ pub struct Tested {
 /// The facts about one service.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct ServiceFacts {
     /// Its primitives, with its addresses and checks.
     pub resources: Vec<String>,
@@ -90,7 +87,6 @@ pub struct ServiceFacts {
 /// The last run of a service on a spare.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct LastRun {
     /// In seconds since 1970.
     pub at: i64,
@@ -104,7 +100,6 @@ pub struct LastRun {
 /// The recovery of a service from a fenced node.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Takeover {
     /// The time of the fencing, in seconds since 1970.
     pub at: i64,
@@ -135,7 +130,6 @@ impl Takeover {
 /// The facts about one node.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct NodeFacts {
     /// When a fence device last switched the running node, in seconds since 1970.
     pub fenced_at: Option<i64>,
@@ -147,7 +141,6 @@ pub struct NodeFacts {
 /// A fencing that has switched a running node.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Switching {
     pub at: i64,
     /// A digest of the node's fence devices at that time.
@@ -163,7 +156,6 @@ impl Switching {
 /// What a running node did after a device had reported its fencing.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct DeviceTest {
     pub at: i64,
     pub kept_running: bool,
@@ -178,7 +170,6 @@ impl DeviceTest {
 /// What the nodes store and exchange of past fencings.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct FencingRecord {
     /// The last one of each node.
     pub switchings: BTreeMap<String, Switching>,

@@ -16,7 +16,6 @@ pub struct Level<'a> {
 
 /// The nodes that a level is for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Target<'a> {
     Node(&'a str),
     Pattern(Pattern<'a>),
@@ -26,7 +25,6 @@ pub enum Target<'a> {
 
 /// A defect of a level that the schema allows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Fault {
     /// The level fences nothing, and yet keeps devices outside the topology from being tried.
     NoDevices,

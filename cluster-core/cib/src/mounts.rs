@@ -13,7 +13,6 @@ const LAYERS: [&str; 3] = ["LVM", "LVM-activate", "crypt"];
 
 /// A file system that is not fully tied to the promoted copy of its mirror.
 #[derive(Debug, Clone, Copy)]
-#[non_exhaustive]
 pub struct Untied {
     pub filesystem: Element,
     /// The primitive. It is `None` if nothing shows which of several it is.

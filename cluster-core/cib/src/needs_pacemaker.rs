@@ -9,7 +9,6 @@ use std::fmt;
 
 /// What a resource uses that the embedded engine lacks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Need {
     RemoteNodes,
     Bundles,
@@ -32,7 +31,6 @@ impl Need {
 
 /// A primitive or a bundle that needs Pacemaker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Resource<'a> {
     pub id: &'a str,
     pub need: Need,

@@ -22,7 +22,6 @@ pub enum NoQuorumPolicy {
 
 /// The pair that gives a property its value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Origin<'a> {
     /// The id of its set.
     pub set: &'a str,

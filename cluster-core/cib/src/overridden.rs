@@ -11,7 +11,6 @@ const OBJECT_SETS: [&str; 3] = ["meta_attributes", "instance_attributes", "utili
 
 /// A value that is stored, but not in force.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Overridden<'a> {
     /// The id of the object or the name of the node, or else the name of the section.
     pub owner: &'a str,

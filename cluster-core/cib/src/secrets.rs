@@ -15,7 +15,6 @@ pub const HIDDEN: &str = "****";
 
 /// The prefix, before a resource's id, of the node attribute that keeps a failure through its retries. The agent's reason
 /// follows the first blank of the value.
-#[doc(hidden)]
 pub const RETRIED_FAILURE: &str = "#retried-";
 
 /// Shorter secrets are not scrubbed from texts, because they would match almost everywhere.

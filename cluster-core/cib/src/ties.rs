@@ -7,7 +7,6 @@ use std::collections::{HashMap, HashSet};
 
 /// The kinds of tie.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Tie {
     /// Mandatory colocations.
     With,

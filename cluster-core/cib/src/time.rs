@@ -8,10 +8,8 @@ mod read;
 mod zone;
 
 pub use read::{parse, parse_with_offset};
-#[doc(hidden)]
 pub use zone::local_zone;
 pub use zone::named_zone;
-pub(crate) use zone::with_default_rule;
 
 use crate::duration::Duration;
 use jiff::civil::{Date, DateTime};

@@ -26,7 +26,6 @@ impl Cib {
     /// An upgraded copy of a document, or `None` if [`Cib::upgraded`] would borrow it, or it is no CIB.
     ///
     /// The handles of nodes, resources, operations and the status are the same in both.
-    #[doc(hidden)]
     pub fn upgraded_copy(doc: &Document) -> Option<Document> {
         let mut cib = is_needed(doc).then(|| Cib::try_from(doc.clone()))?.ok()?;
         cib.upgrade();

@@ -6,7 +6,6 @@
 use aes_gcm_siv::{AeadInOut, Aes256GcmSiv, KeyInit};
 
 /// A key. A repeated nonce shows only whether two messages are equal.
-#[doc(hidden)]
 pub struct SivKey(Box<Aes256GcmSiv>);
 
 impl SivKey {

@@ -23,7 +23,6 @@ const SLACK_MS: u64 = 1000;
 
 /// One call of a command. It may be written several times, and the last version counts.
 #[derive(Clone)]
-#[non_exhaustive]
 pub struct Record {
     id: String,
     began_ms: u64,
@@ -93,13 +92,11 @@ impl Record {
         }
     }
 
-    #[doc(hidden)]
     pub fn through_sudo(self, sudo_user: Option<String>) -> Record {
         Record { sudo_user, ..self }
     }
 
     /// Makes it the record of a request that was refused for lack of permission, after `unlogged` others.
-    #[doc(hidden)]
     pub fn refused(self, unlogged: u64) -> Record {
         Record { has_failed: true, unlogged_refusals: Some(unlogged), ..self }
     }
@@ -159,14 +156,12 @@ impl Record {
     }
 
     /// The record as the log stores it, for [`append`].
-    #[doc(hidden)]
     pub fn line(&self) -> String {
         serde_json::to_string(&self.event()).unwrap_or_default()
     }
 }
 
 /// Appends the [`line`](Record::line) of a command that was not refused.
-#[doc(hidden)]
 pub fn append(paths: &Paths, line: &str) -> io::Result<File> {
     append_to(paths, Log::Commands, line)
 }
@@ -226,7 +221,6 @@ pub fn merge(paths: &Paths, period: &RangeInclusive<u64>, journal: Vec<Event>) -
 }
 
 /// Like [`merge`], and adds the reasons why records may be missing to `gaps`.
-#[doc(hidden)]
 pub fn merge_noting_gaps(
     paths: &Paths,
     period: &RangeInclusive<u64>,

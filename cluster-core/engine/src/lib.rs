@@ -15,7 +15,6 @@ mod embedded;
 mod error;
 mod fence_history;
 pub mod files;
-#[doc(hidden)]
 pub mod journal;
 pub mod link_addresses;
 pub mod migration;
@@ -32,7 +31,6 @@ pub mod systemd;
 mod timeout;
 pub mod tool;
 mod types;
-#[doc(hidden)]
 pub mod unit_files;
 
 pub use capabilities::{Capabilities, Feature};
@@ -66,7 +64,6 @@ pub trait Engine: Service + Storage + Send + Sync {
     fn snapshot(&self) -> Pending<'_, Snapshot>;
     /// Like [`snapshot`](Self::snapshot), but it may lack the probes that change nothing in the status of a node or a
     /// resource. So it is no input for the scheduler.
-    #[doc(hidden)]
     fn brief_snapshot(&self) -> Pending<'_, Snapshot> {
         self.snapshot()
     }
@@ -180,7 +177,6 @@ pub trait Storage {
     /// The configuration that the next start would use.
     fn stored_cib(&self) -> anyhow::Result<Option<String>>;
     /// Like [`Storage::stored_cib`], with the state that ranks the copy if the engine keeps any.
-    #[doc(hidden)]
     fn stored_cib_with_state(&self) -> anyhow::Result<Option<(String, Option<Vec<u8>>)>> {
         Ok(self.stored_cib()?.map(|xml| (xml, None)))
     }
@@ -204,7 +200,6 @@ pub trait Storage {
     /// The logged events of a period (in seconds since 1970) that `filter` accepts, oldest first.
     fn journal(&self, period: &RangeInclusive<u64>, filter: &dyn Fn(&Event) -> bool) -> Vec<Event>;
     /// Passes each logged event of a period to `visit`, oldest first. Returns the reasons why some may be missing.
-    #[doc(hidden)]
     fn visit_journal(&self, period: &RangeInclusive<u64>, visit: &mut dyn FnMut(Event)) -> Vec<String> {
         self.journal(period, &|_| true).into_iter().for_each(visit);
         Vec::new()

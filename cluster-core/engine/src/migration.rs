@@ -14,7 +14,6 @@ mod carry_over;
 mod checks;
 pub mod guard;
 pub mod pending;
-#[doc(hidden)]
 pub mod saved;
 mod simulation;
 
@@ -45,7 +44,6 @@ pub fn newly_unsupported(engine: &Capabilities, old: &Cib, new: &Cib) -> Vec<Mes
 }
 
 /// The granted tickets that have a lease, each with its expiry in seconds since 1970.
-#[doc(hidden)]
 pub fn leases(cib: &Cib) -> Vec<(String, u64)> {
     let lease = |ticket: Ticket| {
         let expires = ticket.attributes.get("expires")?.parse::<u64>().ok()?;

@@ -43,7 +43,6 @@ pub async fn run(command: &mut Command, input: &str, timeout: Duration) -> Resul
 }
 
 /// Like [`run`], and also kills a program that writes more than `bytes_max` to one of its outputs.
-#[doc(hidden)]
 pub async fn run_bounded(
     command: &mut Command,
     input: &str,

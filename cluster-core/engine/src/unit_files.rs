@@ -16,7 +16,6 @@ const UNIT_DIRECTORIES: [&str; 6] = [
 
 /// A `Key=value` line of a unit file.
 #[derive(Debug, PartialEq)]
-#[non_exhaustive]
 pub struct Setting<'a> {
     /// The heading, with its brackets.
     pub section: &'a str,

@@ -12,7 +12,6 @@ const PATIENCE: Duration = Duration::from_millis(200);
 
 /// An address of this machine, and the network it is in.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct LocalAddress {
     pub address: IpAddr,
     /// The prefix length of the network.

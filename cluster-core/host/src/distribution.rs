@@ -57,7 +57,6 @@ impl Paths {
     }
 
     /// Whether a new cluster on this distribution begins with a `resource-stickiness`.
-    #[doc(hidden)]
     pub fn has_default_stickiness(&self) -> bool {
         is_sticky(&self.os_release())
     }

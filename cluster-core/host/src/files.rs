@@ -115,13 +115,11 @@ pub fn private_folder(path: &Path) -> io::Result<()> {
 }
 
 /// Creates a directory and any missing parents that all users can read, without a sync.
-#[doc(hidden)]
 pub fn public_folder(path: &Path) -> io::Result<()> {
     create_directories(path, PUBLIC_DIRECTORY_MODE, Durability::Volatile)
 }
 
 /// Gives a daemon the usual umask, so that the modes of its files and sockets do not depend on who has started it.
-#[doc(hidden)]
 pub fn reset_umask() {
     rustix::process::umask(rustix::fs::Mode::from_raw_mode(0o022));
 }

@@ -6,44 +6,32 @@
 //!
 //! Nothing here knows a protocol, and nothing is async.
 
-#[doc(hidden)]
 pub mod accounts;
-#[doc(hidden)]
 pub mod addresses;
-#[doc(hidden)]
 pub mod awaited_disks;
-#[doc(hidden)]
 pub mod cib_copy;
-#[doc(hidden)]
 pub mod default_host;
 mod distribution;
 pub mod fence_marks;
 pub mod files;
 pub mod format;
-#[doc(hidden)]
 pub mod home;
 mod identity;
 pub mod known_hosts;
-#[doc(hidden)]
 pub mod last_engine;
-#[doc(hidden)]
 pub mod names;
 pub mod netlink;
 mod paths;
 mod process;
 pub mod release;
-#[doc(hidden)]
 pub mod reset;
-#[doc(hidden)]
 pub mod shadow;
 pub mod state;
 pub mod system;
 pub mod text_file;
-#[doc(hidden)]
 pub mod unused_cib;
 
 pub use paths::Paths;
-#[doc(hidden)]
 pub use process::ExitWatch;
 pub use process::Process;
 

@@ -82,7 +82,6 @@ macro_rules! table {
             )*
 
             /// Each path with its description.
-            #[doc(hidden)]
             pub const TABLE: &[(&str, &str)] = &[$(($path, concat!($($doc),+))),*];
         }
     };

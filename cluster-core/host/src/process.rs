@@ -52,7 +52,6 @@ impl Process {
     }
 
     /// The process that has this pid, even if it is a zombie.
-    #[doc(hidden)]
     pub fn unreaped(pid: u32) -> Option<Process> {
         Some(Process { pid, started: stat(pid)?.starttime })
     }

@@ -9,7 +9,6 @@ use std::{fs, io};
 /// What reading a state file has found. There is no default: each caller decides what the three results mean.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[must_use]
-#[non_exhaustive]
 pub enum StateFile<T> {
     Absent,
     Intact(T),

@@ -28,7 +28,6 @@ pub fn replace(path: &Path, text: &str) -> Result<()> {
 }
 
 /// Like [`replace`], for a compressed text.
-#[doc(hidden)]
 pub fn replace_bytes(path: &Path, bytes: &[u8]) -> Result<()> {
     replace_with(path, bytes, Content::Ordinary)
 }

@@ -20,7 +20,6 @@ pub fn with_bug<T>(bug: &'static str, run: impl FnOnce() -> T) -> T {
 }
 
 /// The bugs that a node on the current thread asks for during `run`. No other bug could have changed that run.
-#[doc(hidden)]
 pub fn bugs_reached_by(run: impl FnOnce()) -> BTreeSet<&'static str> {
     REACHED.set(Some(BTreeSet::new()));
     run();

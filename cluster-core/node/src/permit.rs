@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 
 /// The purpose of a permit. It decides what happens when the cluster needs the resource while the permit is held.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum PermitKind {
     /// A validation. Any operation revokes it, and it is never granted for an unmanaged resource.
     Probe,
@@ -20,7 +19,6 @@ pub enum PermitKind {
 
 /// The grant, refusal or revocation of a permit from [`Node::request_permit`](crate::Node::request_permit).
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct PermitEvent {
     /// The id of the request.
     pub id: u64,

@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 
 /// The kind of state that a command changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Effect {
     /// Nothing. The command is cancelled when its client disconnects.
     Read,
@@ -42,7 +41,6 @@ pub enum Waits {
 /// What a command claims for itself, which decides beside which unfinished procedures it may run. Records store it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum Claim {
     /// corosync.conf, for a change of the file that the nodes have.
     Conf,
@@ -74,7 +72,6 @@ macro_rules! declaration {
     ($($(#[$doc:meta])* $flag:ident,)*) => {
         /// The properties of a command. Each flag has a builder method of the same name that sets it.
         #[derive(Clone, Copy)]
-        #[non_exhaustive]
         pub struct Declaration {
             pub signature: Signature,
             pub effect: Effect,
@@ -134,11 +131,9 @@ declaration! {
     /// A read of the status, which even a token that is limited to some resources may run.
     for_any_token,
     /// The command waits by itself if its request has `wait`, which `?wait=` of `/v1` sets.
-    #[doc(hidden)]
     own_wait,
     /// The cluster may act after the command has ended. `?wait=` of `/v1` waits for that, if the cluster then runs on the
     /// answering node.
-    #[doc(hidden)]
     schedules,
 }
 

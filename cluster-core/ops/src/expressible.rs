@@ -18,7 +18,6 @@ const DEFAULTS: &[&str] = &["rsc_defaults", "op_defaults"];
 const NESTED_OBJECTS: &[&str] = &["primitive", "group", "recipient"];
 
 /// An element or an attribute that cannot be expressed.
-#[non_exhaustive]
 pub struct Part<'a> {
     pub element: Element,
     /// `None` if the part is the whole element.

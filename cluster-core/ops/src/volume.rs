@@ -10,7 +10,6 @@ use rhapsody_xml::{Document, Element};
 
 /// A resource of DRBD's agent.
 #[derive(Debug, Clone, PartialEq)]
-#[non_exhaustive]
 pub struct Mirror {
     /// DRBD's name for it.
     pub name: String,
@@ -80,7 +79,6 @@ impl Mirror {
     }
 
     /// The only node that those constraints allow, if there is one.
-    #[doc(hidden)]
     pub fn unbarred_node<'a>(&'a self, doc: &'a Document) -> Option<&'a str> {
         let parts = self.bars(doc).flat_map(|bar| doc.descendants(bar.element()));
         let mut nodes = parts
@@ -91,14 +89,12 @@ impl Mirror {
         nodes.next().filter(|first| nodes.all(|node| node == *first))
     }
 
-    #[doc(hidden)]
     pub fn remove_bars(&self, cib: &mut Cib) {
         let bars: Vec<Element> = self.bars(cib).map(|bar| bar.element()).collect();
         bars.into_iter().for_each(|bar| cib.remove(bar));
     }
 
     /// Replaces those constraints with one that allows only this node.
-    #[doc(hidden)]
     pub fn bar_all_but(&self, cib: &mut Cib, node: &str) {
         self.remove_bars(cib);
         let section = cib.constraints_mut();
@@ -107,7 +103,6 @@ impl Mirror {
 }
 
 /// What the CIB says about a new volume.
-#[non_exhaustive]
 pub struct NewVolume<'a> {
     pub name: &'a str,
     /// The first has the data.

@@ -34,7 +34,6 @@ pub fn forget_failures(cib: &mut Cib, cleanup: &Cleanup, interval_ms: Option<u64
 }
 
 /// The operation that a fail count or a failure record is about.
-#[non_exhaustive]
 pub struct FailedOperation<'a> {
     /// The resource's id, which may have an instance number.
     pub instance: &'a str,

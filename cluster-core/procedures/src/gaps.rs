@@ -25,7 +25,6 @@ pub const REASON: &str = "it was away while a primary could take writes, and ano
 
 /// What is known of one replica's past.
 #[derive(Debug, Clone, Default, PartialEq)]
-#[non_exhaustive]
 pub struct History {
     /// The promotion whose primary has served without the replica, unless the replica has attached to it since.
     pub missed: Option<String>,

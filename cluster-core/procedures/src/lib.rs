@@ -12,11 +12,9 @@ pub mod admission;
 mod consent;
 pub mod copy;
 mod drain;
-#[doc(hidden)]
 pub mod failures;
 pub mod files;
 mod follow;
-#[doc(hidden)]
 pub mod gaps;
 mod gate;
 pub mod joining;
@@ -25,7 +23,6 @@ mod reason;
 mod reboot;
 pub mod records;
 mod rehearsal;
-#[doc(hidden)]
 pub mod retry;
 mod returning;
 mod roles;
@@ -35,12 +32,10 @@ mod tests;
 mod timers;
 mod transient;
 mod view;
-#[doc(hidden)]
 pub mod volume;
 mod watch;
 
 pub use drain::{command as drain_node, preview as preview_drain};
-#[doc(hidden)]
 pub use gate::copies::CopyAtRisk;
 pub use gate::handover::{Comparison, Handover, between as handovers_between};
 pub use gate::stability::default_watch_s;
@@ -50,17 +45,13 @@ pub use reboot::{
     start as start_reboot,
 };
 pub use rehearsal::clients::{Answer, Listener, TARGETS_MAX};
-#[doc(hidden)]
 pub use rehearsal::end as end_rehearsal;
-#[doc(hidden)]
 pub use rehearsal::survivors::Sighting;
 pub use rehearsal::{list as plan_rehearsal, run as rehearse};
-#[doc(hidden)]
 pub use returning::store_consent as store_consent_to_return;
 pub use returning::{START_STATE, command as return_node};
 pub use rhapsody_ops::{Claim, Stop};
 pub use runner::{Ctx, Done, Runner};
-#[doc(hidden)]
 pub use view::Failure;
 pub use view::{Instance, View};
 pub use watch::{TICK, Watch};

@@ -34,7 +34,6 @@ pub struct View {
 
 /// The node on which a primitive or group runs, or on which a clone is promoted.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Placement {
     /// The id of a top-level resource.
     pub resource: String,
@@ -43,7 +42,6 @@ pub struct Placement {
 }
 
 /// A primitive, or an instance of it, that runs.
-#[non_exhaustive]
 pub struct Instance<'a> {
     pub primitive: ResourceIdx,
     /// The primitive's id, without an instance number.
@@ -56,7 +54,6 @@ pub struct Instance<'a> {
 
 /// A service that has a fail count on a node.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub struct Failure {
     /// The primitive's id, without an instance number.
     pub id: String,
@@ -227,7 +224,6 @@ impl View {
     }
 
     /// When the primitive was last stopped on the node, in seconds since 1970.
-    #[doc(hidden)]
     pub fn stopped_at(&self, id: &str, node: &str) -> Option<i64> {
         let Cluster { config, observed, .. } = &self.cluster;
         let histories = observed[config.resource_or_instance(id)?].histories.iter();
@@ -306,7 +302,6 @@ impl View {
     }
 
     /// The time within which an agent replaces a promotion score from before the instance's start.
-    #[doc(hidden)]
     pub fn score_refresh_time(&self, primitive: ResourceIdx) -> Duration {
         let intervals = [false, true].map(|promoted| self.shortest_interval_ms(primitive, promoted));
         let longest = intervals.into_iter().flatten().filter(|ms| *ms <= SCORE_MONITOR_MAX_MS).max();

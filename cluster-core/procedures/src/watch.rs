@@ -64,7 +64,6 @@ impl Watch {
     }
 
     /// The longest time until the next tick, unless the configuration changes, or the cluster starts or stops.
-    #[doc(hidden)]
     pub fn time_to_next_tick(&self, ctx: &Ctx) -> Duration {
         // An end time is by a clock that may be set, so it is compared at each tick.
         if self.due.is_some() || self.error.is_some() {
@@ -74,7 +73,6 @@ impl Watch {
     }
 
     /// Why the last check has failed.
-    #[doc(hidden)]
     pub fn error(&self) -> Option<&str> {
         self.error.as_deref()
     }

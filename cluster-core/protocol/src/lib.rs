@@ -35,7 +35,6 @@ pub const CRASHED: &str = "#crashed-";
 
 /// The prefix of a transient attribute whose name ends in a resource id. It is set while that resource is being
 /// restarted in place. It begins with [`CRASHED`], because it is also a mark that only informs.
-#[doc(hidden)]
 pub const RESTARTING: &str = "#crashed-#restarting-";
 
 /// The beginning of the exit reason of a failure that is recorded after the resource has been restarted in place.

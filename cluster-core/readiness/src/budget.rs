@@ -21,7 +21,6 @@ const BACKGROUND_PREDICTIONS: usize = 32;
 
 /// How much work a check may do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum Effort {
     /// Nobody has asked for the check, so its work grows only in proportion to the configuration.
     Background,

@@ -10,7 +10,6 @@ const PENDING: &str = "-1";
 
 /// A running ServiceCheck whose last attempt has failed.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct FailingCheck {
     pub id: String,
     pub node: String,
@@ -48,7 +47,6 @@ pub fn fails_open(cib: &Cib, check: Element) -> bool {
 }
 
 /// The node attributes in which checks keep what their remedies have used, with the id of each check.
-#[doc(hidden)]
 pub fn budgets(cib: &Cib) -> impl Iterator<Item = (&str, Element)> {
     let nodes =
         cib.child(cib.root(), "configuration").and_then(|configuration| cib.child(configuration, "nodes"));

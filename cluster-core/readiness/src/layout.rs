@@ -13,7 +13,6 @@ use std::net::IpAddr;
 
 /// The current location of the services, and the paths and addresses that move with them.
 #[derive(Debug, Default)]
-#[non_exhaustive]
 pub struct Layout {
     /// The nodes of each service, the promoted ones first.
     pub active: BTreeMap<String, Vec<String>>,
@@ -94,7 +93,6 @@ impl Layout {
     }
 
     /// The warning about a service that listens on `address`, if a resource has that and the service does not wait for it.
-    #[doc(hidden)]
     pub fn unordered_address(&self, service: &str, address: IpAddr) -> Option<Condition> {
         let owners =
             self.addresses.iter().filter(|(_, text)| text.parse() == Ok(address)).map(|(id, _)| id.as_str());
@@ -122,7 +120,6 @@ impl Layout {
     }
 
     /// Whether the service has a primary, and so replicates its data.
-    #[doc(hidden)]
     pub fn has_primary(&self, service: &str) -> bool {
         self.promoted.contains_key(service)
     }

@@ -17,7 +17,6 @@ use rhapsody_scheduler::Cluster;
 use std::collections::BTreeMap;
 
 /// The results of a running check that follows a leader.
-#[non_exhaustive]
 pub struct Followed {
     /// The id of the check.
     pub check: String,

@@ -12,7 +12,6 @@
 pub mod acknowledged;
 mod agents;
 mod baseline;
-#[doc(hidden)]
 pub mod budget;
 mod candidates;
 mod causes;
@@ -29,25 +28,21 @@ mod fencing;
 mod findings;
 mod injection;
 mod layout;
-#[doc(hidden)]
 pub mod leaders;
 pub mod marks;
 mod outlook;
 mod prediction;
 mod probes;
-#[doc(hidden)]
 pub mod problems;
 pub mod proofs;
 mod quorum;
 mod regressions;
-#[doc(hidden)]
 pub mod remote;
 mod services;
 mod settle;
 mod site;
 mod start_order;
 mod state;
-#[doc(hidden)]
 pub mod tested;
 pub mod text;
 mod validation;
@@ -59,11 +54,9 @@ pub use agents::has_process;
 pub use candidates::{Candidate, candidates, discoverable};
 pub use definitions::definitions;
 pub use fencing::same_machine;
-#[doc(hidden)]
 pub use findings::replica_behind;
 pub use findings::{FILE_DIFFERS_FIX, is_stopped_replica, stopped_replica, warning};
 pub use layout::Layout;
-#[doc(hidden)]
 pub use outlook::conditions;
 pub use outlook::{Outlook, findings, outlook};
 pub use quorum::has_quorum;
@@ -95,19 +88,16 @@ pub fn check(cib: &Cib, site: &Site, scope: Scope) -> Readiness {
 }
 
 /// Like [`check`], with the conditions.
-#[doc(hidden)]
 pub fn check_without_facts(cib: &Cib, site: &Site, scope: Scope) -> tested::Checked {
     check_baseline(&Baseline::new(cib, site), scope)
 }
 
 /// Like [`check`], with the dated facts.
-#[doc(hidden)]
 pub fn check_with_facts(cib: &Cib, site: &Site, scope: Scope) -> tested::Checked {
     check_again(cib, site, scope, Effort::Full, &mut Progress::default())
 }
 
 /// Like [`check_with_facts`], for a cluster that is checked repeatedly. A resource that is left out keeps its known loss.
-#[doc(hidden)]
 pub fn check_again(
     cib: &Cib,
     site: &Site,
@@ -151,7 +141,6 @@ pub fn check_combination(cib: &Cib, site: &Site, names: &[String]) -> Result<Rea
 }
 
 /// Like [`check_combination`], with the dated facts.
-#[doc(hidden)]
 pub fn check_combination_with_facts(
     cib: &Cib,
     site: &Site,

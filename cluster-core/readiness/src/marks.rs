@@ -24,7 +24,6 @@ pub fn remove_losses(evidence: &mut Evidence) {
     remove_losses_of(evidence, &Sources::default());
 }
 
-#[doc(hidden)]
 pub fn remove_losses_of(evidence: &mut Evidence, sources: &Sources) {
     for probed in evidence.nodes.values_mut() {
         probed.resources.retain(|_, problem| {

@@ -6,7 +6,6 @@ use rhapsody_api::conditions::Condition;
 use rhapsody_cib::Cib;
 
 /// The state that a cluster would reach with a given configuration.
-#[non_exhaustive]
 pub struct Outlook {
     /// The CIB with the status after the cluster has settled.
     pub cib: Cib,

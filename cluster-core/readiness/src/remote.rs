@@ -9,7 +9,6 @@ use rhapsody_scheduler::{Cluster, Input};
 const DEFAULT_PORT: u16 = 3121;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct RemoteNode {
     /// It is also the id of its connection.
     pub name: String,
@@ -23,7 +22,6 @@ pub struct RemoteNode {
 
 /// What a member finds at the port of a remote node.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Reach {
     /// The host refuses the connection.
     Closed,

@@ -16,7 +16,6 @@ pub type Standings = BTreeMap<String, BTreeMap<String, Standing>>;
 
 /// The inputs of a check that are not in the CIB.
 #[derive(Debug, Clone, Default)]
-#[non_exhaustive]
 pub struct Site {
     /// Seconds since 1970.
     pub now: i64,
@@ -40,14 +39,10 @@ pub struct Site {
     /// What the nodes report about their own files. It is known without probes.
     pub file_findings: Vec<Finding>,
     /// The conditions behind `evidence`, `standings` and `file_findings`.
-    #[doc(hidden)]
     pub sources: Sources,
-    #[doc(hidden)]
     pub runs: LastRuns,
-    #[doc(hidden)]
     pub fencings: FencingRecord,
     /// The engine's history, with the pending operations first, and then the newest.
-    #[doc(hidden)]
     pub fence_history: Vec<rhapsody_api::core::FenceEvent>,
     /// The node whose name or address corosync.conf gives for the witness.
     witness_node: Option<String>,

@@ -2,7 +2,6 @@
 
 mod claims;
 
-#[doc(hidden)]
 pub use {crate::findings::expiry, claims::conclusion, claims::doubts, claims::facts};
 
 use crate::findings::stopped_service;
@@ -26,7 +25,6 @@ pub fn main_causes(failure: &PredictedFailure) -> String {
 }
 
 /// Joins names with commas, and shortens a long list to "a, b, c and 4 more".
-#[doc(hidden)]
 pub fn list<T: ToString>(names: impl IntoIterator<Item = T>) -> String {
     let names: Vec<String> = names.into_iter().map(|name| name.to_string()).collect();
     match names.len().checked_sub(NAMED_MAX) {
@@ -118,7 +116,6 @@ pub fn outcome(failure: &PredictedFailure) -> Vec<String> {
 }
 
 /// A phrase about the services that are down now, if there are any.
-#[doc(hidden)]
 pub fn down_already(checked: &Checked) -> Option<String> {
     let listed = checked.conditions.problems.iter().flat_map(|problem| &problem.down).map(String::as_str);
     let down: BTreeSet<&str> =
@@ -127,7 +124,6 @@ pub fn down_already(checked: &Checked) -> Option<String> {
 }
 
 /// Corrects the lines of an [`outcome`] with [`down_already`]: a failure spares no service that is down.
-#[doc(hidden)]
 pub fn during_outage(mut outcome: Vec<String>, down: Option<&str>) -> Vec<String> {
     if let Some((first, down)) = outcome.first_mut().filter(|first| first.as_str() == UNAFFECTED).zip(down) {
         down.clone_into(first);
@@ -221,7 +217,6 @@ const SIMPLIFIED: &str = "Not checked: the exact placement after a resource fail
                           and leaves unrelated resources out; ask about one with --fail";
 
 /// The report for a person during an outage: what is wrong now, and the verdict.
-#[doc(hidden)]
 pub fn outage_report(checked: &Checked) -> Vec<String> {
     let (mut lines, findings) = present_lines(checked, false);
     lines.extend(findings);
@@ -248,7 +243,6 @@ fn scope_line(checked: &Checked) -> Option<String> {
 }
 
 /// Empty lines separate the sections of a report.
-#[doc(hidden)]
 pub fn report_with_facts(checked: &Checked, is_full: bool) -> Vec<String> {
     let (readiness, tested, conditions) = (&checked.readiness, checked.tested.as_ref(), &checked.conditions);
     let is_notable = |failure: &PredictedFailure| {
@@ -293,7 +287,6 @@ pub fn report_with_facts(checked: &Checked, is_full: bool) -> Vec<String> {
 }
 
 /// Joins the losses of the parts of one service, and their recoveries on one node.
-#[doc(hidden)]
 pub fn by_service(failure: &PredictedFailure, tested: Option<&Tested>) -> PredictedFailure {
     let names = claims::ServiceNames::new(tested);
     let mut joined: Vec<(&str, Recovery)> = Vec::new();

@@ -7,7 +7,6 @@ use std::collections::BTreeSet;
 
 /// The overall result of a check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Verdict {
     /// No unacknowledged loss or error is found, and each service has run where it would be recovered.
     Ready,
@@ -23,7 +22,6 @@ impl Verdict {
         Verdict::of_checked(&readiness.clone().into())
     }
 
-    #[doc(hidden)]
     pub fn of_checked(checked: &Checked) -> Verdict {
         match checked.conditions.unknowns().next() {
             _ if !checked.ready => Verdict::NotReady,

@@ -12,7 +12,6 @@ pub const PATHS_MAX: usize = 1000;
 /// Copies files or directories to the same paths on other nodes. It reloads and restarts nothing.
 #[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
-#[non_exhaustive]
 pub struct CopyFiles {
     /// Absolute paths.
     pub paths: Vec<String>,
@@ -35,7 +34,6 @@ pub struct CopyFiles {
 /// The changes that a copy has made, or would make.
 #[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Copied {
     pub changed: bool,
     pub changes: Vec<FileChange>,
@@ -50,7 +48,6 @@ pub struct Copied {
 /// The change of one path on one node.
 #[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct FileChange {
     pub node: String,
     pub path: String,
@@ -68,7 +65,6 @@ pub struct FileChange {
 /// The kind of a change of a path.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum FileAction {
     Create,
     #[default]

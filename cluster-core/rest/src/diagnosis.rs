@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 /// Looks at a service as its client does. It changes nothing.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
-#[non_exhaustive]
 pub struct DiagnosisOf {
     /// A resource, group or clone. A health check stands for its service.
     pub resource: String,
@@ -21,7 +20,6 @@ impl DiagnosisOf {
 /// What a client's way to a service looks like now. All texts are masked, and have no control characters.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Diagnosis {
     pub resource: String,
     /// The most likely cause. Its absence does not prove that the service is well.
@@ -34,7 +32,6 @@ pub struct Diagnosis {
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct DiagnosedCause {
     /// The id of the step that has found it.
     pub step: String,
@@ -45,7 +42,6 @@ pub struct DiagnosedCause {
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct DiagnosisStep {
     /// `placement`, `address`, `listener`, `answer`, `room` or `logs`.
     pub id: String,
@@ -57,7 +53,6 @@ pub struct DiagnosisStep {
 
 impl DiagnosisStep {
     /// The title and the state in plain words, for a terminal and the console.
-    #[doc(hidden)]
     pub fn heading(&self) -> (&str, &'static str) {
         let title = match self.id.as_str() {
             "placement" => "Placement",
@@ -74,7 +69,6 @@ impl DiagnosisStep {
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum DiagnosisState {
     Sound,
     Failed,
@@ -96,10 +90,8 @@ impl DiagnosisState {
 }
 
 /// Asks for the end of a service's journal and log files.
-#[doc(hidden)]
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
-#[non_exhaustive]
 pub struct ResourceLogsOf {
     /// A resource, group or clone. A health check stands for its service.
     pub resource: String,
@@ -116,10 +108,8 @@ impl ResourceLogsOf {
 }
 
 /// All texts are masked, and have no control characters.
-#[doc(hidden)]
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct ResourceLogs {
     pub resource: String,
     pub logs: Vec<ResourceLog>,
@@ -127,10 +117,8 @@ pub struct ResourceLogs {
     pub is_capped: bool,
 }
 
-#[doc(hidden)]
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct ResourceLog {
     /// The primitive that writes it.
     pub resource: String,

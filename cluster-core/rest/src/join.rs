@@ -1,7 +1,6 @@
 //! Requests that create a cluster and join it without a password. Types with a token do not implement `Debug`, so that
 //! no secret reaches a log.
 
-#[doc(hidden)]
 pub mod token;
 
 use crate::cluster::engine::EngineKind;
@@ -12,7 +11,6 @@ use serde::{Deserialize, Serialize};
 /// Creates a cluster whose only node is this host, and starts it.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct InitCluster {
     pub cluster_name: String,
     /// One address of this host for each link. It may be left out if the host has only one.
@@ -26,7 +24,6 @@ pub struct InitCluster {
 /// Creates the token with which one host joins this node's cluster. It replaces an earlier token for that name.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct CreateJoinToken {
     /// The name of a new node, or of one that was reinstalled.
     pub node: String,
@@ -49,7 +46,6 @@ pub struct CreateJoinToken {
 
 /// A join token, without its secret.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub struct JoinToken {
     pub node: String,
     /// The node is listed in corosync.conf, and the host takes its place.
@@ -61,7 +57,6 @@ pub struct JoinToken {
 
 /// A new join token.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub struct CreatedJoinToken {
     /// The text for `rhapsody cluster join`. It cannot be shown again.
     pub secret: String,
@@ -72,7 +67,6 @@ pub struct CreatedJoinToken {
 /// Revokes the join token that this node has created for a host.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct RevokeJoinToken {
     pub node: String,
 }
@@ -80,7 +74,6 @@ pub struct RevokeJoinToken {
 /// Makes this host a node of the cluster that has issued the token, and starts it.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct JoinCluster {
     pub token: String,
     /// One address of this host for each link. By default it takes its permanent address in each link's network.

@@ -80,14 +80,11 @@ pub struct OfNode {
 }
 
 /// The number of a node's newest events that a log has, so that frequent requests cannot fill the memory.
-#[doc(hidden)]
 pub const EVENTS_MAX: usize = 5000;
 
 /// Like [`Log`], but also asks for some of the events that are older than the newest [`EVENTS_MAX`].
-#[doc(hidden)]
 #[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Search {
     pub from: u64,
     pub to: u64,
@@ -103,9 +100,7 @@ impl Search {
 }
 
 /// One node's answer to a [`Search`].
-#[doc(hidden)]
 #[derive(Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub struct Found {
     pub events: Vec<Event>,
     /// The reasons why events are missing.

@@ -18,7 +18,6 @@ pub mod files;
 pub mod hosts;
 pub mod join;
 pub mod journal;
-#[doc(hidden)]
 pub mod names;
 pub mod permissions;
 pub mod preview;
@@ -33,12 +32,9 @@ pub mod state;
 mod table;
 mod time_fields;
 pub mod tokens;
-#[doc(hidden)]
 pub mod volume;
 pub mod wait;
-#[doc(hidden)]
 pub mod words;
-#[doc(hidden)]
 pub mod workstation;
 
 pub use rhapsody_ops::{Call, Declaration, Effect, Waits};

@@ -12,7 +12,6 @@ pub const KINDS_MAX: usize = 16;
 /// Asks for the names of some kinds of objects.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
-#[non_exhaustive]
 pub struct NamesOf {
     /// `resources`, `nodes`, `stonith`, `groups`, `tags`, `constraints`, or the name of an element.
     pub kinds: BTreeSet<String>,
@@ -32,7 +31,6 @@ impl NamesOf {
 /// The names that the caller may see.
 #[derive(Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "ObjectNames")]
-#[non_exhaustive]
 pub struct Names {
     /// By kind.
     pub names: BTreeMap<String, BTreeSet<String>>,
@@ -57,7 +55,6 @@ fn agent(cib: &Cib, id: &str) -> Option<String> {
 
 /// A kind of object in the CIB.
 #[derive(Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Kind<'a> {
     Node,
     Tag,

@@ -25,11 +25,9 @@ pub struct Preview {
     pub actions: Vec<String>,
 }
 
-#[doc(hidden)]
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 // Each route describes its own outcome, with the type of its result.
 #[schemars(rename = "TaskOutcome")]
-#[non_exhaustive]
 pub struct Outcome {
     /// Something was changed, or in a dry run would be.
     pub changed: bool,

@@ -8,7 +8,6 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// [`CLUSTER_CHECK`](crate::CLUSTER_CHECK), with the field that its declared result lacks.
-#[doc(hidden)]
 pub const CHECK_WITH_FACTS: Call<Check, Checked> = Call::new(crate::CLUSTER_CHECK.name);
 
 /// Predicts whether the cluster's services survive failures.
@@ -27,7 +26,6 @@ pub struct Check {
 #[derive(Serialize, Deserialize, JsonSchema)]
 // Generated clients name their class after the schema.
 #[schemars(rename = "Readiness")]
-#[non_exhaustive]
 pub struct ReadinessAnswer {
     #[serde(flatten)]
     pub readiness: Readiness,
@@ -59,7 +57,6 @@ impl ReadinessAnswer {
         }
     }
 
-    #[doc(hidden)]
     pub fn with_facts(checked: &Checked, verdict: &str) -> ReadinessAnswer {
         ReadinessAnswer {
             unknown: checked.conditions.unknowns().map(|it| it.to_assumption()).collect(),
@@ -80,9 +77,7 @@ pub struct CheckChange {
 }
 
 /// One node's record of past fencings.
-#[doc(hidden)]
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub struct NodeFencings {
     pub record: FencingRecord,
     /// It changes with each boot of the node.
@@ -94,7 +89,6 @@ pub struct NodeFencings {
 /// The request or response of an internal command between two nodes, as JSON in a format that is private to pcsd.
 #[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Document {
     pub json: serde_json::Value,
 }

@@ -10,16 +10,13 @@ pub const TIMEOUT_S: u64 = 30 * 60;
 /// The longest watch over moved services, in seconds.
 pub const WATCH_MAX_S: u64 = 24 * 60 * 60;
 /// The force flag that lets planned work go on while another node is in standby.
-#[doc(hidden)]
 pub const ACCEPT_STANDBY: &str = "ACCEPT_STANDBY";
 /// The force flag that lets planned work promote a replica whose query has failed.
-#[doc(hidden)]
 pub const ACCEPT_UNCHECKED_REPLICAS: &str = "ACCEPT_UNCHECKED_REPLICAS";
 
 /// The request of `rhapsody.node.standby` and `rhapsody.node.maintenance`, optionally with a reason and a time limit.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
-#[non_exhaustive]
 pub struct NodesOut {
     /// The default is the local node.
     pub nodes: Vec<String>,
@@ -35,7 +32,6 @@ pub struct NodesOut {
 /// Puts a node into standby, and waits until its services run elsewhere.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
-#[non_exhaustive]
 pub struct NodeDrain {
     /// The default is the local node.
     pub node: Option<String>,
@@ -58,7 +54,6 @@ pub struct NodeDrain {
 /// Ends a node's standby, and waits until its replicas have caught up.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
-#[non_exhaustive]
 pub struct NodeReturn {
     /// The default is the local node.
     pub node: Option<String>,
@@ -72,7 +67,6 @@ pub struct NodeReturn {
 /// Starts a rolling reboot, which drains, reboots and returns one node at a time.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
-#[non_exhaustive]
 pub struct RebootRequest {
     /// The nodes to reboot. The default is all cluster nodes.
     pub nodes: Vec<String>,
@@ -98,7 +92,6 @@ pub struct RebootRequest {
 
 /// The resources that the reboot of one node is predicted to move.
 #[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub struct NodeReboot {
     pub node: String,
     /// One sentence for each move, such as `www moves to n2`.
@@ -108,7 +101,6 @@ pub struct NodeReboot {
 /// Reports that the caller's command on a drained node has ended.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct CommandEnded {
     pub node: String,
     /// The reason, if the command failed. This stops the rolling reboot.
@@ -121,7 +113,6 @@ pub struct CommandEnded {
 /// The rolling reboot is `finished` when all nodes have returned, or `cancelled` if a user ends it early.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum RebootStep {
     // The variants are described above: doc comments on them would turn the schema's `enum` into a `oneOf`.
     #[default]
@@ -136,7 +127,6 @@ pub enum RebootStep {
 /// The state of a rolling reboot, which is stored in the CIB. Times are in seconds since 1970.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct RollingReboot {
     /// The user who started the rolling reboot.
     pub by: String,
@@ -168,11 +158,9 @@ pub struct RollingReboot {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub known_problems: Option<BTreeSet<String>>,
     /// The force flags of the request other than `FORCE`.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub accepts: Vec<String>,
     /// The value of a transient attribute on the nodes. Once no node has it, the whole cluster has been stopped.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub mark: Option<i64>,
 }
@@ -206,7 +194,6 @@ impl RollingReboot {
 /// Lists the moves that would prove that services can run on their spare nodes.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
-#[non_exhaustive]
 pub struct RehearsalRequest {
     /// The services to rehearse. The default is all services.
     pub resources: Vec<String>,
@@ -220,7 +207,6 @@ pub struct RehearsalRequest {
 /// Moves one service to a spare node and back, to prove that it can run there.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Rehearse {
     pub resource: String,
     /// The spare node.
@@ -243,20 +229,16 @@ pub struct Rehearse {
 }
 
 /// Removes the constraints with which a failed rehearsal holds a promoted role.
-#[doc(hidden)]
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
-#[non_exhaustive]
 pub struct RehearsalEnd {
     /// `FORCE` does so even if a replica is then promoted that lacks data.
     pub force_flags: ForceFlags,
 }
 
 /// Asks what a drain, a return or a rehearsal that runs in this pcsd is waiting for.
-#[doc(hidden)]
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
-#[non_exhaustive]
 pub struct WaitOf {
     /// The name of the command.
     pub command: String,
@@ -272,7 +254,6 @@ pub(crate) fn is_unforced(flags: &ForceFlags) -> bool {
 /// `returned` if it ran on its original node again, and `failed` if either move failed.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum MoveResult {
     #[default]
     Planned,
@@ -285,7 +266,6 @@ pub enum MoveResult {
 
 /// One planned or completed move of a rehearsal.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub struct RehearsedMove {
     pub resource: String,
     /// The node that the service leaves.

@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 /// The request of `rhapsody.resource.unit_failures`, which returns the failures of the systemd units of resources.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
-#[non_exhaustive]
 pub struct UnitFailuresOf {
     /// A resource, group or clone. The default is all resources.
     pub resource: Option<String>,
@@ -21,7 +20,6 @@ impl UnitFailuresOf {
 /// A failed operation of a systemd unit or of its check.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct UnitFailure {
     /// The resource whose operation failed.
     pub resource: String,
@@ -41,7 +39,6 @@ pub struct UnitFailure {
 /// The request of `rhapsody.resource.unit_log`, which returns the last log lines of a resource's running units.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
-#[non_exhaustive]
 pub struct UnitLogOf {
     /// A resource, group or clone.
     pub resource: String,
@@ -56,7 +53,6 @@ impl UnitLogOf {
 /// The log of a systemd unit on one node.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct UnitLog {
     pub unit: String,
     pub node: String,
@@ -69,7 +65,6 @@ pub struct UnitLog {
 /// Sends a test notification through alerts.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
-#[non_exhaustive]
 pub struct AlertTest {
     /// The alert to test. The default is all alerts.
     pub alert_id: Option<String>,

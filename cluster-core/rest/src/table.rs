@@ -37,15 +37,11 @@ commands! {
     PCSD_STATUS "rhapsody.pcsd.status" Read: hosts::PcsdStatus => IndexMap<String, String> { effect: Read };
 
     // The command line on another machine.
-    #[doc(hidden)]
     HOST_SUMMARY "rhapsody.host.summary" Read:
         Nothing => workstation::HostSummary { effect: Read, internal, nested, for_any_token };
-    #[doc(hidden)]
     HOST_PEERS "rhapsody.host.peers" Read: Nothing => workstation::PeerInstances { effect: Read, internal };
-    #[doc(hidden)]
     HOST_EXCHANGE_LOGINS "rhapsody.host.exchange_logins" Full:
         workstation::Logins => () { effect: Action, alone, internal, secret: &["token"], words: "host auth" };
-    #[doc(hidden)]
     AGENT_VALIDATE "rhapsody.agent.validate" Write: workstation::ValidateOptions => Option<Result<(), String>>
         { effect: Read, audited, internal, secret: &["options"] };
 
@@ -73,10 +69,8 @@ commands! {
         { effect: Action, schedules, alone, words: "cibsecret delete {resource} {parameter}" };
     SECRET_SYNC "rhapsody.secret.sync" Full: Nothing => ()
         { effect: Action, alone, words: "cibsecret sync" };
-    #[doc(hidden)]
     REMOTE_NODE_PART "rhapsody.cluster.remote_node_part" Superuser:
         readiness::Document => readiness::Document { effect: Internal, secret: &["json"] };
-    #[doc(hidden)]
     SECRET_PREPARE "rhapsody.secret.prepare" Write:
         readiness::Document => () { effect: Internal, secret: &["json"] };
     SECRET_EXCHANGE "rhapsody.secret.exchange" Superuser:
@@ -182,43 +176,32 @@ commands! {
         readiness::Document => readiness::Document { effect: Internal, secret: &["json"] };
 
     // Mirrored volumes.
-    #[doc(hidden)]
     VOLUME_CREATE "rhapsody.volume.create" Full:
         crate::volume::CreateVolume => crate::volume::VolumePlan
         { effect: Action, alone, preview, creates, schedules,
           words: "volume create {name} {disks+disk.} mount={mount} [fstype={fstype}] [link={link}] [rate={rate}] \
                   [accept={accept/,}]{-identities}" };
-    #[doc(hidden)]
     VOLUME_CREATE_PLAN "rhapsody.volume.create_plan" Full:
         crate::volume::CreateVolume => crate::volume::VolumePlan { effect: Read, internal };
-    #[doc(hidden)]
     VOLUME_ATTACH "rhapsody.volume.attach" Full:
         crate::volume::AttachDisk => crate::volume::VolumePlan
         { effect: Action, alone, preview, schedules,
           words: "volume attach {name} {node} disk={disk} [accept={accept/,}]{-identities}" };
-    #[doc(hidden)]
     VOLUME_ATTACH_PLAN "rhapsody.volume.attach_plan" Full:
         crate::volume::AttachDisk => crate::volume::VolumePlan { effect: Read, internal };
-    #[doc(hidden)]
     VOLUME_PROMOTE "rhapsody.volume.promote" Full:
         crate::volume::PromoteCopy => crate::volume::VolumePlan
         { effect: Action, alone, preview, schedules, words: "volume promote {name} {node}{-accept_loss}" };
-    #[doc(hidden)]
     VOLUME_PROMOTE_PLAN "rhapsody.volume.promote_plan" Full:
         crate::volume::PromoteCopy => crate::volume::VolumePlan { effect: Read, internal };
-    #[doc(hidden)]
     VOLUME_ADOPT "rhapsody.volume.adopt" Full:
         crate::volume::AdoptVolume => crate::volume::VolumePlan
         { effect: Action, alone, preview, schedules, words: "volume adopt {name} mount={mount}" };
-    #[doc(hidden)]
     VOLUME_ABANDON "rhapsody.volume.abandon" Full:
         crate::volume::AbandonVolume => crate::volume::VolumePlan
         { effect: Action, alone, preview, words: "volume abandon {name}" };
-    #[doc(hidden)]
     VOLUME_LIST "rhapsody.volume.list" Read: Nothing => Vec<crate::volume::Volume> { effect: Read };
-    #[doc(hidden)]
     VOLUME_MEASURE "rhapsody.volume.measure" Read: Nothing => Vec<crate::volume::Volume> { effect: Read };
-    #[doc(hidden)]
     VOLUME_PART "rhapsody.volume.part" Superuser:
         readiness::Document => readiness::Document { effect: Internal, secret: &["json"] };
 
@@ -342,20 +325,16 @@ commands! {
         readiness::Document => readiness::Document { effect: Internal };
     CLUSTER_CHECK_RESULTS "rhapsody.cluster.check_results" Superuser:
         readiness::Document => () { effect: Internal };
-    #[doc(hidden)]
     CLUSTER_CHECK_FENCINGS "rhapsody.cluster.check_fencings" Superuser:
         Nothing => readiness::NodeFencings { effect: Internal };
-    #[doc(hidden)]
     CLUSTER_CHECK_FENCED "rhapsody.cluster.check_fenced" Superuser:
         readiness::Document => () { effect: Internal };
-    #[doc(hidden)]
     CLUSTER_CHECK_PREDICTION "rhapsody.cluster.check_prediction" Superuser:
         readiness::Document => readiness::Document { effect: Internal };
     CLUSTER_CHECK_FILES "rhapsody.cluster.check_files" Superuser:
         readiness::Document => readiness::Document { effect: Internal };
 
     CLUSTER_CIB "rhapsody.cluster.cib" Read: state::CibOf => String { effect: Read };
-    #[doc(hidden)]
     CLUSTER_NAMES "rhapsody.cluster.names" Read:
         crate::names::NamesOf => crate::names::Names { effect: Read, internal };
 
@@ -441,11 +420,9 @@ commands! {
         { effect: Action, claims: Claim::Rehearsal, words: "cluster rehearse {resources}" };
     CLUSTER_REHEARSE "rhapsody.cluster.rehearse" Write:
         rolling::Rehearse => Vec<rolling::RehearsedMove> { effect: Action, waits: Idle, claims: Claim::Rehearsal };
-    #[doc(hidden)]
     CLUSTER_REHEARSAL_END "rhapsody.cluster.rehearsal_end" Write:
         rolling::RehearsalEnd => ()
         { effect: Action, waits: Idle, words: "cluster rehearse --end" };
-    #[doc(hidden)]
     CLUSTER_PLANNED_WAIT "rhapsody.cluster.planned_wait" Write:
         rolling::WaitOf => Option<String> { effect: Read, internal };
     CLUSTER_SURVEY_PART "rhapsody.cluster.survey_part" Superuser:
@@ -466,10 +443,8 @@ commands! {
     // It quotes logs, so it needs the permission that shows secrets, and its result is never stored.
     RESOURCE_DIAGNOSE "rhapsody.resource.diagnose" Write: diagnosis::DiagnosisOf => diagnosis::Diagnosis
         { effect: Read, audited, secret_result, words: "resource diagnose {resource}" };
-    #[doc(hidden)]
     RESOURCE_LOGS "rhapsody.resource.logs" Write: diagnosis::ResourceLogsOf => diagnosis::ResourceLogs
         { effect: Read, audited, secret_result, words: "resource logs {resource} [--node {node}] [--lines {lines}]" };
-    #[doc(hidden)]
     DIAGNOSE_PART "rhapsody.resource.diagnose_part" Superuser:
         readiness::Document => readiness::Document { effect: Internal, secret_result, secret: &["json"] };
     ALERT_TEST_PART "rhapsody.alert.test_part" Superuser:
@@ -483,9 +458,7 @@ commands! {
 
     // The journal and the stored transitions.
     LOG "rhapsody.log" Read: journal::Log => Vec<journal::OfNode> { effect: Read };
-    #[doc(hidden)]
     LOG_SEARCH "rhapsody.log_search" Read: journal::Search => Vec<journal::OfNode> { effect: Read, internal };
-    #[doc(hidden)]
     LOG_SEARCH_PART "rhapsody.log_search_part" Read:
         journal::Search => journal::Found { effect: Read, nested, internal };
     LOG_PART "rhapsody.log_part" Read: journal::Period => Vec<Event> { effect: Read, nested, internal };
@@ -510,8 +483,6 @@ commands! {
 /// The declaration of each command.
 pub mod declared {
     pub use super::rows::*;
-    // The released names.
-    pub use super::rows::{API_TOKEN_CREATE as TOKEN_CREATE, API_TOKEN_LIST as TOKEN_LIST};
 }
 
 /// Looks up any command by name. pcsd's own commands take precedence over operations of the same name.

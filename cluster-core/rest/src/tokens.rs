@@ -45,7 +45,6 @@ impl Scope {
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "Create")]
-#[non_exhaustive]
 pub struct NewToken {
     /// Up to 64 letters, digits, `.`, `_` and `-`. The log shows it as the user `token:NAME`.
     pub name: String,
@@ -65,7 +64,6 @@ pub struct NewToken {
 /// The response of `rhapsody.token.create`: the new token with its secret.
 #[derive(Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "Created")]
-#[non_exhaustive]
 pub struct IssuedToken {
     /// The value for the header `Authorization: Bearer`. It cannot be shown again.
     pub secret: String,
@@ -81,7 +79,6 @@ impl IssuedToken {
 /// The description of a token, without its secret.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "Token")]
-#[non_exhaustive]
 pub struct ApiToken {
     #[serde(flatten)]
     pub token: Token,

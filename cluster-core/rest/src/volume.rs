@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 /// Mirrors an empty disk of each of two nodes with DRBD, formats the mirror, and has the cluster mount it.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
-#[non_exhaustive]
 pub struct CreateVolume {
     pub name: String,
     /// The disk of each of the two nodes, under a name that no boot changes, such as `/dev/disk/by-id/NAME`.
@@ -32,7 +31,6 @@ pub struct CreateVolume {
 /// Gives a node of a volume an empty disk in place of one that it has lost.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
-#[non_exhaustive]
 pub struct AttachDisk {
     pub name: String,
     pub node: String,
@@ -54,10 +52,8 @@ impl AttachDisk {
 }
 
 /// Puts a lone copy back into service, and gives up the writes that only the other has.
-#[doc(hidden)]
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
-#[non_exhaustive]
 pub struct PromoteCopy {
     pub name: String,
     pub node: String,
@@ -66,10 +62,8 @@ pub struct PromoteCopy {
 }
 
 /// Gives a volume that was once created its resources again. It writes to no disk.
-#[doc(hidden)]
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
-#[non_exhaustive]
 pub struct AdoptVolume {
     pub name: String,
     /// The mount point. It must be empty or absent.
@@ -79,7 +73,6 @@ pub struct AdoptVolume {
 /// Gives up an unfinished creation. It removes DRBD's file, and leaves the disks as they are.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
-#[non_exhaustive]
 pub struct AbandonVolume {
     pub name: String,
     pub force_flags: ForceFlags,
@@ -94,7 +87,6 @@ impl AbandonVolume {
 /// What a command does to a volume, or would do.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct VolumePlan {
     /// The disks that are written to.
     pub disks: Vec<PlannedDisk>,
@@ -116,7 +108,6 @@ impl VolumePlan {
 /// A disk that a command writes to.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct PlannedDisk {
     pub node: String,
     pub path: String,
@@ -127,7 +118,6 @@ pub struct PlannedDisk {
 /// A DRBD resource of the cluster, or an unfinished creation.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Volume {
     /// DRBD's name for it.
     pub name: String,
@@ -135,20 +125,16 @@ pub struct Volume {
     pub resource: Option<String>,
     pub mount: Option<String>,
     /// The mount points of its further file systems.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub other_mounts: Vec<String>,
     pub state: VolumeState,
     pub copies: Vec<VolumeCopy>,
     /// The nodes that are known to have the newest data.
-    #[doc(hidden)]
     pub newest: Vec<String>,
     /// It is measured only on request.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub space: Option<VolumeSpace>,
     /// Why a measurement that was asked for has not been made.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unmeasured: Option<String>,
     /// What is wrong, and what to do about it.
@@ -169,7 +155,6 @@ impl Volume {
     }
 
     /// Which node has the newest data, unless the state says all that is known.
-    #[doc(hidden)]
     pub fn describe_newest(&self) -> Option<String> {
         match (self.state, &self.newest[..]) {
             (VolumeState::Mirrored | VolumeState::Split | VolumeState::Unfinished, _)
@@ -181,7 +166,6 @@ impl Volume {
     }
 
     /// The size and the use, if they were asked for.
-    #[doc(hidden)]
     pub fn describe_space(&self) -> Option<String> {
         let Some(space) = &self.space else {
             return self.unmeasured.as_ref().map(|reason| format!("Size and use are not measured: {reason}"));
@@ -192,10 +176,8 @@ impl Volume {
 }
 
 /// The file system of a volume, as `df` shows it.
-#[doc(hidden)]
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct VolumeSpace {
     pub size_bytes: u64,
     pub used_bytes: u64,
@@ -215,7 +197,6 @@ impl VolumeSpace {
 /// The state of a volume as a whole.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum VolumeState {
     /// All copies are connected and up to date.
     Mirrored,
@@ -257,7 +238,6 @@ impl VolumeState {
 /// One node's copy of a volume. The states are in DRBD's words, and are absent if DRBD is down there or cannot be read.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct VolumeCopy {
     pub node: String,
     /// `Primary` or `Secondary`.

@@ -11,7 +11,6 @@ use std::collections::BTreeMap;
 /// What a client needs to know to choose among several hosts.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct HostSummary {
     /// `None` if the host is in no cluster.
     pub cluster_name: Option<String>,
@@ -23,36 +22,25 @@ pub struct HostSummary {
     /// The caller has a token for some resources, and may not read the configuration.
     pub is_limited: bool,
     /// False for a pcsd that is too old to be used.
-    #[doc(hidden)]
     pub is_complete: bool,
     /// The names of all nodes in corosync.conf.
-    #[doc(hidden)]
     pub nodes: Vec<String>,
     /// Which of them the host is, if it can tell.
-    #[doc(hidden)]
     pub node: Option<String>,
-    #[doc(hidden)]
     pub conf_version: u64,
     /// The digest of corosync.conf without its version.
-    #[doc(hidden)]
     pub conf_digest: String,
     /// Each of two nodes can have quorum alone.
-    #[doc(hidden)]
     pub is_two_node: bool,
     /// The number of the host's view, and the sorted ids of its members.
-    #[doc(hidden)]
     pub view: Option<(u64, Vec<u32>)>,
     /// The engine is not stopped, but does not answer or runs only in part.
-    #[doc(hidden)]
     pub is_stalled: bool,
     /// The stored CIB of a node without quorum (up to 0.8.0, only of a stopped one), or the reason why it cannot be read.
-    #[doc(hidden)]
     pub stored: Option<Result<StoredCopy, String>>,
     /// When the caller's login ends, in seconds since 1970. 0 means never.
-    #[doc(hidden)]
     pub login_expires: Option<u64>,
     /// The random id of the pcsd process, which no copy of the machine's disk has.
-    #[doc(hidden)]
     pub instance: Option<String>,
     /// The version of the pcsd. `None` up to 0.8.0.
     pub release: Option<String>,
@@ -81,11 +69,9 @@ impl Answer {
 }
 
 /// For each node of corosync.conf, the [`HostSummary::instance`] that a host finds there, if any.
-#[doc(hidden)]
 pub type PeerInstances = BTreeMap<String, Option<String>>;
 
 impl HostSummary {
-    #[doc(hidden)]
     pub fn set_quorum(&mut self, quorum: &Quorum) {
         let mut members: Vec<u32> = quorum.members.iter().map(|member| member.id).collect();
         // A quorum device is listed with the id 0, and only where it is registered.
@@ -96,10 +82,8 @@ impl HostSummary {
 }
 
 /// What ranks the CIB of a stopped node. The default stands for a node that has none.
-#[doc(hidden)]
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct StoredCopy {
     /// The digest of the configuration section.
     pub digest: String,
@@ -113,7 +97,6 @@ pub struct StoredCopy {
 /// A user's logins on hosts that are about to be added. It has no `Debug`, so that no token reaches a log.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Logins {
     pub hosts: BTreeMap<String, Host>,
     /// Also replace the tokens for the nodes of the present cluster, which a forced setup destroys.
@@ -124,7 +107,6 @@ pub struct Logins {
 /// Has an agent check its options. The response is the agent's output if it rejects them, or `None` if it cannot tell.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct ValidateOptions {
     pub agent: String,
     pub options: BTreeMap<String, String>,

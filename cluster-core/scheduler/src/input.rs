@@ -59,7 +59,6 @@ impl<'a> Input<'a> {
     }
 
     /// Lets placement count the load of the resources that the document leaves out.
-    #[doc(hidden)]
     pub fn with_excerpt(self, excerpt: Option<&'a Excerpt>) -> Input<'a> {
         Input { excerpt, ..self }
     }

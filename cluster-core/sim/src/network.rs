@@ -77,7 +77,6 @@ pub struct Network {
     /// The delay of all packets to or from a machine, which does not end when the network heals.
     pub(crate) latencies_ms: BTreeMap<usize, u64>,
     /// From the first of these machines to the second, only heartbeats and pings pass.
-    #[doc(hidden)]
     pub drops_data: Option<[usize; 2]>,
     /// The additional delay of the second network, if there is one. The faults in [`Link`] apply to both networks.
     pub second_ms: Option<u64>,

@@ -83,7 +83,6 @@ pub fn run(seed: u64, plan: Plan, log: bool) -> Report {
 }
 
 /// Prepares a run, for a caller that then takes its [steps](World::step).
-#[doc(hidden)]
 pub fn queue_planned_events(world: &mut World) {
     for (m, at) in world.plan.power_on.clone().into_iter().enumerate() {
         world.at(at, Event::Boot { m });

@@ -112,7 +112,6 @@ pub struct Tally {
     injections: BTreeMap<&'static str, u64>,
     /// The faults that have waited for an event and got it, by the name of their injection.
     sprung: BTreeMap<&'static str, u64>,
-    #[doc(hidden)]
     pub audit: Audit,
 }
 
@@ -130,7 +129,6 @@ impl Tally {
     }
 
     /// How often a fault has struck at the event of this name.
-    #[doc(hidden)]
     pub fn of_sprung(&self, name: &str) -> u64 {
         self.sprung.get(name).copied().unwrap_or(0)
     }
@@ -155,7 +153,6 @@ impl Tally {
     }
 
     /// How often the injection of this name has happened.
-    #[doc(hidden)]
     pub fn of_injection(&self, name: &str) -> u64 {
         self.injections.get(name).copied().unwrap_or(0)
     }

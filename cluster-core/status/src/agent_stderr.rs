@@ -34,7 +34,6 @@ impl AgentStderr {
     }
 
     /// The last line that the agent of a failed operation wrote.
-    #[doc(hidden)]
     pub fn last_line(cib: &Cib, failure: &Failure) -> Option<String> {
         let mut operations = cib.descendants(cib.node_state(&failure.node)?);
         let op = operations.find(|&op| {

@@ -7,7 +7,6 @@ use rhapsody_scheduler::Cluster;
 use rhapsody_scheduler::config::{Origin, ResourceIdx};
 
 /// A resource that needs Pacemaker.
-#[non_exhaustive]
 pub struct Stranded {
     pub condition: Condition,
     /// The primitives that cannot start. The machine of a guest node is not among them.

@@ -78,7 +78,6 @@ impl Status {
     }
 
     /// Like [`Status::pcs_text`], with these lines in place of the warnings.
-    #[doc(hidden)]
     pub fn pcs_text_with(
         &self,
         surroundings: &Surroundings,

@@ -15,7 +15,6 @@ const SERVICE_CHECK: &str = "ocf:rhapsody:ServiceCheck";
 
 /// A primitive or health check whose failure was to be retried, and whose service has not worked since.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub struct Retried {
     /// The id of a top-level group or primitive.
     pub service: String,
@@ -32,7 +31,6 @@ pub struct Retried {
 
 /// One node attribute. It may have outlived its outage.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Record {
     pub node: String,
     pub resource: String,

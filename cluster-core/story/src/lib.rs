@@ -9,17 +9,14 @@
 //! checks and alerts.
 
 mod attribute;
-#[doc(hidden)]
 pub mod disk_error;
 pub mod failover;
-#[doc(hidden)]
 pub mod log;
 mod log_line;
 pub mod notice;
 mod operation;
 #[cfg(test)]
 mod tests;
-#[doc(hidden)]
 pub mod unused_cib;
 
 pub use log_line::{Line, Priority};

@@ -18,7 +18,6 @@ const ALERT_PREFIXES: [&str; 3] = [ALERT_UNUSABLE, ALERT_UNSENT, ALERT_FAILED];
 
 /// A failure of a check or an alert on one node.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Notice {
     /// True for an alert, false for a check.
     pub is_of_alert: bool,

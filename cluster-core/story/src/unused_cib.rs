@@ -4,7 +4,6 @@
 pub const ATTRIBUTE: &str = "#unused-cib-files";
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub struct UnusedCib {
     /// In seconds since 1970.
     pub written: i64,

@@ -67,7 +67,6 @@ pub fn stream(from: impl Read, kind: Kind) -> io::Result<String> {
 }
 
 /// Whether `path` is a regular file that a reader of a CIB decompresses.
-#[doc(hidden)]
 pub fn is_compressed(path: &Path) -> bool {
     path.is_file() && File::open(path).and_then(read_magic).is_ok_and(|magic| magic == BZIP2_MAGIC)
 }

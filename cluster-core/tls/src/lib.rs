@@ -11,7 +11,6 @@ mod x509;
 
 pub use authority::Authority;
 pub use failure::{cause, is_wrong_pin, untrusted};
-#[doc(hidden)]
 pub use x509::names_as_issuer;
 pub use x509::{public_key, validity};
 
@@ -89,7 +88,6 @@ impl Trust {
 
     /// Like [`Trust::client_config`]. An authority that was loaded before, perhaps from a pipe, replaces the file and
     /// the pin.
-    #[doc(hidden)]
     pub fn client_config_under(
         &self,
         authority: Option<Arc<Authority>>,

@@ -21,7 +21,6 @@ pub enum Delay {
 
 /// The settings of sbd's file that concern only this node.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Policy {
     /// `SBD_DELAY_START`.
     pub start_delay: Delay,

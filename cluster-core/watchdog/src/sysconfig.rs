@@ -45,7 +45,6 @@ const UNIT_DROP_IN: &str = "/usr/lib/systemd/system/sbd.service.d/rhapsody.conf"
 const UNIT_LINK: &str = "/etc/systemd/system/corosync.service.requires/sbd.service";
 
 /// Whether the core is to arm the watchdog.
-#[doc(hidden)]
 pub fn is_enabled(paths: &Paths) -> bool {
     paths.watchdog_enabled().exists() || is_enabled_by_unit(paths)
 }
@@ -54,7 +53,6 @@ pub fn is_enabled(paths: &Paths) -> bool {
 ///
 /// Debian enables the unit on installation, so that alone is no consent to resets. pcs and Ansible's role also write the
 /// node's name into the file.
-#[doc(hidden)]
 pub fn is_enabled_by_unit(paths: &Paths) -> bool {
     let is_set_up = |text: String| {
         let file = Variables(variables(&text));

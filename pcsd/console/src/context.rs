@@ -27,13 +27,11 @@ pub trait Backend {
     }
 
     /// The conditions behind the warnings of the status.
-    #[doc(hidden)]
     fn conditions(&self) -> Vec<rhapsody_api::conditions::Condition> {
         Vec::new()
     }
 
     /// The mirrored volumes, as they were last read.
-    #[doc(hidden)]
     fn volumes(&self) -> Vec<rhapsody_rest::volume::Volume> {
         Vec::new()
     }
@@ -44,7 +42,6 @@ pub trait Backend {
     }
 
     /// The length of the outage that the failover which began at this time has ended.
-    #[doc(hidden)]
     fn outage_ms(&self, _started_ms: u64) -> Option<u64> {
         None
     }

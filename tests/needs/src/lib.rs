@@ -4,7 +4,6 @@
 //! `#[ignore = "needs WHAT: make test-system"]`. If it is run all the same and lacks something, it fails, unless
 //! `make test-system` collects the reasons and corrects the counts.
 
-#[doc(hidden)]
 pub mod old_kernel;
 mod public_copy;
 mod wait;

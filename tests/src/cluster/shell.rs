@@ -58,7 +58,6 @@ impl Cluster {
 
     /// Installs the OCF agent `PROVIDER/NAME` until the node boots again. A node without systemd shares `/usr` with the
     /// machine, so it first gets its own copy of the agents.
-    #[doc(hidden)]
     pub fn install_agent(&self, node: &str, name: &str, script: &str) {
         let agents = "/usr/lib/ocf/resource.d";
         self.write(node, "/run/agent", script);

@@ -44,7 +44,6 @@ impl Kind {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 // `released` implements the traits around these functions.
 #[serde(default, remote = "Self")]
-#[non_exhaustive]
 pub struct Condition {
     pub kind: Kind,
     pub nodes: Vec<String>,
@@ -194,7 +193,6 @@ pub fn by_value<N, V: Ord>(pairs: impl IntoIterator<Item = (N, V)>) -> BTreeMap<
 /// The conditions behind the result of a check.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Conditions {
     pub findings: Vec<Condition>,
     pub unchecked: Vec<Condition>,

@@ -5,7 +5,6 @@
 
 /// What a condition means to the code that lists, judges or waits. A row has any number of these.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Trait {
     /// A service is down, data are in danger, or the cluster cannot act.
     Critical,
@@ -43,7 +42,6 @@ pub enum Trait {
 }
 
 #[derive(Debug, Clone, Copy)]
-#[non_exhaustive]
 pub struct Row {
     pub kind: Kind,
     pub status_code: &'static str,
@@ -55,7 +53,6 @@ pub struct Row {
 macro_rules! table {
     ($($kind:ident $status_code:literal $id:literal $next:literal $($trait:ident)*;)*) => {
         #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
-        #[non_exhaustive]
         pub enum Kind { #[default] $($kind),* }
 
         pub static ROWS: &[Row] =

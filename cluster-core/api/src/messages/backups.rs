@@ -81,7 +81,6 @@ pub fn report_may_contain_secrets(file: &str) -> Message {
     Message::new(code::REPORT_MAY_CONTAIN_SECRETS, text)
 }
 
-#[doc(hidden)]
 pub fn log_incomplete(reason: &str) -> Message {
     Message::new(code::LOG_INCOMPLETE, format!("events are missing: {reason}")).with("reason", reason)
 }

@@ -78,7 +78,6 @@ pub fn unit_container_not_examined(node: &str, reason: &str) -> Message {
 }
 
 /// A finding of `cluster check` about the unit of a new service.
-#[doc(hidden)]
 pub fn unit_has_finding(finding: &Condition) -> Message {
     let fix = finding.fix.as_ref().map(|fix| format!("; {fix}")).unwrap_or_default();
     Message::new(code::UNIT_HAS_FINDING, format!("{}{fix} [{}]", finding.text, finding.id()))

@@ -70,13 +70,11 @@ pub fn mount_not_tied(id: &str) -> Message {
 }
 
 /// `reason` says which node has that copy.
-#[doc(hidden)]
 pub fn only_good_copy(reason: &str) -> Message {
     let text = format!("{reason}; without that copy, the services on the mirror have no data");
     Message::new(code::ONLY_GOOD_COPY, text).with("reason", reason)
 }
 
-#[doc(hidden)]
 pub fn drbd_constraint_removed(id: &str) -> Message {
     let text = format!(
         "this change removes the constraint '{id}', with which DRBD bars a stale copy; unless the resync has ended, \
@@ -85,7 +83,6 @@ pub fn drbd_constraint_removed(id: &str) -> Message {
     Message::new(code::DRBD_CONSTRAINT_CHANGED, text).with("id", id)
 }
 
-#[doc(hidden)]
 pub fn drbd_constraint_written(id: &str) -> Message {
     let text = format!(
         "this change writes the constraint '{id}', with which DRBD bars a stale copy; if it is from an earlier outage, \
@@ -94,7 +91,6 @@ pub fn drbd_constraint_written(id: &str) -> Message {
     Message::new(code::DRBD_CONSTRAINT_CHANGED, text).with("id", id)
 }
 
-#[doc(hidden)]
 pub fn drbd_constraint_ignored(id: &str) -> Message {
     let text = format!(
         "the constraint '{id}' is not applied, because DRBD's handlers own it; remove it from the file"

@@ -151,7 +151,6 @@ pub fn redis_without_notify(clone: &str) -> Message {
     Message::new(code::CLONE_WITHOUT_NOTIFY, text).with("clone_id", clone)
 }
 
-#[doc(hidden)]
 pub fn redis_replica_needs_restart(clone: &str, node: &str) -> Message {
     let text = format!(
         "The replica on {node} follows its primary only after a restart; run 'rhapsody resource restart {clone} {node}'"

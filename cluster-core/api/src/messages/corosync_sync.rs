@@ -49,7 +49,6 @@ pub fn corosync_config_leaves_out_members(nodes: &[impl AsRef<str>]) -> Message 
     Message::new(code::COROSYNC_CONFIG_LEAVES_OUT_MEMBERS, text).with("node_list", as_strs(nodes))
 }
 
-#[doc(hidden)]
 pub fn corosync_members_unknown(running: &[impl AsRef<str>]) -> Message {
     let text = format!(
         "Cannot tell whether corosync.conf lists all running nodes, because the cluster on {} does not answer",

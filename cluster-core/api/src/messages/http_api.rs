@@ -64,13 +64,11 @@ pub fn id_already_exists_with_more_rules(id: &str) -> Message {
     Message::new(code::ID_ALREADY_EXISTS, text).with("id", id)
 }
 
-#[doc(hidden)]
 pub fn spec_would_lose(id: &str, part: &str) -> Message {
     let text = format!("this change of '{id}' would lose {part}, which only the XML of the CIB can express");
     Message::new(code::ID_ALREADY_EXISTS, text).with("id", id)
 }
 
-#[doc(hidden)]
 pub fn spec_changes_shared_part(id: &str, part: &str) -> Message {
     let text =
         format!("this change of '{id}' concerns {part}, which it shares with another object by 'id-ref'");

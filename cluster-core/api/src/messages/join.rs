@@ -37,7 +37,6 @@ pub fn join_failed(reason: impl Display) -> Message {
     reason_only(code::JOIN_FAILED, reason)
 }
 
-#[doc(hidden)]
 pub fn join_addresses_chosen(node: &str, addresses: &[String]) -> Message {
     let links = addresses.iter().enumerate().map(|(link, address)| format!("{address} on link {link}"));
     Message::new(code::JOIN_ADDRESSES_CHOSEN, format!("{node} uses {}.", Vec::from_iter(links).join(", ")))

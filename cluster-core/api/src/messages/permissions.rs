@@ -7,12 +7,10 @@ use std::fmt::Display;
 
 // Denied commands.
 
-#[doc(hidden)]
 pub fn account_lookup_failed(reason: impl Display) -> Message {
     reason_only(code::ACCOUNT_LOOKUP_FAILED, reason)
 }
 
-#[doc(hidden)]
 pub fn audit_record_not_written(reason: impl Display) -> Message {
     reason_only(code::AUDIT_RECORD_NOT_WRITTEN, format!("This command is not in the audit log yet: {reason}"))
 }

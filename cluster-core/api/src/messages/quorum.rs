@@ -56,7 +56,6 @@ pub fn changed_without_quorum() -> Message {
     Message::new(code::CHANGED_WITHOUT_QUORUM, text)
 }
 
-#[doc(hidden)]
 pub fn changed_beside_unfenced_node() -> Message {
     let text = "the other node is lost and not fenced: the change was made here only. It may be lost if that \
                 node is still running and changes the configuration too; check it when both nodes are back";
@@ -70,7 +69,6 @@ pub fn changed_before_quorum() -> Message {
     Message::new(code::CHANGED_WITHOUT_QUORUM, text)
 }
 
-#[doc(hidden)]
 pub fn stop_loses_records() -> Message {
     let text = "the configuration is not stored, so this stop can lose attributes that agents have written; \
                 'rhapsody log' names them. Before the next start, check which node has a database's newest data";

@@ -75,7 +75,6 @@ pub fn service_commands_on_nodes_skipped(actions: &[&str], nodes: &[impl AsRef<s
 }
 
 /// A command does not cover these remote or guest nodes.
-#[doc(hidden)]
 pub fn remote_nodes_left_out(nodes: &[String], advice: &str) -> Message {
     let text = format!("Remote and guest nodes are left out: {}; {advice}", nodes.join(", "));
     Message::new(code::REMOTE_NODES_LEFT_OUT, text).with("nodes", nodes)

@@ -10,14 +10,12 @@ pub fn cluster_not_running() -> Message {
     Message::new(code::CLUSTER_NOT_RUNNING, text)
 }
 
-#[doc(hidden)]
 pub fn cluster_not_set_up() -> Message {
     let text = "the cluster is not running on this node, which has no corosync.conf; \
                 'rhapsody host auth' and 'rhapsody cluster setup' create a new cluster";
     Message::new(code::CLUSTER_NOT_RUNNING, text)
 }
 
-#[doc(hidden)]
 pub fn cluster_could_not_start(reason: &str) -> Message {
     let text = format!(
         "the cluster is not running on this node, because its start has failed: {reason}; correct that, and run \
@@ -26,7 +24,6 @@ pub fn cluster_could_not_start(reason: &str) -> Message {
     Message::new(code::CLUSTER_NOT_RUNNING, text)
 }
 
-#[doc(hidden)]
 pub fn packets_lost(problem: &crate::problems::Problem) -> Message {
     let text = format!("{}: {}. {}", problem.text, problem.evidence.join("; "), problem.advice.join(". "));
     Message::new(code::PACKETS_LOST, text)

@@ -4,17 +4,14 @@ use super::reason_only;
 use crate::Message;
 use crate::code;
 
-#[doc(hidden)]
 pub fn volume_refused(reason: &str) -> Message {
     reason_only(code::VOLUME_REFUSED, reason)
 }
 
-#[doc(hidden)]
 pub fn volume_failed(reason: &str) -> Message {
     reason_only(code::VOLUME_FAILED, reason)
 }
 
-#[doc(hidden)]
 pub fn volume_not_confirmed() -> Message {
     let reason = "the request must have the 'identities' of the disks from a dry run; \
                   they are missing, or a disk has changed since";
@@ -22,12 +19,10 @@ pub fn volume_not_confirmed() -> Message {
 }
 
 /// `description` names the commands that finish or abandon the creation.
-#[doc(hidden)]
 pub fn volume_unfinished(description: &str) -> Message {
     reason_only(code::VOLUME_UNFINISHED, description)
 }
 
-#[doc(hidden)]
 pub fn volume_changed(description: &str) -> Message {
     reason_only(code::VOLUME_CHANGED, description)
 }

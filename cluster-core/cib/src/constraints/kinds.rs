@@ -35,7 +35,6 @@ macro_rules! keywords {
     ($(#[$doc:meta])* $name:ident, $equals:path, $($variant:ident $text:literal),*) => {
         $(#[$doc])*
         #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-        #[non_exhaustive]
         pub enum $name {
             $($variant),*
         }

@@ -77,7 +77,6 @@ pub fn for_any_zone(text: &str, now: i64) -> Result<String, String> {
 
 /// Rewrites an ambiguous text for a forced request: `1800` means seconds, `5M` minutes, and a time at which the clocks
 /// change has the earlier offset. Any other text stays.
-#[doc(hidden)]
 pub fn forced(text: &str, now: i64, is_past: bool) -> String {
     Reader::local(now, is_past).forced(text)
 }

@@ -45,7 +45,7 @@ pub(super) fn zone_without_rule(text: &str) -> Option<TimeZone> {
 }
 
 /// A `TZ` such as `CET-1CEST` does not say when the clocks change. glibc then takes the days of the United States.
-pub(crate) fn with_default_rule(text: &str) -> String {
+fn with_default_rule(text: &str) -> String {
     format!("{text},M3.2.0,M11.1.0")
 }
 

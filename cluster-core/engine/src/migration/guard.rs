@@ -12,7 +12,6 @@ use std::time::Duration;
 
 /// The changes that are refused on this node during an engine switch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Guard {
     /// No switch is in progress, and nothing is refused.
     Off,

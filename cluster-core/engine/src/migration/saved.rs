@@ -15,7 +15,6 @@ const DC_VERSION: &str = "dc-version";
 /// The answers, from the best to the worst.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum Verdict {
     #[default]
     SwitchesLive,
@@ -35,7 +34,6 @@ impl Verdict {
 }
 
 #[derive(Debug, Serialize)]
-#[non_exhaustive]
 pub struct Reason {
     /// The verdict that this reason alone would give.
     pub verdict: Verdict,
@@ -45,7 +43,6 @@ pub struct Reason {
 }
 
 #[derive(Debug, Default, Serialize)]
-#[non_exhaustive]
 pub struct Judgement {
     pub verdict: Verdict,
     /// The worst come first.

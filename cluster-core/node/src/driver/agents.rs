@@ -22,7 +22,6 @@ const DEVICE_ATTEMPTS_DEFAULT: u32 = 2;
 
 /// One attempt at an operation.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub struct Call {
     pub operation: Operation,
     /// The executor stores it with the call, for [`Driver::adopt`] in the next incarnation.

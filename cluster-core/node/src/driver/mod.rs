@@ -29,7 +29,6 @@ const OWN_REQUEST: u64 = u64::MAX;
 
 /// An action that the daemon or the simulation has to perform. [`Output`] describes those that are passed on unchanged.
 #[derive(Debug)]
-#[non_exhaustive]
 pub enum Effect {
     /// Send these bytes to this peer.
     Datagram(NodeId, Vec<u8>),
@@ -142,7 +141,6 @@ impl Driver {
     /// Announces that the [`Request::Apply`] with this id will come from a process of a running operation. If it only
     /// sets attributes and the disks are slow, its response is [`Response::Done`]: it is in force, but not stored.
     /// The timeout of `operation`, if that is running, bounds the wait for a fence race.
-    #[doc(hidden)]
     pub fn expect_from_operation(&mut self, id: u64, operation: crate::OperationId) {
         let began_at = self.agents.ordered_ms(operation);
         self.node.expect_from_operation(id, crate::clients::Caller { operation, began_at });
@@ -173,7 +171,6 @@ impl Driver {
     }
 
     /// Sets the peers whose lookups have failed or not yet ended, each with the host name in question.
-    #[doc(hidden)]
     pub fn on_unresolved_peers(&mut self, now: Now, peers: BTreeMap<NodeId, String>) {
         self.on_input(now, Input::Timer);
         self.node.set_unresolved_peers(peers);

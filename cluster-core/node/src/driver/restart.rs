@@ -60,7 +60,6 @@ impl Resumed {
 
 /// The process that sends the heartbeats of a detached node.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct StandIn {
     /// For [`PeerLinks::of_stand_in`](crate::links::PeerLinks::of_stand_in).
     pub config: Config,

@@ -26,7 +26,6 @@ pub struct Incumbent {
 
 /// The decision about a handshake.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Admission {
     /// It is the same boot, or the incumbent has been silent for long enough to have rebooted.
     Admitted,

@@ -18,9 +18,7 @@ const SOUND_EXCESS_MAX: u32 = 2;
 const SOUND_MS: u64 = 15_000;
 
 /// The loss of one link, in its worse direction.
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct LinkLoss {
     pub percent: u8,
     /// Data takes a better link, in at least one direction.

@@ -13,7 +13,6 @@ mod tests;
 
 pub use admission::{Admission, Boot, Incumbent};
 pub use latency::{Echo, Latency};
-#[doc(hidden)]
 pub use loss::LinkLoss;
 pub use routing::{LinkMode, Routing};
 
@@ -86,7 +85,6 @@ impl PeerLinks {
         self.loss.retain(|id, _| self.peer_reports.contains_key(id));
     }
 
-    #[doc(hidden)]
     pub fn set_routing(&mut self, routing: Routing) {
         self.routing = routing;
     }
@@ -249,7 +247,6 @@ impl PeerLinks {
     }
 
     /// The loss of each link on which packets arrive.
-    #[doc(hidden)]
     pub fn losses(&self, now_ms: u64) -> impl Iterator<Item = (Link, LinkLoss)> {
         self.health.iter().filter_map(move |(&(peer, number), health)| {
             let is_measured = number < LINKS_MAX && health.has_received_within(now_ms, LOSS_VALID_MS);

@@ -8,7 +8,6 @@ const ALL_LINKS: u8 = u8::MAX;
 
 /// The `link_mode` of corosync.conf.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum LinkMode {
     /// The working link with the highest priority.
     #[default]

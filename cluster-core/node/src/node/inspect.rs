@@ -134,7 +134,6 @@ impl Node {
     }
 
     /// Whether the configuration in force has agents' records that no change has stored.
-    #[doc(hidden)]
     pub fn has_unstored_records(&self) -> bool {
         self.replica.has_unstored_records()
     }
@@ -183,26 +182,22 @@ impl Node {
     }
 
     /// The histories and attributes of this node, and the view's copy of them.
-    #[doc(hidden)]
     pub fn own_and_replicated_facts(&self) -> (&Facts, Option<&Facts>) {
         let copy = self.replica.status().nodes.get(&self.env.me());
         (&self.local.own_state().facts, copy.map(|state| &*state.facts))
     }
 
     /// The view in which the committed configuration was made.
-    #[doc(hidden)]
     pub fn configuration_made_in(&self) -> ViewId {
         self.replica.committed().stamp.made_in
     }
 
     /// Whether this node has asked for a new view, for example because it has dropped messages.
-    #[doc(hidden)]
     pub fn expects_new_view(&self) -> bool {
         self.cluster().view_is_broken()
     }
 
     /// Whether a message to this peer is queued or not acknowledged.
-    #[doc(hidden)]
     pub fn has_messages_for(&self, peer: NodeId) -> bool {
         self.outbox.deadline().is_some() || self.transport.backlog_bytes(peer) > 0
     }

@@ -35,7 +35,6 @@ impl CibSnapshot {
 
     /// Renders the CIB without the probes that change nothing in the status of a node or a resource. The scheduler
     /// would repeat them.
-    #[doc(hidden)]
     pub fn write_brief(self) -> Cib {
         let omitted = IdleProbes::of(&self.configuration, &self.status);
         self.write_without(&omitted)

@@ -52,7 +52,6 @@ pub fn is_known(work: &Work<'_>, name: &str) -> bool {
 }
 
 /// A node's name as it is configured, for one that may be in another case. An unknown name is returned as it is.
-#[doc(hidden)]
 pub fn configured_name<'a>(cib: &'a Cib, name: &'a str) -> &'a str {
     // Remote and guest nodes may be only in the status.
     let names = || {
@@ -64,7 +63,6 @@ pub fn configured_name<'a>(cib: &'a Cib, name: &'a str) -> &'a str {
 }
 
 /// Replaces a request's optional node by its [`configured_name`].
-#[doc(hidden)]
 pub fn respell(cib: &Cib, node: &mut Option<String>) {
     *node = node.as_deref().map(|name| configured_name(cib, name).to_owned());
 }

@@ -17,7 +17,6 @@ use serde_json::{Value, json};
 /// The kind of an object that has no `ObjectKind`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum ItemKind {
     #[default]
     Alert,

@@ -32,7 +32,6 @@ pub use deletions::deleted;
 pub use file::export::{Export, export};
 pub use file::to_toml;
 pub use file::value::Reference;
-#[doc(hidden)]
 pub use operator::FENCING_BAN_PREFIX;
 pub use planner::run;
 pub use step::{Request, Section, Step, Subject};

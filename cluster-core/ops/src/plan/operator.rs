@@ -42,7 +42,6 @@ impl fmt::Display for LeftOut {
 }
 
 /// The beginning of the id of a ban by which version 0.5.0 has ended the repeated fencing of a node.
-#[doc(hidden)]
 pub const FENCING_BAN_PREFIX: &str = "fencing-ban-";
 
 /// Whether the id is that of a location constraint of a ban, a move, a running command or DRBD's handler.

@@ -64,7 +64,6 @@ const PUBLISH_MARGIN_S: u64 = 20;
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
-#[non_exhaustive]
 pub struct CheckRequest {
     /// The resource to check or to steer, or the id of the new service.
     pub resource_id: String,

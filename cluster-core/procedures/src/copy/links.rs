@@ -10,7 +10,6 @@ use std::collections::BTreeMap;
 
 /// Asks a node to follow links as if it had made its changes.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct LinkQuery {
     /// Each link, and whether the entries of a directory behind it count.
     pub links: BTreeMap<String, bool>,
@@ -20,7 +19,6 @@ pub struct LinkQuery {
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Route {
     /// Each path on the way, with what it has. A directory whose entries count has their digest, like a file.
     pub steps: Vec<(String, Content)>,

@@ -13,14 +13,11 @@ mod run;
 mod tests;
 mod versions;
 
-#[doc(hidden)]
 pub use hazards::OPEN_FOR_WRITING;
-#[doc(hidden)]
 pub use links::{LinkQuery, Route, Routes};
 pub(crate) use notes::refresh;
 pub use notes::{Notes, Unfinished, command_line};
 pub use run::{Step, preview, run};
-#[doc(hidden)]
 pub use versions::{ACL, Attributes};
 pub use versions::{Change, Content, Found, Index, Listing, Version, Work, digest};
 
@@ -33,7 +30,6 @@ pub type Contents = BTreeMap<String, String>;
 pub type Reply<T> = Result<T, Failure>;
 
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub enum Failure {
     /// The node has not answered, and may have carried the request out.
     Silent(Box<Message>),

@@ -33,7 +33,6 @@ pub struct Notes(pub(super) BTreeMap<String, Note>);
 
 /// A copy or an undo that has not reached all of its nodes.
 #[derive(Debug, PartialEq)]
-#[non_exhaustive]
 pub struct Unfinished {
     pub paths: Vec<String>,
     pub nodes: Vec<String>,

@@ -16,7 +16,6 @@ pub const ACL: &str = "system.posix_acl_access";
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum Content {
     #[default]
     Absent,
@@ -30,7 +29,6 @@ pub enum Content {
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Version {
     pub content: Content,
     pub bytes: u64,
@@ -39,18 +37,15 @@ pub struct Version {
     pub owner: String,
     pub group: String,
     pub modified_ns: i64,
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub attributes: Attributes,
     /// The number of a file with several names. Its node keeps the file itself, so that an undo joins the names again.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub inode: Option<u64>,
 }
 
 /// A path as a node has it now.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Found {
     pub version: Version,
     /// A hash of each line with a setting.
@@ -60,24 +55,20 @@ pub struct Found {
     /// Why the path is changed only by force, as the end of a sentence about it.
     pub caveat: Option<String>,
     /// A process that has the file open for writing.
-    #[doc(hidden)]
     #[serde(default)]
     pub writer: Option<String>,
     /// It has other names than this one and that of a kept version.
-    #[doc(hidden)]
     #[serde(default)]
     pub has_other_names: bool,
 }
 
 /// What a node has at and below the named paths.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Listing {
     pub found: BTreeMap<String, Found>,
     pub index: Index,
     pub notes: Notes,
     /// The directories that lead to the named paths.
-    #[doc(hidden)]
     #[serde(default)]
     pub above: BTreeMap<String, Version>,
 }
@@ -113,7 +104,6 @@ pub struct Work {
     /// The paths that are already as on the source.
     pub(super) alike: BTreeMap<String, Version>,
     /// The paths that stay, and get the time of this version once the changes are made.
-    #[doc(hidden)]
     #[serde(default)]
     pub times: BTreeMap<String, Version>,
     /// The times that they have now, for an undo.
@@ -169,13 +159,11 @@ impl Version {
     }
 
     /// XFS shows root each ACL a second time, with this node's numeric ids. That attribute comes and goes with the ACL.
-    #[doc(hidden)]
     pub fn is_acl_alias(attribute: &str) -> bool {
         attribute.starts_with("trusted.SGI_ACL_")
     }
 
     /// A version that 0.5.0 has stored may include the aliases.
-    #[doc(hidden)]
     pub fn copied_attributes(&self) -> impl DoubleEndedIterator<Item = (&String, &String)> {
         self.attributes.iter().filter(|(name, _)| !Version::is_acl_alias(name))
     }
@@ -249,7 +237,6 @@ impl Index {
     }
 
     /// The files with several names that the node must keep.
-    #[doc(hidden)]
     pub fn inodes(&self) -> BTreeSet<u64> {
         self.0.values().filter_map(|kept| kept.previous.as_ref()?.version.inode).collect()
     }

@@ -10,7 +10,6 @@ use rhapsody_conf::Conf;
 
 /// A node's response to the exchange of entries.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub enum Reply {
     Has(Box<Entry>),
     /// Its pcsd is older, or is that of pcs.
@@ -21,7 +20,6 @@ pub enum Reply {
 
 /// The command that runs a procedure.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub struct Command {
     pub kind: Claim,
     /// Its words, such as `cluster link add`.
@@ -33,7 +31,6 @@ pub struct Command {
     pub force: bool,
     pub skip_offline: bool,
     /// It adds a host with a join token.
-    #[doc(hidden)]
     pub is_join: bool,
 }
 

@@ -8,7 +8,6 @@ use std::sync::Arc;
 
 /// The state of the nodes when a run begins.
 #[derive(Debug, Clone, Default)]
-#[non_exhaustive]
 pub struct Nodes {
     /// The nodes that have responded.
     pub reached: Vec<String>,
@@ -21,7 +20,6 @@ pub struct Nodes {
 /// What a step does on each of its nodes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum Action {
     /// Keeps the cluster from starting at boot, with a corosync.conf that the others no longer have.
     Disable,

@@ -10,7 +10,6 @@ pub(super) const ABANDON: &str = "rhapsody cluster sync --force";
 
 /// The content of a node's file. Of the nodes' entries, the one with the highest number is current.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Entry {
     pub serial: u64,
     /// It is `None` once the procedure has ended.

@@ -6,7 +6,6 @@ use crate::{Claim, Ctx, Done, Stop};
 use rhapsody_api::{Report, messages};
 
 /// One step for the runner.
-#[non_exhaustive]
 pub struct Order<'a> {
     pub action: Action,
     pub nodes: &'a [String],
@@ -17,11 +16,9 @@ pub struct Order<'a> {
 }
 
 #[derive(Debug, Clone, PartialEq)]
-#[non_exhaustive]
 pub enum Outcome {
     Done,
     /// It has failed on some node. Those that are `silent` may have done it all the same.
-    #[non_exhaustive]
     Failed {
         done: Vec<String>,
         silent: Vec<String>,

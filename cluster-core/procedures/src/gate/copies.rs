@@ -2,7 +2,6 @@
 
 /// Why a node's copy of a mirror is needed. Each has a clause that says so.
 #[derive(Debug, Clone, PartialEq)]
-#[non_exhaustive]
 pub enum CopyAtRisk {
     /// No other copy is good.
     Only(String),

@@ -16,18 +16,15 @@ const RETURN_POLL: Duration = Duration::from_millis(250);
 
 /// Whether a replica has its primary's data.
 #[derive(Debug, Clone, PartialEq)]
-#[non_exhaustive]
 pub enum Comparison {
     CaughtUp,
     /// The servers prove that it has every transaction, whatever its history. A [`Handover`] gives `CaughtUp` for this.
-    #[doc(hidden)]
     Complete,
     /// It lacks data, or does not receive any. The text is a phrase such as "is 12 bytes behind".
     Behind(String),
     Failed(String),
     Unsupported(String),
     /// It may have skipped rows, for this reason.
-    #[doc(hidden)]
     Gap(String),
 }
 

@@ -5,7 +5,6 @@
 pub mod restored;
 mod status;
 
-#[doc(hidden)]
 pub use status::conditions;
 pub use status::{overdue, warnings};
 
@@ -38,7 +37,6 @@ pub const REBOOT_REASON: &str = "rolling reboot";
 
 /// A mode that takes a node out of service.
 #[derive(Clone, Copy, PartialEq)]
-#[non_exhaustive]
 pub struct Mode {
     /// The node attribute that turns the mode on.
     pub attribute: &'static str,
@@ -66,7 +64,6 @@ impl Mode {
 /// The user, time and reason of planned work. Times are in seconds since 1970.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Reason {
     pub by: String,
     pub since: i64,

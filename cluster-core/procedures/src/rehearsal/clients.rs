@@ -36,7 +36,6 @@ impl std::fmt::Display for Listener {
 /// The result of one attempt to connect, from the worst to the best.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum Answer {
     Nothing,
     /// The address is there, but not the port.

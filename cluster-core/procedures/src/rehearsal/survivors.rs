@@ -14,10 +14,8 @@ const GRACE: Duration = Duration::from_secs(10);
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A process of one of the moved units, or the first one of any container.
-#[doc(hidden)]
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Sighting {
     pub pid: u32,
     /// The time from the boot to its start.

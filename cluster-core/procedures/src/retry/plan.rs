@@ -12,7 +12,6 @@ use rhapsody_status::effects::{self, Touch};
 use std::collections::BTreeMap;
 
 /// The next try of one service.
-#[non_exhaustive]
 pub struct Retry {
     /// The id of a top-level resource.
     pub service: String,
@@ -25,7 +24,6 @@ pub struct Retry {
 
 /// The failures of one primitive on one node.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Clearing {
     pub resource: String,
     pub node: String,

@@ -25,7 +25,6 @@ pub trait Cluster {
     /// The same, as the scheduler reads it.
     fn view(&self) -> Pending<'_, Done<Arc<View>>>;
     /// Like [`Cluster::snapshot`], but it may be only as new as the last version that the runner has given to the watch.
-    #[doc(hidden)]
     fn watched_snapshot(&self) -> Pending<'_, Done<(Arc<str>, u64)>> {
         self.snapshot()
     }
@@ -38,7 +37,6 @@ pub trait Cluster {
     /// Sets or removes a transient node attribute.
     fn set_attribute<'a>(&'a self, node: &'a str, name: &'a str, value: Option<String>) -> Pending<'a, Done>;
     /// Does what `resource cleanup` would for these failures.
-    #[doc(hidden)]
     fn clear_failures(&self, _: Vec<crate::retry::Clearing>) -> Pending<'_, Done> {
         Box::pin(async { Err(crate::Stop) })
     }
@@ -62,7 +60,6 @@ pub trait Survey {
     /// Asks whether the replica of a primitive has the data of its primary.
     fn compare<'a>(&'a self, id: &'a str, primary: &'a str, replica: &'a str) -> Pending<'a, Comparison>;
     /// Asks the mirrors that run on the node whether they can do without it.
-    #[doc(hidden)]
     fn copies_at_risk<'a>(&'a self, _: &'a View, _node: &'a str) -> Pending<'a, Vec<CopyAtRisk>> {
         Box::pin(async { Vec::new() })
     }
@@ -87,7 +84,6 @@ pub trait Survey {
     /// Has the node connect to each of the targets once.
     fn connect<'a>(&'a self, node: &'a str, targets: Vec<SocketAddr>) -> Pending<'a, Option<Vec<Answer>>>;
     /// The processes of these units on the node, and its containers. It is `None` if the node does not tell.
-    #[doc(hidden)]
     fn processes<'a>(
         &'a self,
         _node: &'a str,

@@ -48,7 +48,6 @@ pub trait Process {
     fn is_abandoned(&self) -> bool;
 
     /// Lets the client see what the procedure is waiting for, as a sentence.
-    #[doc(hidden)]
     fn show_wait(&self, _text: String) {}
 
     /// Whether the simulation has planted the bug of this name.

@@ -10,7 +10,6 @@ use rhapsody_rest::volume::{AttachDisk, VolumePlan, size_text};
 use serde::{Deserialize, Serialize};
 
 /// What the source says about the volume.
-#[non_exhaustive]
 pub struct Replacement {
     /// The node that is promoted and up to date.
     pub source: String,
@@ -41,7 +40,6 @@ impl Replacement {
 
 /// The order for the node that gets the disk.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Attachment {
     pub name: String,
     pub mount: Option<String>,

@@ -21,7 +21,6 @@ const LINK_SHARE: u32 = 4;
 const RATE_ON_UNKNOWN_LINK: u32 = 10;
 
 /// What a creation needs to know beside its request.
-#[non_exhaustive]
 pub struct Setting {
     /// The addresses for the replication, in the order of the request's disks.
     pub addresses: [IpAddr; 2],

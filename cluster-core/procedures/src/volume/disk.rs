@@ -11,7 +11,6 @@ const DRBD: &str = "drbd";
 
 /// One reading of a disk.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Disk {
     pub size: u64,
     /// For a partition it is that of the whole disk.
@@ -40,7 +39,6 @@ pub struct Disk {
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Signature {
     /// As `wipefs` names it.
     pub kind: String,
@@ -56,7 +54,6 @@ impl Signature {
 
 /// How far a creation has come on a disk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum Stage {
     /// It has the metadata, and nothing else.
     Prepared,
@@ -68,7 +65,6 @@ pub enum Stage {
 
 /// Identifies one disk of one creation. With a [`Stage`] in its two lowest bits, it is the device UUID in DRBD's metadata.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Stamp(pub u64);
 
 impl Stamp {

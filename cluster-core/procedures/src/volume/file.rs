@@ -45,11 +45,9 @@ impl Handlers {
 
     /// The embedded engine links its tools here before it runs an agent. The kernel gives a handler only the system's
     /// directories, which may lack those tools or have Pacemaker's.
-    #[doc(hidden)]
     pub const TOOLS: &'static str = "/run/rhapsody/sbin";
 
     /// The shell commands that fence and unfence.
-    #[doc(hidden)]
     pub fn commands(&self) -> [String; 2] {
         [self.fence, self.unfence].map(|program| format!("PATH={}:$PATH {program}", Self::TOOLS))
     }
@@ -63,7 +61,6 @@ impl Handlers {
     }
 
     /// The policy and the handlers, as one line for a resource of DRBD's file.
-    #[doc(hidden)]
     pub fn settings(&self) -> String {
         let [fence, unfence] = self.lines(self.quoted_commands());
         format!("{} {{ {POLICY}; }} handlers {{ {fence}; {unfence}; }}", self.policy_section)

@@ -22,15 +22,12 @@ mod steps;
 
 pub use abandon::abandon;
 pub use attach::{Attachment, Replacement, attach_disk, plan_attachment};
-#[doc(hidden)]
 pub use create::overlaps;
 pub use create::{Creation, Setting, create, plan_creation};
 pub use disk::{Disk, MARK_OFFSET, Signature, Stage, Stamp};
-#[doc(hidden)]
 pub use file::is_file_of_creation;
 pub use file::{Handlers, path_of_file, with_disk};
 pub use record::{Member, Record, Target};
-#[doc(hidden)]
 pub use request::validate_name;
 pub use request::{PORTS, is_volume_name, validate_attachment, validate_creation};
 pub use steps::{Host, Step, take};
@@ -75,7 +72,6 @@ pub trait Site: Sync {
 
 /// What a node is asked before anything changes.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Examination {
     pub name: String,
     pub disk: String,
@@ -87,7 +83,6 @@ pub struct Examination {
 
 impl Examination {
     /// For a volume that has its file system and its addresses.
-    #[doc(hidden)]
     pub fn of_disk(name: &str, disk: &str, mount: &str) -> Self {
         Examination {
             name: name.into(),
@@ -101,7 +96,6 @@ impl Examination {
 
 /// A node's answer to an [`Examination`].
 #[derive(Debug, Clone, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Facts {
     pub disk: Reply<Disk>,
     /// The major version of DRBD's module.

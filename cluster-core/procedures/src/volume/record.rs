@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 use std::net::SocketAddr;
 
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Record {
     /// The request, without its confirmation.
     pub request: CreateVolume,
@@ -26,7 +25,6 @@ pub struct Record {
 
 /// One of the two nodes.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Member {
     pub disk: PlannedDisk,
     pub address: SocketAddr,
@@ -34,7 +32,6 @@ pub struct Member {
 
 /// A disk that gets DRBD's metadata.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Target {
     pub disk: PlannedDisk,
     pub stamp: Stamp,
@@ -52,7 +49,6 @@ impl Record {
     }
 
     /// Whether the file system must be made for sectors of 4 KiB, whatever the source has.
-    #[doc(hidden)]
     pub fn needs_large_blocks(&self) -> bool {
         super::pair::accepts_unequal_sectors(&self.request.accept)
     }

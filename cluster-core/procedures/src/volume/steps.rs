@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 /// A request that a command sends to one node.
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum Step {
     /// Tests the file and the connection, and changes nothing. Both nodes take it at once.
     Try(Record),

@@ -29,7 +29,6 @@ use std::collections::BTreeMap;
 
 /// The nodes on which the cluster runs, but with which this node exchanges no cluster packets.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Apart {
     /// This node.
     pub local: String,
@@ -41,7 +40,6 @@ pub struct Apart {
 
 /// All that the list is made from. It must hold only what the reader may see.
 #[derive(Clone, Copy)]
-#[non_exhaustive]
 pub struct Facts<'a> {
     /// In the current schema.
     pub cib: &'a Cib,

@@ -12,7 +12,6 @@ const PLACEHOLDER: &str = "lrm://";
 const FIXED_ATTRIBUTES: [&str; 4] = ["#uname", "#id", "#kind", "#cluster-name"];
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Needs {
     pub is_online: bool,
     /// The change only takes the node back into use. It may have missed a new value meanwhile.

@@ -16,7 +16,6 @@ pub const INPUT_BYTES_MAX: usize = 64 << 10;
 
 /// The member stores the hash of the whole text, so no part can be altered.
 #[derive(Default, Deserialize, PartialEq)]
-#[non_exhaustive]
 pub struct Token {
     pub node: String,
     /// The addresses of the member's pcsd.

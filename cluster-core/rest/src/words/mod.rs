@@ -16,7 +16,6 @@ use serde_json::Value;
 const LINE_CHARS_MAX: usize = 2000;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Detail {
     /// Only the targets and flags, and the names of the other fields.
     Targets,

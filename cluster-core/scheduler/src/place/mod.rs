@@ -23,7 +23,6 @@ mod turns;
 
 pub use placement::{Adjustment, Placed, Placement};
 pub use report::{Amounts, ScoreLine, UTILIZATION_FUNCTION};
-#[doc(hidden)]
 pub use turns::{Excerpt, Turns};
 
 use crate::config::{Config, NodeIdx, ResourceIdx};
@@ -55,7 +54,6 @@ pub fn place_watching(
 }
 
 /// Like [`place`], and records the turns for an [`Excerpt`].
-#[doc(hidden)]
 pub fn place_recording(input: &Input, cluster: &Cluster, facts: &Facts) -> (Placement, Turns) {
     let (options, mut turns) = (Options { now: input.now, ..Options::default() }, Turns::default());
     (input.upgraded(|input| run(input, cluster, facts, &options, &[], Some(&mut turns))), turns)

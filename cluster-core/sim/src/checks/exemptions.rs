@@ -9,7 +9,6 @@ use std::fmt;
 /// Declares each exemption with its invariant, and with the setting or the part of the manual that allows it.
 macro_rules! exemptions {
     ($($invariant:literal { $($name:ident: $allowed_by:literal,)* })*) => {
-        #[doc(hidden)]
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
         pub enum Exemption { $($($name,)*)* }
 
@@ -104,7 +103,6 @@ exemptions! {
 }
 
 /// How often each invariant was checked, and how often each exemption has prevented a violation.
-#[doc(hidden)]
 #[derive(Debug, Clone, Default)]
 pub struct Audit {
     checked: BTreeMap<&'static str, u64>,

@@ -18,7 +18,6 @@ mod status;
 mod timeouts;
 mod views;
 
-#[doc(hidden)]
 pub use exemptions::{Audit, Exemption};
 
 use crate::disk::Version;

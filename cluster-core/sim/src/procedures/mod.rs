@@ -17,9 +17,7 @@ mod site;
 mod steps;
 
 pub use copy::run_copy;
-#[doc(hidden)]
 pub use crashes::run as run_with_database;
-#[doc(hidden)]
 pub use duties::run as run_duties;
 pub use faults::Fault;
 pub use join::run as run_join;

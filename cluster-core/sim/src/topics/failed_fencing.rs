@@ -66,7 +66,6 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
 }
 
 /// Bans a resource from a node that does not exist, so that nothing has to lift the ban before the run can end.
-#[doc(hidden)]
 pub fn ban_from_nowhere(cib: &mut Cib, number: u64) {
     let resources = cib.resources_mut();
     let mut primitives = cib.children_named(resources, "primitive");

@@ -38,7 +38,6 @@ mod votes;
 pub mod watchdogs;
 mod witness;
 
-#[doc(hidden)]
 pub use failed_fencing::ban_from_nowhere;
 pub use operators::set as attribute;
 

@@ -68,13 +68,11 @@ impl World {
     }
 
     /// An agent on node `m` records a marker property. Returns its name, or `None` if no change was sent.
-    #[doc(hidden)]
     pub fn record(&mut self, m: usize) -> Option<String> {
         self.record_with(m, None, |_| {})
     }
 
     /// Like [`record`](Self::record), with further values. The agent is that of the operation which runs on `resource`.
-    #[doc(hidden)]
     pub fn record_with(
         &mut self,
         m: usize,
@@ -95,7 +93,6 @@ impl World {
     }
 
     /// An administrator forces a change on node `m`. It may be lost, so it has no marker.
-    #[doc(hidden)]
     pub fn force_change(&mut self, m: usize, edit: impl Fn(&mut Cib)) {
         let Some(node) = self.machines[m].node().filter(|node| node.is_quorate()) else { return };
         let mut edited = node.configuration().clone();
@@ -110,7 +107,6 @@ impl World {
     }
 
     /// An administrator on node `m` deletes the record with this marker, if it is in force there.
-    #[doc(hidden)]
     pub fn delete_record(&mut self, m: usize, marker: &str) {
         let find = |cib: &Cib| cib.descendants(cib.root()).find(|e| cib.attr(*e, "name") == Some(marker));
         // A call that is still open may take effect after the deletion.

@@ -33,7 +33,6 @@ pub fn crash(world: &mut World, resource: &str) {
 
 /// Like [`crash`], for a service whose start on that machine then takes `recovery_ms`. A start that is ended earlier
 /// has achieved nothing.
-#[doc(hidden)]
 pub fn crash_with_recovery(world: &mut World, resource: &str, recovery_ms: u64) {
     for m in 0..world.plan.nodes {
         let machine = &mut world.machines[m];

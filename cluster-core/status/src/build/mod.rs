@@ -41,7 +41,6 @@ impl Status {
     }
 
     /// Like [`Status::of`], for a caller that has added its own conditions to those of the CIB.
-    #[doc(hidden)]
     pub fn with_conditions(cib: &Cib, cluster: &Cluster, now: i64, conditions: &[Condition]) -> Status {
         let tags = cluster
             .config

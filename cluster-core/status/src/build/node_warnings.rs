@@ -152,7 +152,6 @@ fn links(cluster: &Cluster) -> Vec<Condition> {
 }
 
 /// Whether agents have written attributes that the members hold only in memory.
-#[doc(hidden)]
 pub fn has_unstored_records(cluster: &Cluster) -> bool {
     let is_member = |state: &&NodeState| state.online && state.attr(DETACHED).is_none();
     let mut members = cluster.observed.nodes.iter().filter(is_member).peekable();

@@ -20,7 +20,6 @@ use std::net::IpAddr;
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Overview {
     /// The node's time, in seconds since 1970. The reader's clock may differ.
     pub now: i64,
@@ -38,7 +37,6 @@ pub struct Overview {
 /// A group, a clone, a bundle, or a resource outside those. A health check belongs to the service that it examines.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "ServiceStatus")]
-#[non_exhaustive]
 pub struct Service {
     pub id: String,
     /// `resource`, `group`, `clone` or `bundle`.
@@ -52,7 +50,6 @@ pub struct Service {
 
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "ServiceMember")]
-#[non_exhaustive]
 pub struct Member {
     pub id: String,
     pub agent: String,
@@ -62,7 +59,6 @@ pub struct Member {
 
 /// The columns of the table.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub struct Standing {
     pub state: State,
     /// Such as `disabled`, `unmanaged`, `maintenance` or `blocked`.
@@ -82,7 +78,6 @@ pub struct Standing {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 #[schemars(rename = "ServiceRunState")]
-#[non_exhaustive]
 pub enum State {
     /// For a clone, at least one instance is.
     Started,
@@ -125,7 +120,6 @@ impl State {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 #[schemars(rename = "ServiceCheckState")]
-#[non_exhaustive]
 pub enum Check {
     Passing,
     /// It has no result yet.

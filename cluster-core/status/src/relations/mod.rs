@@ -66,7 +66,6 @@ impl Relations {
     }
 
     /// Like [`Relations::of`], but for the resource itself even if it is in a group or clone.
-    #[doc(hidden)]
     pub fn of_member(cib: &Cib, now: i64, id: &str, recursive: bool) -> Option<Relations> {
         Self::collect(cib, now, id, Subject::Requested, recursive)
     }

@@ -227,7 +227,6 @@ impl From<&Condition> for Warning {
 }
 
 impl Warning {
-    #[doc(hidden)]
     pub fn is(&self, kind: Kind) -> bool {
         self.code == kind.row().status_code
     }

@@ -26,7 +26,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// One failover: its cause, the times of its phases, and its result.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
-#[non_exhaustive]
 pub struct Failover {
     /// The time and the number of the event that caused it.
     pub id: String,
@@ -67,7 +66,6 @@ pub struct Failover {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum FailoverCause {
     NodeLost,
     ResourceFailed,
@@ -121,13 +119,11 @@ impl Failover {
     }
 
     /// When the outage began. A health check fails several times before the cluster reacts.
-    #[doc(hidden)]
     pub fn outage_began_ms(&self) -> u64 {
         self.first_failed_check_ms.map_or(self.started_ms, |ms| ms.min(self.started_ms))
     }
 
     /// For how long the recovered resources were down; `None` while it is in progress, or if one is still down.
-    #[doc(hidden)]
     pub fn outage_ms(&self) -> Option<u64> {
         let ended_ms =
             self.ended_ms().filter(|_| !self.recovered.is_empty() && self.not_recovered.is_empty())?;
@@ -135,7 +131,6 @@ impl Failover {
     }
 
     /// For how long a service of these recovered resources was down. One failover can cover several services.
-    #[doc(hidden)]
     pub fn outage_of(&self, resources: &[&String]) -> Option<u64> {
         let is_first = self.resource.as_ref().is_none_or(|first| resources.contains(&first));
         let down_ms = |id: &&String| {

@@ -11,7 +11,6 @@ const DUPLICATE_WINDOW_MS: u64 = 5_000;
 type Journal<'a> = (&'a str, &'a [Event]);
 
 /// A line of the merged log.
-#[non_exhaustive]
 pub struct Entry<'a> {
     /// The node whose journal has the event.
     pub node: &'a str,

@@ -174,7 +174,6 @@ impl Client {
 
     /// Lets a decisive vote count as undecided from at most this long after the last reply to an echo, until the next.
     /// The connection and its lease go on.
-    #[doc(hidden)]
     pub fn suspend_after(&mut self, silence_ms: Option<u64>) {
         self.silence_max_ms = silence_ms;
     }
