@@ -36,13 +36,13 @@ const LIMITS: &[Limit] = &[
     Limit {
         description: "Cluster file: keys, values, punctuation, spaces and line ends",
         unit: Count("tokens"),
-        file: "cluster-core/ops/src/plan/file/syntax.rs",
+        file: "pcsd/ops/src/plan/file/syntax.rs",
         constant: "TOKENS_MAX",
     },
     Limit {
         description: "JSON of `plan` and `apply`",
         unit: Count("values"),
-        file: "cluster-core/ops/src/plan/json.rs",
+        file: "pcsd/ops/src/plan/json.rs",
         constant: "VALUES_MAX",
     },
     Limit {
@@ -79,31 +79,31 @@ const LIMITS: &[Limit] = &[
     Limit {
         description: "Nesting of a rule in a command",
         unit: Count("levels"),
-        file: "cluster-core/ops/src/rule_text/parse.rs",
+        file: "pcsd/ops/src/rule_text/parse.rs",
         constant: "DEPTH_MAX",
     },
     Limit {
         description: "Length of a rule in a command",
         unit: Count("words"),
-        file: "cluster-core/ops/src/rule_text/parse.rs",
+        file: "pcsd/ops/src/rule_text/parse.rs",
         constant: "WORDS_MAX",
     },
     Limit {
         description: "Cluster name",
         unit: Count("characters"),
-        file: "cluster-core/ops/src/cluster/setup.rs",
+        file: "pcsd/ops/src/cluster/setup.rs",
         constant: "NAME_CHARS_MAX",
     },
     Limit {
         description: "Booth ticket name",
         unit: Count("characters"),
-        file: "cluster-core/ops/src/booth/file.rs",
+        file: "pcsd/ops/src/booth/file.rs",
         constant: "TICKET_NAME_MAX",
     },
     Limit {
         description: "Nodes in `cluster setup`",
         unit: Count("nodes"),
-        file: "cluster-core/ops/src/cluster/setup.rs",
+        file: "pcsd/ops/src/cluster/setup.rs",
         constant: "NODES_MAX",
     },
     Limit {

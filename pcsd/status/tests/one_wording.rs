@@ -31,7 +31,7 @@ fn resources(text: &str) -> Vec<&str> {
 #[test]
 fn simulations_and_crm_mon_list_resources_identically() {
     let mut found = Vec::new();
-    files(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../scheduler/testdata"), &mut found);
+    files(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../../cluster-core/scheduler/testdata"), &mut found);
     assert!(found.len() > 100, "the scheduler's test cases were not found");
     let mut compared = 0;
     for path in found {
