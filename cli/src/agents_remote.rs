@@ -6,8 +6,8 @@ use rhapsody_agents_catalog::{AgentName, AgentUnavailable, Agents, Described, Me
 use rhapsody_api::{Message, messages};
 use rhapsody_ops::agents::DescribeRequest;
 use rhapsody_ops::{Call, table};
-use rhapsody_rest::AGENT_VALIDATE;
-use rhapsody_rest::workstation::ValidateOptions;
+use rhapsody_requests::AGENT_VALIDATE;
+use rhapsody_requests::workstation::ValidateOptions;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::cell::Cell;

@@ -13,7 +13,7 @@ mod synopsis;
 mod tables;
 
 use objects::Source;
-use rhapsody_rest::names::{Kind, NamesOf};
+use rhapsody_requests::names::{Kind, NamesOf};
 use std::time::Duration;
 
 /// The limit for a request on this machine. The user is waiting at the prompt.

@@ -13,7 +13,7 @@ use rhapsody_api::messages;
 use rhapsody_api::report::Level;
 use rhapsody_ops::Call;
 use rhapsody_ops::work::ForceFlags;
-use rhapsody_rest::wait::Wait;
+use rhapsody_requests::wait::Wait;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -47,7 +47,7 @@ pub struct Context {
     /// Values that are masked in all later output.
     pub(crate) secrets: BTreeSet<String>,
     /// Collects the result of a dry run that is printed as JSON.
-    pub(crate) dry_run: Option<rhapsody_rest::preview::Outcome>,
+    pub(crate) dry_run: Option<rhapsody_requests::preview::Outcome>,
     /// Whether a file or the cluster has accepted a change.
     pub(crate) has_made_change: bool,
     /// Whether the command has added anything to stdout.
@@ -197,8 +197,8 @@ impl Context {
             rhapsody_ops::guards::Consent::All.give(&mut params);
         }
         let response = self.target()?.run_command(name, params)?;
-        let is_change =
-            rhapsody_rest::declaration(name).is_some_and(|it| it.effect != rhapsody_rest::Effect::Read);
+        let is_change = rhapsody_requests::declaration(name)
+            .is_some_and(|it| it.effect != rhapsody_requests::Effect::Read);
         let is_needless =
             response.reports.iter().any(|it| NO_CHANGE_CODES.contains(&it.message.code.as_str()));
         self.has_made_change |= is_change && response.succeeded && !is_needless && self.held().is_none();
@@ -233,10 +233,10 @@ impl Context {
             flags.push("NO_STOP");
         }
         if self.options.has("--accept-standby") {
-            flags.push(rhapsody_rest::rolling::ACCEPT_STANDBY);
+            flags.push(rhapsody_requests::rolling::ACCEPT_STANDBY);
         }
         if self.options.has("--accept-unchecked-replicas") {
-            flags.push(rhapsody_rest::rolling::ACCEPT_UNCHECKED_REPLICAS);
+            flags.push(rhapsody_requests::rolling::ACCEPT_UNCHECKED_REPLICAS);
         }
         flags.into()
     }

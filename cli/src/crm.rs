@@ -16,12 +16,12 @@ use rhapsody_agents_catalog::Agents;
 use rhapsody_cib::Cib;
 use rhapsody_crm::{Input, Node, Sbd};
 use rhapsody_ops::Call;
-use rhapsody_rest as rest;
-use rhapsody_rest::Nothing;
-use rhapsody_rest::files::ConfOf;
-use rhapsody_rest::journal::InputOf;
-use rhapsody_rest::resource::Removed;
-use rhapsody_rest::secrets::{DeleteSecret, SecretName, SetSecret};
+use rhapsody_requests as requests;
+use rhapsody_requests::Nothing;
+use rhapsody_requests::files::ConfOf;
+use rhapsody_requests::journal::InputOf;
+use rhapsody_requests::resource::Removed;
+use rhapsody_requests::secrets::{DeleteSecret, SecretName, SetSecret};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::cell::Cell;
@@ -105,9 +105,9 @@ impl LocalHost {
         for (old, SecretName { resource, parameter }) in secrets::renamed(before, after) {
             let failed =
                 |error| format!("cannot move the secret '{}' of '{}': {error}", old.parameter, old.resource);
-            let value = self.run_on_cluster(rest::SECRET_GET, &old, REQUEST_TIMEOUT).map_err(failed)?;
+            let value = self.run_on_cluster(requests::SECRET_GET, &old, REQUEST_TIMEOUT).map_err(failed)?;
             let copy = SetSecret { resource, parameter, value, files_only: true };
-            self.run_on_cluster(rest::SECRET_SET, &copy, REQUEST_TIMEOUT).map_err(failed)?;
+            self.run_on_cluster(requests::SECRET_SET, &copy, REQUEST_TIMEOUT).map_err(failed)?;
             if !secrets::is_in_use(before, &old) {
                 unused.push(old);
             }
@@ -118,7 +118,7 @@ impl LocalHost {
     /// Deletes the files of a secret. A failure is only a warning, because the change has already been stored.
     fn delete_secret(&self, SecretName { resource, parameter }: SecretName) {
         let request = DeleteSecret { resource, parameter, files_only: true };
-        if let Err(error) = self.run_on_cluster(rest::SECRET_DELETE, &request, REQUEST_TIMEOUT) {
+        if let Err(error) = self.run_on_cluster(requests::SECRET_DELETE, &request, REQUEST_TIMEOUT) {
             rhapsody_crm::say::warning(format!("a secret of '{}' is left behind: {error}", request.resource));
         }
     }
@@ -195,11 +195,11 @@ impl rhapsody_crm::Host for LocalHost {
 
     fn stop(&mut self, resources: &[&str]) -> Result<(), String> {
         let ids = resources.iter().map(|id| (*id).to_owned()).collect();
-        self.run_on_cluster(rest::RESOURCE_STOP_BEFORE_REMOVAL, &Removed { ids }, STOP_TIMEOUT)
+        self.run_on_cluster(requests::RESOURCE_STOP_BEFORE_REMOVAL, &Removed { ids }, STOP_TIMEOUT)
     }
 
     fn inputs(&mut self) -> Result<Vec<Input>, String> {
-        let by_node = self.run_on_cluster(rest::TRANSITIONS, &Nothing {}, REQUEST_TIMEOUT)?;
+        let by_node = self.run_on_cluster(requests::TRANSITIONS, &Nothing {}, REQUEST_TIMEOUT)?;
         let mut inputs = Vec::new();
         for (node, names) in by_node {
             for (name, at_ms) in names {
@@ -211,7 +211,7 @@ impl rhapsody_crm::Host for LocalHost {
 
     fn input(&mut self, input: &Input) -> Result<String, String> {
         let request = InputOf { node: Some(input.node.clone()), name: input.name.clone() };
-        self.run_on_cluster(rest::TRANSITION_INPUT, &request, REQUEST_TIMEOUT)
+        self.run_on_cluster(requests::TRANSITION_INPUT, &request, REQUEST_TIMEOUT)
     }
 
     fn unpack(&self, file: &Path) -> Result<String, String> {
@@ -246,7 +246,11 @@ impl rhapsody_crm::Host for LocalHost {
     }
 
     fn corosync_conf(&mut self, node: &str) -> Result<String, String> {
-        self.run_on_cluster(rest::CLUSTER_COROSYNC, &ConfOf { node: Some(node.to_owned()) }, REQUEST_TIMEOUT)
+        self.run_on_cluster(
+            requests::CLUSTER_COROSYNC,
+            &ConfOf { node: Some(node.to_owned()) },
+            REQUEST_TIMEOUT,
+        )
     }
 
     fn agents(&self) -> &dyn Agents {

@@ -12,8 +12,8 @@ use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
 use rhapsody_ops::cib_diff;
 use rhapsody_ops::resource::tree;
-use rhapsody_rest::preview::Outcome;
-use rhapsody_rest::{self as rest, Call};
+use rhapsody_requests::preview::Outcome;
+use rhapsody_requests::{self as requests, Call};
 use rhapsody_scheduler::simulate::Request;
 use rhapsody_status::preview;
 use rhapsody_text::printable;
@@ -107,8 +107,8 @@ pub fn run_or_preview<R: Serialize, T: DeserializeOwned>(
     }
     // A request without fields may serialize as `null`, which becomes an empty map.
     let params = serde_json::from_value(call.params(request)).unwrap_or_default();
-    let request = rest::preview::Request { command: call.name.to_owned(), params };
-    let preview = context.run(rest::PREVIEW, &request)?;
+    let request = requests::preview::Request { command: call.name.to_owned(), params };
+    let preview = context.run(requests::PREVIEW, &request)?;
     if let Some(outcome) = &mut context.dry_run {
         // An action may have an effect although the scheduler does nothing, as a cleanup has.
         (outcome.changed, outcome.preview) = (true, Some(preview));

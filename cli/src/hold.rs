@@ -16,10 +16,10 @@ use rhapsody_ops::batch::Batch;
 use rhapsody_ops::cluster::cib_push;
 use rhapsody_ops::resource::tree;
 use rhapsody_ops::table;
-use rhapsody_rest::resource::Removed;
-use rhapsody_rest::state::CibOf;
-use rhapsody_rest::wait::Wait;
-use rhapsody_rest::{self as rest, Effect};
+use rhapsody_requests::resource::Removed;
+use rhapsody_requests::state::CibOf;
+use rhapsody_requests::wait::Wait;
+use rhapsody_requests::{self as requests, Effect};
 use serde_json::Value;
 
 impl Context {
@@ -29,7 +29,7 @@ impl Context {
             file.hold();
             return Ok(());
         }
-        let text = self.run(rest::CLUSTER_CIB, &CibOf::default())?;
+        let text = self.run(requests::CLUSTER_CIB, &CibOf::default())?;
         let copy = self.copy_of_live(&text)?;
         reports::warn_if_stale(copy.cib());
         if let Some(Target::Live(live)) = self.target.replace(Target::File(Box::new(copy))) {
@@ -45,7 +45,7 @@ impl Context {
             return Ok(copy);
         }
         // As on a node, a damaged corosync.conf does not prevent work on the CIB.
-        let conf = self.run_raw(rest::CLUSTER_GET_COROSYNC_CONF, &rest::Nothing {})?.result;
+        let conf = self.run_raw(requests::CLUSTER_GET_COROSYNC_CONF, &requests::Nothing {})?.result;
         let conf = conf.as_str().and_then(|text| rhapsody_conf::Conf::parse(text).ok());
         let nodes = conf.as_ref().map(crate::target_conf::node_names).unwrap_or_default();
         Ok(copy.of_another_cluster(crate::agents_remote::of(self.remote.as_ref()), nodes))
@@ -66,7 +66,7 @@ impl Context {
         if runs_on_cib || !copy.is_copy_of_live() {
             return None;
         }
-        if rest::declaration(name).is_none_or(|command| command.effect != Effect::Read) {
+        if requests::declaration(name).is_none_or(|command| command.effect != Effect::Read) {
             let text = format!(
                 "'{name}' acts on the cluster beyond its configuration: it cannot be tried or undone"
             );
@@ -187,7 +187,7 @@ impl Context {
             return Ok(());
         }
         let Some(live) = &mut self.origin else { return Ok(()) };
-        let response = live.run_raw(rest::CONFIG_WAIT, &rest::wait::Idle { wait_value })?;
+        let response = live.run_raw(requests::CONFIG_WAIT, &requests::wait::Idle { wait_value })?;
         self.handle_response(response).map(drop)
     }
 
@@ -230,7 +230,7 @@ impl Context {
             if !response.succeeded {
                 return Ok(response);
             }
-            self.handle_response(live.run_raw(rest::RESOURCE_STOP_BEFORE_REMOVAL, removed)?)?;
+            self.handle_response(live.run_raw(requests::RESOURCE_STOP_BEFORE_REMOVAL, removed)?)?;
         }
         live.run_command(push.name, with_wait(push.params(request), wait))
     }

@@ -11,10 +11,10 @@ use crate::live::{Live, Remote};
 use crate::target_file::now;
 use indicatif::{ProgressBar, ProgressStyle};
 use rhapsody_cib::Cib;
-use rhapsody_rest::cluster::Where;
-use rhapsody_rest::rolling::WaitOf;
-use rhapsody_rest::state::CibOf;
-use rhapsody_rest::{self as rest, Call};
+use rhapsody_requests::cluster::Where;
+use rhapsody_requests::rolling::WaitOf;
+use rhapsody_requests::state::CibOf;
+use rhapsody_requests::{self as requests, Call};
 use rhapsody_status::Status;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -102,7 +102,8 @@ impl Monitor<'_> {
     fn print_waits(&self, request: &WaitOf) {
         let mut previous = String::new();
         while self.is_running_after(WAIT_INTERVAL) {
-            let Some(text) = self.query(rest::CLUSTER_PLANNED_WAIT, request, STATUS_TIMEOUT).flatten() else {
+            let Some(text) = self.query(requests::CLUSTER_PLANNED_WAIT, request, STATUS_TIMEOUT).flatten()
+            else {
                 continue;
             };
             let words: String = text.split(' ').filter(|word| word.parse::<u64>().is_err()).collect();
@@ -119,7 +120,7 @@ impl Monitor<'_> {
     }
 
     fn fetch_status(&self) -> Option<Status> {
-        let xml = self.query(rest::CLUSTER_CIB, &CibOf::default(), STATUS_TIMEOUT)?;
+        let xml = self.query(requests::CLUSTER_CIB, &CibOf::default(), STATUS_TIMEOUT)?;
         Some(Status::new(&Cib::parse(&xml).ok()?, now()))
     }
 
@@ -128,7 +129,7 @@ impl Monitor<'_> {
         let Awaited::Start(nodes) = &self.awaited else { return Vec::new() };
         let request = Where { nodes: nodes.clone(), all: nodes.is_empty(), ..Where::default() };
         let units_by_node =
-            self.query(rest::CLUSTER_START_WAITS_FOR, &request, UNITS_TIMEOUT).unwrap_or_default();
+            self.query(requests::CLUSTER_START_WAITS_FOR, &request, UNITS_TIMEOUT).unwrap_or_default();
         units_by_node
             .into_iter()
             .filter(|(_, units)| !units.is_empty())

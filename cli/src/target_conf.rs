@@ -13,8 +13,8 @@ use rhapsody_host::known_hosts::HostsFile;
 use rhapsody_host::{Paths, text_file};
 use rhapsody_ops::conf::Env;
 use rhapsody_ops::{Call, Outcome, Permission};
-use rhapsody_rest as rest;
-use rhapsody_rest::Nothing;
+use rhapsody_requests as requests;
+use rhapsody_requests::Nothing;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -98,7 +98,7 @@ fn send_to_pcsd(context: &mut Context, name: &str, mut params: Value) -> Result<
 }
 
 fn fetch_cluster_text(context: &mut Context) -> Result<String, Failure> {
-    context.run(rest::CLUSTER_GET_COROSYNC_CONF, &Nothing {})
+    context.run(requests::CLUSTER_GET_COROSYNC_CONF, &Nothing {})
 }
 
 /// Writes `conf` to `path` if the operation has changed it. A dry run shows the difference instead.
@@ -158,7 +158,10 @@ fn known_host_addresses(context: &mut Context) -> Result<BTreeMap<String, String
         file.unwrap_or_default().known_hosts.into_iter().map(|(name, host)| (name, host.dest_list)).collect();
     if is_remote && context.options.has("--dry-run") {
         hosts.extend(
-            context.run(rest::HOST_LIST, &Nothing {})?.into_iter().map(|(name, host)| (name, host.dest_list)),
+            context
+                .run(requests::HOST_LIST, &Nothing {})?
+                .into_iter()
+                .map(|(name, host)| (name, host.dest_list)),
         );
     }
     Ok(hosts.into_iter().filter_map(|(name, list)| Some((name, list.into_iter().next()?.addr))).collect())

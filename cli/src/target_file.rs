@@ -14,7 +14,7 @@ use rhapsody_ops::Env;
 use rhapsody_ops::batch::{Batch, Invalid};
 use rhapsody_ops::plan::{self, Plan, Wanted};
 use rhapsody_ops::work::NodeNames;
-use rhapsody_rest::Effect;
+use rhapsody_requests::Effect;
 use serde_json::Value;
 use std::cell::OnceCell;
 use std::fs::File;

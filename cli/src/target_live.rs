@@ -65,7 +65,7 @@ impl LiveTarget {
         let timeout = self.timeout;
         let options = CommandOptions { request_timeout: self.request_timeout, ..CommandOptions::default() };
         let awaited = progress::Awaited::planned_work(name, &params)
-            .or_else(|| progress::Awaited::declared(rhapsody_rest::declaration(name)?.waits, &params));
+            .or_else(|| progress::Awaited::declared(rhapsody_requests::declaration(name)?.waits, &params));
         let request = || match &self.remote {
             Some(remote) => remote.run_named(name, params, options, timeout),
             None => Live::local()

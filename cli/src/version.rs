@@ -1,7 +1,7 @@
 //! `--version`. Automation chooses its syntax and its parsers by the version that `pcs` prints.
 
 use crate::context::Context;
-use rhapsody_rest::capabilities;
+use rhapsody_requests::capabilities;
 use std::path::Path;
 
 /// Returns whether the program was started under the name `pcs`, where it follows pcs's output more closely.

@@ -8,7 +8,7 @@ use crate::commands::rolling::seen;
 use anyhow::{Context, anyhow, bail};
 use rhapsody_cib::Cib;
 use rhapsody_host::{Paths, files};
-use rhapsody_rest::secrets::SecretName;
+use rhapsody_requests::secrets::SecretName;
 use std::collections::BTreeMap;
 use std::io::Read;
 

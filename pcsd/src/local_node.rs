@@ -6,7 +6,7 @@ use crate::duties::{Id, Job, Next, Work};
 use rhapsody_engine::{EngineError, Leftovers, Snapshot};
 use rhapsody_host::files;
 use rhapsody_procedures::records;
-use rhapsody_rest::state::Members;
+use rhapsody_requests::state::Members;
 use serde_json::{Value, json};
 use std::sync::Arc;
 use std::time::Duration;

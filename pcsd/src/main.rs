@@ -102,7 +102,11 @@ fn main() -> ExitCode {
             Ok(())
         }
         ["--version", "--full"] | ["--full", "--version"] => {
-            println!("{}\n{}", rhapsody_rest::capabilities::PCS_VERSION, host_info::CAPABILITIES.join(" "));
+            println!(
+                "{}\n{}",
+                rhapsody_requests::capabilities::PCS_VERSION,
+                host_info::CAPABILITIES.join(" ")
+            );
             Ok(())
         }
         ["hold-units"] => boot_hold::run(),

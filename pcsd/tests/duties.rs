@@ -29,7 +29,7 @@ async fn sound_duties_get_one_line_which_names_those_that_are_off() {
     let (_core, token) = (FakeCore::start(&pcsd.root), pcsd.token().await);
     until(async || status(&pcsd, &token, true).await.contains("\nDuties (this node): no errors\n\n")).await;
     let request = json!({"options": {"sync_thread_disable": ""}});
-    pcsd.run_command(&token, rhapsody_rest::UPDATE_SYNC_OPTIONS.name, request).await;
+    pcsd.run_command(&token, rhapsody_requests::UPDATE_SYNC_OPTIONS.name, request).await;
     until(async || status(&pcsd, &token, true).await.contains("sync-hosts are off\n\n")).await;
 }
 

@@ -3,9 +3,9 @@
 use super::{Acts, Noun, Verb, usage};
 use crate::Done;
 use crate::context::Context;
-use rhapsody_rest as rest;
-use rhapsody_rest::Nothing;
-use rhapsody_rest::permissions::Entry;
+use rhapsody_requests as requests;
+use rhapsody_requests::Nothing;
+use rhapsody_requests::permissions::Entry;
 
 pub const NOUN: Noun = Noun {
     name: "permission",
@@ -21,7 +21,7 @@ fn config(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
         return Err(usage());
     }
-    let response = context.run(rest::PERMISSIONS_LIST, &Nothing {})?;
+    let response = context.run(requests::PERMISSIONS_LIST, &Nothing {})?;
     if context.wants_json() {
         return context.json(&response);
     }
@@ -37,12 +37,12 @@ fn set(context: &mut Context, words: &[String]) -> Done {
         return Err(usage());
     }
     let request = Entry { kind: kind.clone(), name: name.clone(), allow: allow.to_vec() };
-    context.run(rest::PERMISSIONS_SET, &request)
+    context.run(requests::PERMISSIONS_SET, &request)
 }
 
 /// Removes the entry by setting an empty list of permissions.
 fn remove(context: &mut Context, words: &[String]) -> Done {
     let [kind, name] = words else { return Err(usage()) };
     let request = Entry { kind: kind.clone(), name: name.clone(), allow: Vec::new() };
-    context.run(rest::PERMISSIONS_SET, &request)
+    context.run(requests::PERMISSIONS_SET, &request)
 }

@@ -5,9 +5,9 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::json;
 use crate::{Done, grammar};
-use rhapsody_rest as rest;
-use rhapsody_rest::Nothing;
-use rhapsody_rest::tokens::{NewToken, Revoke, Scope, Token};
+use rhapsody_requests as requests;
+use rhapsody_requests::Nothing;
+use rhapsody_requests::tokens::{NewToken, Revoke, Scope, Token};
 
 pub const NOUN: Noun = Noun {
     name: "token",
@@ -23,7 +23,7 @@ fn create(context: &mut Context, words: &[String]) -> Done {
     let [name, options @ ..] = words else { return Err(usage()) };
     let format = context.format(&["text", "json"])?;
     let request = create_request(name, options)?;
-    let token = context.run(rest::API_TOKEN_CREATE, &request)?;
+    let token = context.run(requests::API_TOKEN_CREATE, &request)?;
     context.line(if format == "json" { json::pretty(&serde_json::json!(token)) } else { token.secret });
     Ok(())
 }
@@ -53,7 +53,7 @@ fn create_request(name: &str, options: &[String]) -> Result<NewToken, Failure> {
 fn list(context: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
     let format = context.format(&["text", "json"])?;
-    let tokens = context.run(rest::API_TOKEN_LIST, &Nothing {})?;
+    let tokens = context.run(requests::API_TOKEN_LIST, &Nothing {})?;
     if format == "json" {
         context.line(json::pretty(&serde_json::json!(tokens)));
         return Ok(());
@@ -69,5 +69,5 @@ fn list(context: &mut Context, words: &[String]) -> Done {
 
 fn revoke(context: &mut Context, words: &[String]) -> Done {
     let [name] = words else { return Err(usage()) };
-    context.run(rest::TOKEN_REVOKE, &Revoke { name: name.clone() })
+    context.run(requests::TOKEN_REVOKE, &Revoke { name: name.clone() })
 }

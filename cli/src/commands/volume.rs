@@ -4,10 +4,10 @@ use super::{Acts, Noun, Verb, confirm, no_arguments, usage};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::{Done, dry_run, grammar};
-use rhapsody_rest::volume::{
+use rhapsody_requests::volume::{
     AbandonVolume, AdoptVolume, AttachDisk, CreateVolume, PromoteCopy, Volume, VolumePlan,
 };
-use rhapsody_rest::{self as rest, Nothing};
+use rhapsody_requests::{self as requests, Nothing};
 use rhapsody_text::printable;
 use std::str::FromStr;
 
@@ -34,7 +34,7 @@ pub const NOUN: Noun = Noun {
 
 fn list(context: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
-    let volumes = context.run(rest::VOLUME_MEASURE, &Nothing {})?;
+    let volumes = context.run(requests::VOLUME_MEASURE, &Nothing {})?;
     if context.wants_json() {
         return context.json(&volumes);
     }
@@ -94,10 +94,10 @@ fn create(context: &mut Context, words: &[String]) -> Done {
     if request.disks.is_empty() || request.mount.is_empty() {
         return Err(usage());
     }
-    let plan = context.run(rest::VOLUME_CREATE_PLAN, &request)?;
+    let plan = context.run(requests::VOLUME_CREATE_PLAN, &request)?;
     if is_confirmed(context, &plan)? {
         request.identities = plan.identities;
-        context.run(rest::VOLUME_CREATE, &request)?;
+        context.run(requests::VOLUME_CREATE, &request)?;
     }
     Ok(())
 }
@@ -108,10 +108,10 @@ fn attach(context: &mut Context, words: &[String]) -> Done {
     for option in options {
         request.accept.extend(accepted(option.strip_prefix("accept=").ok_or_else(usage)?));
     }
-    let plan = context.run(rest::VOLUME_ATTACH_PLAN, &request)?;
+    let plan = context.run(requests::VOLUME_ATTACH_PLAN, &request)?;
     if is_confirmed(context, &plan)? {
         request.identities = plan.identities;
-        context.run(rest::VOLUME_ATTACH, &request)?;
+        context.run(requests::VOLUME_ATTACH, &request)?;
     }
     Ok(())
 }
@@ -120,11 +120,11 @@ fn promote(context: &mut Context, words: &[String]) -> Done {
     let [name, node] = words else { return Err(usage()) };
     let mut request = PromoteCopy::default();
     (request.name, request.node) = (name.clone(), node.clone());
-    let plan = context.run(rest::VOLUME_PROMOTE_PLAN, &request)?;
+    let plan = context.run(requests::VOLUME_PROMOTE_PLAN, &request)?;
     if is_confirmed(context, &plan)? {
         confirm::require(context, "The service will lack all writes that only the other copy has")?;
         request.accept_loss = true;
-        context.run(rest::VOLUME_PROMOTE, &request)?;
+        context.run(requests::VOLUME_PROMOTE, &request)?;
     }
     Ok(())
 }
@@ -135,9 +135,9 @@ fn adopt(context: &mut Context, words: &[String]) -> Done {
     (request.name, request.mount) =
         (name.clone(), mount.strip_prefix("mount=").ok_or_else(usage)?.to_owned());
     if context.options.has("--dry-run") {
-        return dry_run::run_or_preview(context, rest::VOLUME_ADOPT, &request);
+        return dry_run::run_or_preview(context, requests::VOLUME_ADOPT, &request);
     }
-    let plan = context.run(rest::VOLUME_ADOPT, &request)?;
+    let plan = context.run(requests::VOLUME_ADOPT, &request)?;
     plan.steps.iter().for_each(|step| context.line(printable::line(step)));
     Ok(())
 }
@@ -161,9 +161,9 @@ fn abandon(context: &mut Context, words: &[String]) -> Done {
     let [name] = words else { return Err(usage()) };
     let request = AbandonVolume::new(name, context.force_flags());
     if context.options.has("--dry-run") {
-        return dry_run::run_or_preview(context, rest::VOLUME_ABANDON, &request);
+        return dry_run::run_or_preview(context, requests::VOLUME_ABANDON, &request);
     }
-    let plan = context.run(rest::VOLUME_ABANDON, &request)?;
+    let plan = context.run(requests::VOLUME_ABANDON, &request)?;
     plan.steps.iter().for_each(|step| context.line(printable::line(step)));
     Ok(())
 }

@@ -5,8 +5,8 @@ use crate::live::Live;
 use crate::output::reports;
 use rhapsody_api::task::TaskFinish;
 use rhapsody_host::Paths;
-use rhapsody_rest::secrets::{DeleteSecret, SecretName, SetSecret};
-use rhapsody_rest::{self as rest, Call, Nothing};
+use rhapsody_requests::secrets::{DeleteSecret, SecretName, SetSecret};
+use rhapsody_requests::{self as requests, Call, Nothing};
 use rhapsody_text::input::{self, Kind};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -42,23 +42,23 @@ pub fn run(words: &[String]) -> Outcome {
 fn run_command(words: &[&str], files_only: bool) -> Result<(), Problem> {
     refuse_cib_file()?;
     if words == ["sync"] {
-        return send(rest::SECRET_SYNC, &Nothing {});
+        return send(requests::SECRET_SYNC, &Nothing {});
     }
     let [verb, resource, parameter, values @ ..] = words else { return Err(Problem::usage(HELP)) };
     let (resource, parameter) = ((*resource).to_owned(), (*parameter).to_owned());
     match (*verb, values) {
         ("set", [] | [_]) => {
             let value = values.first().map_or_else(read_value, |value| Ok((*value).to_owned()))?;
-            send(rest::SECRET_SET, &SetSecret { resource, parameter, value, files_only })
+            send(requests::SECRET_SET, &SetSecret { resource, parameter, value, files_only })
         }
         ("get", []) => {
-            say!("{}", send(rest::SECRET_GET, &SecretName { resource, parameter })?);
+            say!("{}", send(requests::SECRET_GET, &SecretName { resource, parameter })?);
             Ok(())
         }
-        ("check", []) => send(rest::SECRET_CHECK, &SecretName { resource, parameter }),
-        ("delete", []) => send(rest::SECRET_DELETE, &DeleteSecret { resource, parameter, files_only }),
-        ("stash", []) if !files_only => send(rest::SECRET_STASH, &SecretName { resource, parameter }),
-        ("unstash", []) if !files_only => send(rest::SECRET_UNSTASH, &SecretName { resource, parameter }),
+        ("check", []) => send(requests::SECRET_CHECK, &SecretName { resource, parameter }),
+        ("delete", []) => send(requests::SECRET_DELETE, &DeleteSecret { resource, parameter, files_only }),
+        ("stash", []) if !files_only => send(requests::SECRET_STASH, &SecretName { resource, parameter }),
+        ("unstash", []) if !files_only => send(requests::SECRET_UNSTASH, &SecretName { resource, parameter }),
         _ => Err(Problem::usage(HELP)),
     }
 }

@@ -8,8 +8,8 @@ use super::synopsis::{self, ACTIONS, ORDER_ACTIONS, ROLES, SCORES};
 use crate::help::{self, Topic};
 use crate::live::{self, known_hosts};
 use rhapsody_cib::time::format_local;
-use rhapsody_rest::names::{Kind, NamesOf};
-use rhapsody_rest::{self as rest, Nothing};
+use rhapsody_requests::names::{Kind, NamesOf};
+use rhapsody_requests::{self as requests, Nothing};
 
 /// Each kind of existing object, with the placeholders and options that take the name of such an object.
 const KINDS: &[(Kind<'static>, &[&str])] = &[
@@ -156,15 +156,15 @@ impl<'a> Position<'a> {
                 candidates
             }
             "<new node>" if words.contains(&"revoke") => {
-                let tokens = self.source.ask(rest::JOIN_TOKEN_LIST, &Nothing {}).unwrap_or_default();
+                let tokens = self.source.ask(requests::JOIN_TOKEN_LIST, &Nothing {}).unwrap_or_default();
                 tokens.into_iter().map(|token| Candidate::new(token.node, "host")).collect()
             }
             "<token name>" if words.contains(&"revoke") => {
-                let tokens = self.source.ask(rest::API_TOKEN_LIST, &Nothing {}).unwrap_or_default();
+                let tokens = self.source.ask(requests::API_TOKEN_LIST, &Nothing {}).unwrap_or_default();
                 tokens.into_iter().map(|it| Candidate::new(it.token.name, "token")).collect()
             }
             "<volume>" => {
-                let volumes = self.source.ask(rest::VOLUME_LIST, &Nothing {}).unwrap_or_default();
+                let volumes = self.source.ask(requests::VOLUME_LIST, &Nothing {}).unwrap_or_default();
                 volumes.into_iter().map(|volume| Candidate::new(volume.name, "volume")).collect()
             }
             // The cluster does not know such a volume, so only this machine's files can name it.
@@ -198,7 +198,7 @@ impl<'a> Position<'a> {
     fn hosts(&self) -> Vec<Candidate> {
         let mut names = Vec::from_iter(known_hosts::load().unwrap_or_default().known_hosts.into_keys());
         if self.source.remote.is_none() && live::is_root() && live::is_node() {
-            names.extend(self.source.ask(rest::HOST_LIST, &Nothing {}).unwrap_or_default().into_keys());
+            names.extend(self.source.ask(requests::HOST_LIST, &Nothing {}).unwrap_or_default().into_keys());
         }
         names.into_iter().map(|name| Candidate::new(name, "host")).collect()
     }
@@ -222,7 +222,7 @@ impl<'a> Position<'a> {
 
 /// Returns the number of each configuration checkpoint, with its date. Returns `None` if pcsd cannot provide them.
 fn checkpoints(source: &Source) -> Option<Vec<Candidate>> {
-    let listing = source.ask(rest::CONFIG_CHECKPOINTS, &Nothing {})?;
+    let listing = source.ask(requests::CONFIG_CHECKPOINTS, &Nothing {})?;
     let candidates = listing.checkpoints.into_iter().map(|checkpoint| {
         Candidate::new(checkpoint.number.to_string(), format_local(checkpoint.written as i64))
     });

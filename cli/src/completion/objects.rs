@@ -7,8 +7,8 @@ use rhapsody_api::core::{Request, Response};
 use rhapsody_api::task::TaskResult;
 use rhapsody_cib::Cib;
 use rhapsody_engine::session::Session;
-use rhapsody_rest::names::{Names, NamesOf};
-use rhapsody_rest::{self as rest, Call};
+use rhapsody_requests::names::{Names, NamesOf};
+use rhapsody_requests::{self as requests, Call};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::path::PathBuf;
@@ -33,7 +33,7 @@ impl<'a> Source<'a> {
         } else if let Some(cib) = self.cib_of_engine() {
             cib
         } else {
-            return self.ask(rest::CLUSTER_NAMES, request);
+            return self.ask(requests::CLUSTER_NAMES, request);
         };
         Some(Names::of(&Cib::parse(&cib).ok()?, request))
     }

@@ -6,7 +6,7 @@ use super::objects::Source;
 use super::synopsis::{ORDER_ACTIONS, ROLES, SCORES};
 use rhapsody_agents_catalog::{AgentName, Agents, Described, Metadata, Parameter};
 use rhapsody_options::{CLONE_META, COROSYNC, OPERATION, PRIMITIVE_META, Setting, Support};
-use rhapsody_rest::names::NamesOf;
+use rhapsody_requests::names::NamesOf;
 
 const BOOLEANS: &[&str] = &["true", "false"];
 

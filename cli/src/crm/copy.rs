@@ -3,8 +3,8 @@
 use super::pcsd;
 use crate::live::Live;
 use rhapsody_api::task::TaskFinish;
-use rhapsody_rest::copy::CopyFiles;
-use rhapsody_rest::{CLUSTER_COPY, CLUSTER_COPY_PLAN};
+use rhapsody_requests::copy::CopyFiles;
+use rhapsody_requests::{CLUSTER_COPY, CLUSTER_COPY_PLAN};
 use std::time::Duration;
 
 /// It covers pcsd's own limits for all steps.

@@ -6,8 +6,8 @@ use rhapsody_api::report::Level;
 use rhapsody_api::task::{TaskFinish, TaskResult};
 use rhapsody_host::Paths;
 use rhapsody_ops::Call;
-use rhapsody_rest as rest;
-use rhapsody_rest::hosts::{AcceptToken, Change};
+use rhapsody_requests as requests;
+use rhapsody_requests::hosts::{AcceptToken, Change};
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use serde::Serialize;
@@ -52,7 +52,7 @@ pub fn introduce(name: &str, addresses: &[String], peer: Option<&str>) -> Result
     let certificate = local_certificate()?;
     let token = new_token()?;
     let local = Live::local().map_err(|error| error.to_string())?;
-    run(&local, rest::PCSD_ACCEPT_TOKEN, &AcceptToken { token: token.clone() }, REQUEST_TIMEOUT)?;
+    run(&local, requests::PCSD_ACCEPT_TOKEN, &AcceptToken { token: token.clone() }, REQUEST_TIMEOUT)?;
 
     let peer = peer.map_or_else(Live::local, Live::host).map_err(|error| error.to_string())?;
     let host = Host {
@@ -61,7 +61,7 @@ pub fn introduce(name: &str, addresses: &[String], peer: Option<&str>) -> Result
         cert_sha256: Some(rhapsody_tls::fingerprint(&certificate)),
     };
     let change = Change { hosts_to_add: [(name.to_owned(), host)].into(), ..Change::default() };
-    run(&peer, rest::AUTH_KNOWN_HOSTS_CHANGE, &change, REQUEST_TIMEOUT)
+    run(&peer, requests::AUTH_KNOWN_HOSTS_CHANGE, &change, REQUEST_TIMEOUT)
 }
 
 fn local_certificate() -> Result<CertificateDer<'static>, String> {

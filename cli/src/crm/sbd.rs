@@ -3,13 +3,13 @@
 use super::LocalHost;
 use super::pcsd::REQUEST_TIMEOUT;
 use rhapsody_crm::Sbd;
-use rhapsody_rest::daemons::{sbd_devices, sbd_settings};
-use rhapsody_rest::{self as rest, Nothing};
+use rhapsody_requests::daemons::{sbd_devices, sbd_settings};
+use rhapsody_requests::{self as requests, Nothing};
 use rhapsody_watchdog::disk::Disk;
 
 /// Combines the configurations of all nodes. Fails if sbd is not enabled, or if the nodes list different disks.
 pub(super) fn read(host: &LocalHost) -> Result<Sbd, String> {
-    let states = host.run_on_cluster(rest::SBD_STATUS, &Nothing {}, REQUEST_TIMEOUT)?;
+    let states = host.run_on_cluster(requests::SBD_STATUS, &Nothing {}, REQUEST_TIMEOUT)?;
     if states.values().all(|state| state.enabled != Some(true)) {
         return Err("sbd is not enabled; 'rhapsody stonith sbd enable' sets it up".to_owned());
     }
@@ -18,7 +18,7 @@ pub(super) fn read(host: &LocalHost) -> Result<Sbd, String> {
 
     let mut disks: Option<Vec<String>> = None;
     let mut watchdogs = Vec::new();
-    for (node, text) in host.run_on_cluster(rest::SBD_CONFIG, &Nothing {}, REQUEST_TIMEOUT)? {
+    for (node, text) in host.run_on_cluster(requests::SBD_CONFIG, &Nothing {}, REQUEST_TIMEOUT)? {
         let text = text.ok_or_else(|| format!("cannot read the sbd configuration of {node}"))?;
         let settings = sbd_settings(&text);
         let node_disks = sbd_devices(&settings);

@@ -4,7 +4,7 @@ use crate::target_file::now;
 use rhapsody_agents_run::local_secrets::PLACEHOLDER;
 use rhapsody_cib::Cib;
 use rhapsody_ops::resource::tree;
-use rhapsody_rest::secrets::SecretName;
+use rhapsody_requests::secrets::SecretName;
 use rhapsody_status::Status;
 use std::collections::BTreeMap;
 

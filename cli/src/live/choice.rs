@@ -4,7 +4,7 @@
 mod tests;
 
 use super::survey::{Answer, Survey};
-use rhapsody_rest::workstation::{HostSummary, newest};
+use rhapsody_requests::workstation::{HostSummary, newest};
 use std::cmp::Reverse;
 
 /// What a host must know to serve a command.

@@ -1,6 +1,6 @@
 //! What tells one cluster from another.
 
-use rhapsody_rest::workstation::HostSummary;
+use rhapsody_requests::workstation::HostSummary;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 

@@ -11,7 +11,7 @@ use super::{Live, LiveError, Need, choice, contexts, environment, survey};
 use rhapsody_api::task::{CommandOptions, TaskResult};
 use rhapsody_host::default_host::VARIABLE;
 use rhapsody_ops::Claim;
-use rhapsody_rest::{self as rest, Call, Effect, Waits};
+use rhapsody_requests::{self as requests, Call, Effect, Waits};
 use serde::Serialize;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
@@ -290,7 +290,7 @@ impl Remote {
         timeout: Duration,
     ) -> Result<TaskResult, LiveError> {
         self.check()?;
-        let declaration = rest::declaration(command);
+        let declaration = requests::declaration(command);
         let is_read = declaration.is_some_and(|command| command.effect == Effect::Read);
         if !is_read {
             self.allow_change()?;

@@ -3,11 +3,11 @@
 mod peers;
 
 pub use peers::pairs;
-pub use rhapsody_rest::workstation::Answer;
+pub use rhapsody_requests::workstation::Answer;
 
 use super::{Live, LiveError, error_of};
-use rhapsody_rest::workstation::{HostSummary, PeerInstances};
-use rhapsody_rest::{self as rest, Nothing};
+use rhapsody_requests::workstation::{HostSummary, PeerInstances};
+use rhapsody_requests::{self as requests, Nothing};
 use std::collections::BTreeMap;
 use std::sync::mpsc::channel;
 use std::time::{Duration, Instant};
@@ -79,11 +79,12 @@ impl Survey {
 }
 
 pub fn ask(host: &Live) -> Result<HostSummary, LiveError> {
-    let task = host.run_for(rest::HOST_SUMMARY, &Nothing {}, TIMEOUT)?;
+    let task = host.run_for(requests::HOST_SUMMARY, &Nothing {}, TIMEOUT)?;
     if error_of(&task.reports).is_some() {
         return Err(LiveError::NotPermitted { host: host.name() });
     }
-    let summary = rest::HOST_SUMMARY.answer(task.result).map_err(|text| LiveError::BadResponse { text })?;
+    let summary =
+        requests::HOST_SUMMARY.answer(task.result).map_err(|text| LiveError::BadResponse { text })?;
     if !summary.is_complete {
         host.refuse_old_release(TIMEOUT)?;
         return Err(LiveError::BadResponse { text: format!("the summary of {} is incomplete", host.name()) });

@@ -1,8 +1,8 @@
 //! The events that commands wait for, and the text that describes their progress.
 
-use rhapsody_rest::rolling::WaitOf;
-use rhapsody_rest::wait::Wait;
-use rhapsody_rest::{self as rest, Waits};
+use rhapsody_requests::rolling::WaitOf;
+use rhapsody_requests::wait::Wait;
+use rhapsody_requests::{self as requests, Waits};
 use rhapsody_status::{Entry, Node, Status};
 use serde_json::Value;
 
@@ -25,17 +25,17 @@ impl Awaited {
     /// Returns what a drain, a return, a rehearsal or the change of a volume waits for, or `None` for another command.
     pub fn planned_work(command: &str, params: &Value) -> Option<Awaited> {
         let planned = [
-            rest::NODE_DRAIN.name,
-            rest::NODE_RETURN.name,
-            rest::CLUSTER_REHEARSE.name,
-            rest::CLUSTER_REHEARSAL_END.name,
-            rest::VOLUME_CREATE.name,
-            rest::VOLUME_ATTACH.name,
-            rest::VOLUME_PROMOTE.name,
-            rest::VOLUME_ADOPT.name,
+            requests::NODE_DRAIN.name,
+            requests::NODE_RETURN.name,
+            requests::CLUSTER_REHEARSE.name,
+            requests::CLUSTER_REHEARSAL_END.name,
+            requests::VOLUME_CREATE.name,
+            requests::VOLUME_ATTACH.name,
+            requests::VOLUME_PROMOTE.name,
+            requests::VOLUME_ADOPT.name,
         ];
         // A creation has no node of its own, and the volume's name tells it from another administrator's.
-        let subject = if [rest::VOLUME_CREATE.name, rest::VOLUME_ADOPT.name].contains(&command) {
+        let subject = if [requests::VOLUME_CREATE.name, requests::VOLUME_ADOPT.name].contains(&command) {
             "name"
         } else {
             "node"
@@ -138,7 +138,7 @@ fn describe_stopping_node(status: &Status, node: &Node) -> String {
 mod tests {
     use super::*;
     use rhapsody_cib::Cib;
-    use rhapsody_rest as rest;
+    use rhapsody_requests as requests;
     use serde_json::json;
 
     const NOW: i64 = 1_790_000_000;
@@ -196,7 +196,7 @@ mod tests {
     /// The spinner's text for a command while `a` is starting on n1.
     fn spinner_text(command: &str, params: &Value) -> Option<String> {
         let status = status(NO_SHUTDOWN, &[history("a", "start", PENDING)]);
-        let awaited = Awaited::declared(rest::declaration(command)?.waits, params)?;
+        let awaited = Awaited::declared(requests::declaration(command)?.waits, params)?;
         Some(awaited.describe(Some(&status)))
     }
 
@@ -223,7 +223,7 @@ mod tests {
     fn the_spinner_names_pending_actions_and_missing_nodes() {
         let enable = spinner_text("resource.enable", &json!({"wait": 60}));
         assert_eq!(enable.unwrap(), "Waiting: starting a on n1");
-        let start = spinner_text(rest::CLUSTER_START.name, &json!({"nodes": ["n2"]}));
+        let start = spinner_text(requests::CLUSTER_START.name, &json!({"nodes": ["n2"]}));
         assert_eq!(start.unwrap(), "Waiting for n2 to join");
     }
 
@@ -235,7 +235,7 @@ mod tests {
     #[test]
     fn two_creations_of_volumes_ask_for_different_progress() {
         let request =
-            |name: &str| match Awaited::planned_work(rest::VOLUME_CREATE.name, &json!({"name": name})) {
+            |name: &str| match Awaited::planned_work(requests::VOLUME_CREATE.name, &json!({"name": name})) {
                 Some(Awaited::PlannedWork(request)) => request,
                 other => panic!("{other:?}"),
             };

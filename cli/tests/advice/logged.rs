@@ -1,7 +1,7 @@
 //! A line of the log, typed again, sends the request that it stands for.
 
 use super::{Sandbox, split, tree};
-use rhapsody_rest::words::{Detail, of_command};
+use rhapsody_requests::words::{Detail, of_command};
 use serde_json::Value;
 use std::fs;
 
@@ -27,7 +27,7 @@ fn a_logged_command_sends_the_same_request() {
     for words in examples.map(split).filter(|words| !sandbox.could_escape(words)) {
         let Some(request) = sandbox.run(&words).2 else { continue };
         let (name, params) = command_of(&request);
-        let Some(command) = rhapsody_rest::declaration(name).filter(|command| command.audited) else {
+        let Some(command) = rhapsody_requests::declaration(name).filter(|command| command.audited) else {
             continue;
         };
         let logged = of_command(command, params, Detail::Values);

@@ -5,7 +5,7 @@ use rhapsody_api::core::Quorum;
 use rhapsody_api::{Message, Report, messages};
 use rhapsody_cib::Cib;
 use rhapsody_ops::Call;
-use rhapsody_rest::state::Members;
+use rhapsody_requests::state::Members;
 use rhapsody_status::Status;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -32,7 +32,7 @@ pub trait Backend {
     }
 
     /// The mirrored volumes, as they were last read.
-    fn volumes(&self) -> Vec<rhapsody_rest::volume::Volume> {
+    fn volumes(&self) -> Vec<rhapsody_requests::volume::Volume> {
         Vec::new()
     }
 

@@ -9,7 +9,7 @@ use rhapsody_api::conditions::{self, Command, Condition};
 use rhapsody_api::problems::Problem;
 use rhapsody_ops::objects::Kind;
 use rhapsody_readiness::problems::{Urgency, failure_result};
-use rhapsody_rest::hosts::Known;
+use rhapsody_requests::hosts::Known;
 use rhapsody_status::Failure;
 
 /// The port of a node's console if the known hosts name no other.
@@ -112,7 +112,8 @@ fn remedies(context: &Context, cluster: Cluster, problem: &Condition) -> Html {
 /// Links to the consoles of the nodes that this one does not reach.
 fn other_consoles(context: &Context, cluster: Cluster) -> Html {
     // If the known hosts cannot be read, the links use the nodes' names.
-    let known_hosts = context.query(rhapsody_rest::HOST_LIST, &rhapsody_rest::Nothing {}).unwrap_or_default();
+    let known_hosts =
+        context.query(rhapsody_requests::HOST_LIST, &rhapsody_requests::Nothing {}).unwrap_or_default();
     html! {
         @for member in cluster.members.members.iter().filter(|member| !member.online) {
             a href=(console_url(&member.name, known_hosts.get(&member.name))) { "Console of " (member.name) }

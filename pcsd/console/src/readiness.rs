@@ -6,7 +6,7 @@ use crate::{Cluster, Context};
 use maud::{Html, html};
 use rhapsody_readiness::tested::Checked;
 use rhapsody_readiness::{FailureKind, PredictedFailure, Verdict, text};
-use rhapsody_rest::readiness::{CHECK_WITH_FACTS, Check};
+use rhapsody_requests::readiness::{CHECK_WITH_FACTS, Check};
 use rhapsody_status::{Entry, Status};
 use std::collections::BTreeSet;
 

@@ -3,7 +3,7 @@
 use crate::state::{State, Tone};
 use crate::widgets::{node_link, resource_link};
 use maud::{Html, html};
-use rhapsody_rest::volume::{Volume, VolumeState};
+use rhapsody_requests::volume::{Volume, VolumeState};
 
 pub fn card(volumes: &[Volume]) -> Html {
     html! {

@@ -80,7 +80,7 @@ macro_rules! declaration {
             /// The fields of the request, at any depth, that are hidden when the request is shown again.
             pub secret: &'static [&'static str],
             /// The command as the log shows it, if its name is not what a user types. It is a template, which
-            /// `words/template.rs` of `rhapsody-rest` describes.
+            /// `words/template.rs` of `rhapsody-requests` describes.
             pub words: Option<&'static str>,
             /// The field that names the resources which the command starts, stops, moves or cleans up. A token that is
             /// limited to those resources may run the command.

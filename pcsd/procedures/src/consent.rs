@@ -1,6 +1,6 @@
 //! The single risks that a user can accept. `--force` accepts all of them, and lost data too.
 
-use rhapsody_rest::rolling::{ACCEPT_STANDBY, ACCEPT_UNCHECKED_REPLICAS};
+use rhapsody_requests::rolling::{ACCEPT_STANDBY, ACCEPT_UNCHECKED_REPLICAS};
 use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]

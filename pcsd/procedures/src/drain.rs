@@ -17,7 +17,7 @@ use crate::records::{self, DRAIN, Drain, Reason, SET_BY_DRAIN, STANDBY_REASON};
 use crate::{Claim, Ctx, Done, Stop, View, preferences, timeout, validate_reason, validate_watch};
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
-use rhapsody_rest::rolling::NodeDrain;
+use rhapsody_requests::rolling::NodeDrain;
 use std::sync::Arc;
 
 /// A drain, by `node drain` or by a rolling reboot.

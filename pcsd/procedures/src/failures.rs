@@ -2,7 +2,7 @@
 
 use rhapsody_cib::{Cib, Element};
 use rhapsody_ops::resource::tree;
-use rhapsody_rest::resource::Cleanup;
+use rhapsody_requests::resource::Cleanup;
 
 /// The ids of the primitives that a cleanup or refresh covers. Without `strict`, a resource stands for its whole group
 /// or clone.

@@ -58,7 +58,7 @@ pub use watch::{TICK, Watch};
 
 use rhapsody_api::messages;
 use rhapsody_cib::Cib;
-use rhapsody_rest::rolling::{TIMEOUT_S, WATCH_MAX_S};
+use rhapsody_requests::rolling::{TIMEOUT_S, WATCH_MAX_S};
 use std::time::Duration;
 
 /// A longer timeout in a request is reduced to this.

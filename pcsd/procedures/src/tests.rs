@@ -16,7 +16,7 @@ use super::view::View;
 use super::{drain, reason, returning};
 use clusters::*;
 use rhapsody_readiness::{Evidence, ResourceProblem, Scope, Site};
-use rhapsody_rest::rolling::{RebootStep, RehearsedMove, RollingReboot};
+use rhapsody_requests::rolling::{RebootStep, RehearsedMove, RollingReboot};
 use std::time::Duration;
 
 /// The two values of `force`.

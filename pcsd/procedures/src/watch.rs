@@ -10,7 +10,7 @@ use crate::runner::Pending;
 use crate::timers::{self, Clock};
 use crate::{Ctx, Done, View, drain, files, preferences, reboot, rehearsal, returning};
 use rhapsody_cib::Cib;
-use rhapsody_rest::rolling::TIMEOUT_S;
+use rhapsody_requests::rolling::TIMEOUT_S;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};

@@ -11,7 +11,7 @@ use crate::replication::{Record, Records, Replica, merge};
 use anyhow::Context;
 use rhapsody_host::state::{self, Damage, StateFile};
 use rhapsody_host::{Paths, files, format, unix_seconds};
-use rhapsody_rest::tokens::{ApiToken, Scope, Token, TokenRecord};
+use rhapsody_requests::tokens::{ApiToken, Scope, Token, TokenRecord};
 use rhapsody_tls::fingerprint;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};

@@ -16,7 +16,7 @@ use crate::replication::{self, Kind};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use rhapsody_host::files;
-use rhapsody_rest::tokens::TokenRecord;
+use rhapsody_requests::tokens::TokenRecord;
 use ring::hmac;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};

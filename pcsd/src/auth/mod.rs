@@ -21,7 +21,7 @@ pub mod tokens;
 use accounts::{Lookup, Queue};
 use limit::Limit;
 use rhapsody_host::Paths;
-use rhapsody_rest::tokens::Scope;
+use rhapsody_requests::tokens::Scope;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;

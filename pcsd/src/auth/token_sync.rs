@@ -12,7 +12,7 @@ use anyhow::Context;
 use rhapsody_api::conditions::{self, Advice, Condition};
 use rhapsody_host::state::StateFile;
 use rhapsody_host::{files, format};
-use rhapsody_rest::tokens::TokenRecord;
+use rhapsody_requests::tokens::TokenRecord;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};

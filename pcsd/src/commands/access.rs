@@ -8,8 +8,8 @@ use rhapsody_api::messages;
 use rhapsody_cib::acl::{self, Who};
 use rhapsody_cib::{Cib, secrets};
 use rhapsody_ops::resource::tree;
-use rhapsody_rest::Declaration;
-use rhapsody_rest::tokens::ApiToken;
+use rhapsody_requests::Declaration;
+use rhapsody_requests::tokens::ApiToken;
 use serde_json::Value;
 use std::collections::BTreeSet;
 

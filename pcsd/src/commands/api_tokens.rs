@@ -10,8 +10,8 @@ use crate::replication::{self, Kind};
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::time::input;
 use rhapsody_host::unix_seconds;
-use rhapsody_rest::tokens::{ApiToken, IssuedToken, NewToken, Revoke, Scope, Token, TokenRecord};
-use rhapsody_rest::{Nothing, TOKEN_SYNC};
+use rhapsody_requests::tokens::{ApiToken, IssuedToken, NewToken, Revoke, Scope, Token, TokenRecord};
+use rhapsody_requests::{Nothing, TOKEN_SYNC};
 use std::time::Duration;
 
 const EXCHANGE_TIMEOUT: Duration = Duration::from_secs(5);

@@ -6,7 +6,7 @@ use crate::booth::{self, Instance};
 use crate::cluster_files;
 use crate::peers::{self, PeerError, PeerRequest};
 use rhapsody_api::{Report, messages};
-use rhapsody_rest::files::{BoothOf, BoothSync};
+use rhapsody_requests::files::{BoothOf, BoothSync};
 use serde_json::json;
 
 /// Fetches an instance's files from another node.

@@ -13,8 +13,8 @@ use rhapsody_procedures::files::Entry;
 use rhapsody_readiness::tested::FencingRecord;
 use serde::{Deserialize, Serialize};
 
-pub use rhapsody_rest::readiness::CHECK_WITH_FACTS as CLUSTER_CHECK;
-pub use rhapsody_rest::*;
+pub use rhapsody_requests::readiness::CHECK_WITH_FACTS as CLUSTER_CHECK;
+pub use rhapsody_requests::*;
 
 /// The envelope that is declared as `Document`.
 #[derive(Clone, Serialize, Deserialize)]
@@ -31,7 +31,7 @@ impl<T> From<T> for Json<T> {
 
 macro_rules! calls {
     ($($id:ident: $request:ty => $response:ty;)*) => {
-        $(pub const $id: Call<$request, $response> = Call::new(rhapsody_rest::$id.name);)*
+        $(pub const $id: Call<$request, $response> = Call::new(rhapsody_requests::$id.name);)*
     };
 }
 

@@ -7,8 +7,8 @@ use crate::known_hosts::Host;
 use crate::peers::{self, PeerRequest};
 use crate::{cluster_files, tls};
 use rhapsody_api::{Report, messages};
-use rhapsody_rest::Nothing;
-use rhapsody_rest::hosts::CertKey;
+use rhapsody_requests::Nothing;
+use rhapsody_requests::hosts::CertKey;
 
 /// Replaces this host's certificate and key, and updates the pins of the old certificate.
 pub async fn certkey(ctx: &Ctx, params: CertKey) -> Done {

@@ -6,8 +6,8 @@ use rhapsody_api::{Report, messages};
 use rhapsody_cib::{Cib, secrets};
 use rhapsody_engine::Snapshot;
 use rhapsody_ops::cluster::cib_push::SCOPES;
-use rhapsody_rest::names::{KINDS_MAX, Names, NamesOf};
-use rhapsody_rest::state::CibOf;
+use rhapsody_requests::names::{KINDS_MAX, Names, NamesOf};
+use rhapsody_requests::state::CibOf;
 use rhapsody_xml::{Document, Element};
 
 /// The unfiltered live CIB as text.

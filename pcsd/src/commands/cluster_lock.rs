@@ -17,8 +17,8 @@ use crate::cluster_files;
 use crate::peers;
 use crate::permissions::{Access, Permission};
 use rhapsody_api::messages;
-use rhapsody_rest as rest;
-use rhapsody_rest::cluster::Holder;
+use rhapsody_requests as requests;
+use rhapsody_requests::cluster::Holder;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
@@ -208,7 +208,8 @@ async fn request_lease(
     holder: &Holder,
 ) -> peers::Responses<Option<Holder>> {
     // The command that wants the lock is already authorised.
-    peers::call_all(app, nodes, rest::CLUSTER_TURN, holder, &User::superuser(), peers::STATUS_TIMEOUT).await
+    peers::call_all(app, nodes, requests::CLUSTER_TURN, holder, &User::superuser(), peers::STATUS_TIMEOUT)
+        .await
 }
 
 /// Spawns a task that renews the leases until the guard is dropped, and then releases them.

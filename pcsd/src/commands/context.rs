@@ -7,7 +7,7 @@ use crate::auth::User;
 use crate::cluster_files;
 use rhapsody_api::task::CommandOptions;
 use rhapsody_api::{Message, Report, messages};
-use rhapsody_rest::Call;
+use rhapsody_requests::Call;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use std::sync::{Arc, Mutex, PoisonError};

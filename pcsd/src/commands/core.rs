@@ -12,7 +12,7 @@ use rhapsody_cib::{Cib, patch::Patch};
 use rhapsody_engine::EngineError;
 use rhapsody_engine::migration::guard::Guard;
 use rhapsody_ops::cib_diff::masked;
-use rhapsody_rest::state::Asked;
+use rhapsody_requests::state::Asked;
 
 /// Authorizes a tool's request, and forwards it to the engine.
 pub async fn request(ctx: &Ctx, forwarded: Asked) -> Done<Response> {

@@ -10,9 +10,9 @@ use base64::prelude::{BASE64_STANDARD, Engine};
 use rhapsody_api::{Message, Report, messages};
 use rhapsody_conf::Conf;
 use rhapsody_host::state::StateFile;
-use rhapsody_rest::Nothing;
-use rhapsody_rest::dr::{Role, SetSite, Site, SiteStatus, Sites, Statuses};
-use rhapsody_rest::state::StatusOf;
+use rhapsody_requests::Nothing;
+use rhapsody_requests::dr::{Role, SetSite, Site, SiteStatus, Sites, Statuses};
+use rhapsody_requests::state::StatusOf;
 use serde_json::{Value, json};
 
 /// The `type` of the disaster recovery file in pcs's `put_file` and `remove_file`.

@@ -5,7 +5,7 @@ use crate::app::App;
 use crate::peers::{self, STATUS_TIMEOUT};
 use rhapsody_api::{Message, Report, messages};
 use rhapsody_host::cib_copy;
-use rhapsody_rest::{HOST_SUMMARY, Nothing};
+use rhapsody_requests::{HOST_SUMMARY, Nothing};
 
 /// The refusal for this node, if it is stopped and has such a file.
 pub fn refusal(app: &App) -> Option<Message> {

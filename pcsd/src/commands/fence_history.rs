@@ -5,8 +5,8 @@ use crate::diagnosis::warnings::fence_loops;
 use rhapsody_api::core::FenceEvent;
 use rhapsody_api::messages;
 use rhapsody_cib::{Cib, acl, secrets};
-use rhapsody_rest::Nothing;
-use rhapsody_rest::fencing::CleanHistory;
+use rhapsody_requests::Nothing;
+use rhapsody_requests::fencing::CleanHistory;
 
 pub async fn show(ctx: &Ctx, _: Nothing) -> Done<Vec<FenceEvent>> {
     let mut history =

@@ -14,8 +14,8 @@ use crate::status::Rendered;
 use rhapsody_api::messages;
 use rhapsody_cib::Cib;
 use rhapsody_ops::table as ops;
-use rhapsody_rest::state::Shown;
-use rhapsody_rest::{Call, Declaration, declared};
+use rhapsody_requests::state::Shown;
+use rhapsody_requests::{Call, Declaration, declared};
 use serde::Serialize;
 use serde_json::Value;
 use std::pin::Pin;
@@ -73,7 +73,9 @@ macro_rules! previewer {
             concat!(stringify!($id), " has a preview function and does not declare it")
         );
         Some(|ctx, old, params| {
-            Box::pin(async move { $preview(ctx, old, ctx.parse_request(rhapsody_rest::$id, params)?).await })
+            Box::pin(
+                async move { $preview(ctx, old, ctx.parse_request(rhapsody_requests::$id, params)?).await },
+            )
         })
     }};
 }
@@ -83,7 +85,7 @@ macro_rules! handlers {
     ($($id:ident => $handler:path $(, preview $preview:path)?;)*) => {
         // The array has a fixed length, so that a missing row does not compile either.
         static HANDLERS: [Row; declared::ALL.len()] = [$(Row {
-            name: rhapsody_rest::$id.name,
+            name: rhapsody_requests::$id.name,
             handler: |ctx, params| Box::pin(async move {
                 let request = ctx.parse_request(calls::$id, params)?;
                 serialize_output(ctx, calls::$id, $handler(ctx, request).await?)

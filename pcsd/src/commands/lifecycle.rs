@@ -12,9 +12,9 @@ use futures_util::stream::FuturesUnordered;
 use indexmap::IndexSet;
 use rhapsody_api::{Report, messages};
 use rhapsody_engine::corosync_conf;
-use rhapsody_rest::cluster::Where;
-use rhapsody_rest::wait::Wait;
-use rhapsody_rest::{Nothing, declared};
+use rhapsody_requests::cluster::Where;
+use rhapsody_requests::wait::Wait;
+use rhapsody_requests::{Nothing, declared};
 use std::time::{Duration, Instant};
 
 /// The timeout of one stop request. A slow node gets up to [`STOP_TRIES`] requests, as with pcs.

@@ -19,7 +19,7 @@ use rhapsody_host::unix_seconds;
 use rhapsody_ops::guards::Consent;
 use rhapsody_ops::work::NodeNames;
 use rhapsody_ops::{Effect, Env, Outcome};
-use rhapsody_rest::wait::Wait;
+use rhapsody_requests::wait::Wait;
 use serde_json::Value;
 
 /// An operation, with the parameters that pcsd handles taken out of its request.

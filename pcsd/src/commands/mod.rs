@@ -1,4 +1,4 @@
-//! Runs the commands of `/api/v2`. pcsd's own are declared in `rhapsody_rest`. Every other name is an operation of
+//! Runs the commands of `/api/v2`. pcsd's own are declared in `rhapsody_requests`. Every other name is an operation of
 //! `rhapsody_ops` on the live CIB, or one of `rhapsody_ops::conf` on the corosync.conf of all nodes.
 
 mod access;
@@ -81,14 +81,14 @@ use audit::refusals;
 use rhapsody_api::task::{Command, TaskFinish, TaskResult, TaskState};
 use rhapsody_api::{Report, messages};
 use rhapsody_ops::Claim;
-use rhapsody_rest::words::of_name as words;
-use rhapsody_rest::{self as rest, Declaration, Effect};
+use rhapsody_requests::words::of_name as words;
+use rhapsody_requests::{self as requests, Declaration, Effect};
 use serde_json::Value;
 use std::sync::Arc;
 
 /// Returns a command's declaration, or `None` if pcsd has no such command.
 pub fn declaration(command: &str) -> Option<&'static Declaration> {
-    rest::declaration(command).filter(|command| !command.file_only)
+    requests::declaration(command).filter(|command| !command.file_only)
 }
 
 /// Returns the access that a command requires, or `None` if there is no such command.
@@ -194,7 +194,7 @@ mod tests {
     #[test]
     fn every_command_has_one_entry_and_no_operation_is_hidden() {
         let mut seen = std::collections::HashSet::new();
-        for name in rest::COMMANDS.iter().map(|row| row.signature.name) {
+        for name in requests::COMMANDS.iter().map(|row| row.signature.name) {
             assert!(seen.insert(name), "{name} is there twice");
             assert!(rhapsody_ops::declaration(name).is_none(), "{name} is an operation as well");
         }

@@ -6,7 +6,7 @@ use crate::auth::User;
 use crate::cluster_files;
 use crate::peers::{self, PeerError, Responses};
 use rhapsody_api::messages;
-use rhapsody_rest::{Call, Declaration};
+use rhapsody_requests::{Call, Declaration};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::time::Duration;

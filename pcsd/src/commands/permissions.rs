@@ -8,8 +8,8 @@ use crate::permissions::{self, Access, LEVELS, List, Permission};
 use crate::replication::{self, Kind, Occasion, Records, documents};
 use rhapsody_api::{Message, Report, messages};
 use rhapsody_host::Paths;
-use rhapsody_rest::Nothing;
-use rhapsody_rest::permissions::{Entry, Listed, ReplacePermissions};
+use rhapsody_requests::Nothing;
+use rhapsody_requests::permissions::{Entry, Listed, ReplacePermissions};
 use rhapsody_text::printable;
 use std::collections::BTreeSet;
 

@@ -8,8 +8,8 @@ use rhapsody_cib::Cib;
 use rhapsody_host::unix_seconds;
 use rhapsody_ops::cib_diff;
 use rhapsody_ops::resource::tree;
-use rhapsody_rest::Effect;
-pub use rhapsody_rest::preview::Preview;
+use rhapsody_requests::Effect;
+pub use rhapsody_requests::preview::Preview;
 use rhapsody_scheduler::simulate::Request;
 use rhapsody_status::preview;
 use serde_json::Value;
@@ -34,7 +34,7 @@ impl Scenario {
 }
 
 /// The dry run as a command of its own, for clients of `/api/v2`.
-pub async fn command(ctx: &Ctx, request: rhapsody_rest::preview::Request) -> Done<Preview> {
+pub async fn command(ctx: &Ctx, request: rhapsody_requests::preview::Request) -> Done<Preview> {
     let name = &request.command;
     let command = super::declaration(name).ok_or_else(|| ctx.stop(messages::command_unknown(name)))?;
     if !crate::permissions::may_run(&ctx.user, command, &ctx.app.paths) {

@@ -17,7 +17,7 @@ use rhapsody_conf::Conf;
 use rhapsody_engine::Capabilities;
 use rhapsody_ops::quorum::config::device;
 use rhapsody_procedures::files::Nodes;
-use rhapsody_rest::daemons::ServiceAction;
+use rhapsody_requests::daemons::ServiceAction;
 
 /// Installs certificates for a new device. This runs before the nodes get `after`, so that a failure leaves the votes
 /// as they are.

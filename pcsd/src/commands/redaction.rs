@@ -69,11 +69,11 @@ pub fn without_values(error: &serde_json::Error) -> String {
 mod tests {
     use super::*;
     use rhapsody_api::task::CommandOptions;
-    use rhapsody_rest as rest;
+    use rhapsody_requests as requests;
 
     #[test]
     fn a_secret_field_is_a_field_of_the_request() {
-        for (command, schemas) in rest::declared::ALL.iter().zip(rest::SCHEMAS) {
+        for (command, schemas) in requests::declared::ALL.iter().zip(requests::SCHEMAS) {
             let mut generator = schemars::SchemaGenerator::default();
             let request = (schemas.request)(&mut generator);
             let schema = serde_json::json!([request, generator.definitions()]).to_string();
@@ -86,7 +86,7 @@ mod tests {
     #[test]
     fn passwords_are_not_shown_again() {
         let command = Command {
-            command_name: rest::AUTH_AUTH_HOSTS.name.to_owned(),
+            command_name: requests::AUTH_AUTH_HOSTS.name.to_owned(),
             params: serde_json::json!({"hosts": {"n1": {"username": "u", "password": "p"}}}),
             options: CommandOptions::default(),
         };

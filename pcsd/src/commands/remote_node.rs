@@ -17,8 +17,8 @@ use rhapsody_api::{Message, Report, messages};
 use rhapsody_cib::{Cib, nvpair};
 use rhapsody_ops::resource::tree;
 use rhapsody_readiness::remote::{self, RemoteNode};
-use rhapsody_rest::daemons::ServiceAction;
-use rhapsody_rest::wait::Wait;
+use rhapsody_requests::daemons::ServiceAction;
+use rhapsody_requests::wait::Wait;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
 

@@ -12,11 +12,11 @@ use crate::{cluster_files, peers};
 use rhapsody_engine::Leftovers;
 use rhapsody_ops::{conf, table as ops};
 use rhapsody_procedures::runner::Cluster as _;
-use rhapsody_rest::cluster::Where;
-use rhapsody_rest::hosts::Auth;
-use rhapsody_rest::resource::Move;
-use rhapsody_rest::rolling::{NodeDrain, NodeReturn};
-use rhapsody_rest::{self as rest, Declaration, Effect};
+use rhapsody_requests::cluster::Where;
+use rhapsody_requests::hosts::Auth;
+use rhapsody_requests::resource::Move;
+use rhapsody_requests::rolling::{NodeDrain, NodeReturn};
+use rhapsody_requests::{self as requests, Declaration, Effect};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::pin::Pin;
@@ -34,7 +34,7 @@ const NOT_IDEMPOTENT: &[&str] = &[
     // Without a node, these move the resource on each time.
     ops::RESOURCE_BAN.name,
     ops::RESOURCE_MOVE.name,
-    rest::RESOURCE_MOVE_AUTOCLEAN.name,
+    requests::RESOURCE_MOVE_AUTOCLEAN.name,
     // These also act on other hosts.
     ops::CLUSTER_NODE_ADD_GUEST.name,
     ops::CLUSTER_NODE_ADD_REMOTE.name,
@@ -48,11 +48,11 @@ const NOT_IDEMPOTENT: &[&str] = &[
 
 /// The actions that refuse to do the same again.
 const REFUSING: &[&str] = &[
-    rest::CLUSTER_ADD_NODES.name,
-    rest::CLUSTER_REMOVE_NODES.name,
-    rest::CLUSTER_SETUP.name,
-    rest::API_TOKEN_CREATE.name,
-    rest::TOKEN_REVOKE.name,
+    requests::CLUSTER_ADD_NODES.name,
+    requests::CLUSTER_REMOVE_NODES.name,
+    requests::CLUSTER_SETUP.name,
+    requests::API_TOKEN_CREATE.name,
+    requests::TOKEN_REVOKE.name,
 ];
 
 /// Finds out before an action whether the state that it asks for is reached already.

@@ -5,8 +5,8 @@ use crate::backup::Tar;
 use crate::{cluster_files, peers, report};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use rhapsody_api::{Report, messages};
-use rhapsody_rest as rest;
-use rhapsody_rest::journal::{Files, Period, ReportOf};
+use rhapsody_requests as requests;
+use rhapsody_requests::journal::{Files, Period, ReportOf};
 use std::time::Duration;
 
 /// The timeout for a node's files, of which there may be many.
@@ -42,7 +42,7 @@ async fn collect(ctx: &Ctx, period: Period) -> Done<Vec<(String, Files)>> {
     let nodes = cluster_files::node_names(&ctx.app);
     let timeout = ctx.request_timeout(NODE_TIMEOUT);
     let responses =
-        peers::call_all(&ctx.app, &nodes, rest::CLUSTER_REPORT_PART, &period, &ctx.user, timeout).await;
+        peers::call_all(&ctx.app, &nodes, requests::CLUSTER_REPORT_PART, &period, &ctx.user, timeout).await;
     let mut by_node = Vec::new();
     for (node, response) in responses {
         match response {

@@ -3,7 +3,7 @@
 
 use crate::auth::User;
 use crate::permissions::Permission;
-use rhapsody_rest::{Declaration, Waits};
+use rhapsody_requests::{Declaration, Waits};
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -92,7 +92,7 @@ impl RequestLimits {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rhapsody_rest::declared::STATUS;
+    use rhapsody_requests::declared::STATUS;
     use tokio::time::error::Elapsed;
 
     /// Starts a read request, and fails if it has to wait.

@@ -4,7 +4,7 @@ use super::{Ctx, Done};
 use crate::daemons::tool;
 use rhapsody_api::messages;
 use rhapsody_engine::tool::Output;
-use rhapsody_rest::fencing::{UnfenceMpath, UnfenceScsi};
+use rhapsody_requests::fencing::{UnfenceMpath, UnfenceScsi};
 
 /// The exit status of a fence agent's `status` for a target that is fenced.
 const STATUS_OFF: i32 = 2;

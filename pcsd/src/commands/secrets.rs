@@ -8,9 +8,9 @@ use rhapsody_agents_run::local_secrets::PLACEHOLDER;
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::{Cib, Element, nvpair};
 use rhapsody_ops::resource::tree;
-use rhapsody_rest::secrets::{DeleteSecret, SecretName, SecretRecords, SetSecret};
-use rhapsody_rest::wait::Wait;
-use rhapsody_rest::{Nothing, SECRET_EXCHANGE};
+use rhapsody_requests::secrets::{DeleteSecret, SecretName, SecretRecords, SetSecret};
+use rhapsody_requests::wait::Wait;
+use rhapsody_requests::{Nothing, SECRET_EXCHANGE};
 
 const PARAMETERS: &str = "instance_attributes";
 

@@ -5,9 +5,9 @@ use super::{Ctx, Done};
 use crate::daemons::Daemon;
 use crate::peers::{self, PeerRequest, Responses};
 use rhapsody_api::{Message, Report, messages};
-use rhapsody_rest::Nothing;
-use rhapsody_rest::daemons::ServiceAction::{self, Disable, Enable, Start, Stop};
-use rhapsody_rest::daemons::ServiceState;
+use rhapsody_requests::Nothing;
+use rhapsody_requests::daemons::ServiceAction::{self, Disable, Enable, Start, Stop};
+use rhapsody_requests::daemons::ServiceState;
 use serde_json::Value;
 
 /// The suffix of the response of a route that had nothing to do. pcs compares the whole text.

@@ -3,9 +3,9 @@
 use super::{Ctx, Done, cluster, lifecycle};
 use crate::{cluster_files, peers};
 use rhapsody_engine::systemd;
-use rhapsody_rest::CLUSTER_START_WAITS_FOR;
-use rhapsody_rest::cluster::Where;
-use rhapsody_rest::wait::Wait;
+use rhapsody_requests::CLUSTER_START_WAITS_FOR;
+use rhapsody_requests::cluster::Where;
+use rhapsody_requests::wait::Wait;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::time::Instant;

@@ -4,7 +4,7 @@ use super::{Ctx, Done};
 use crate::acl_filter;
 use rhapsody_api::messages;
 use rhapsody_cib::{Cib, nvpair};
-use rhapsody_rest::Nothing;
+use rhapsody_requests::Nothing;
 
 /// Removes the `cluster-name` property for `pcs cluster rename`. The cluster sets it again from corosync.conf.
 pub async fn remove_cluster_name(ctx: &Ctx, _: Nothing) -> Done {

@@ -4,7 +4,7 @@ use super::{Ctx, Done};
 use rhapsody_api::messages;
 use rhapsody_host::state::StateFile;
 use rhapsody_host::{Paths, files, format, unix_seconds};
-use rhapsody_rest::permissions::SyncOptions;
+use rhapsody_requests::permissions::SyncOptions;
 use serde::{Deserialize, Serialize};
 
 const PAUSE: &str = "sync_thread_pause";

@@ -6,7 +6,7 @@ use rhapsody_api::conditions::{Advice, Condition, Kind};
 use rhapsody_api::messages;
 use rhapsody_engine::TicketValues;
 use rhapsody_ops::booth::DEFAULT_NAME;
-use rhapsody_rest::files::{BoothInstance, BoothTicket};
+use rhapsody_requests::files::{BoothInstance, BoothTicket};
 use rhapsody_status::Ticket;
 use std::collections::BTreeSet;
 

@@ -3,7 +3,7 @@
 use super::{Ctx, Done};
 use crate::auth::pcs_users;
 use rhapsody_api::messages;
-use rhapsody_rest::hosts::{AcceptToken, DropTokens};
+use rhapsody_requests::hosts::{AcceptToken, DropTokens};
 use std::ops::RangeInclusive;
 
 /// The lengths of a token that is accepted. The longest is pcs's largest token file, 256 bytes, in base64.

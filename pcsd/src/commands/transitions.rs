@@ -9,9 +9,9 @@ use indexmap::IndexMap;
 use rhapsody_api::messages;
 use rhapsody_cib::Cib;
 use rhapsody_host::text_file;
-use rhapsody_rest as rest;
-use rhapsody_rest::Nothing;
-use rhapsody_rest::journal::{InputOf, Kept as StoredInputs};
+use rhapsody_requests as requests;
+use rhapsody_requests::Nothing;
+use rhapsody_requests::journal::{InputOf, Kept as StoredInputs};
 use std::fmt::Display;
 use std::path::Path;
 use std::time::{Duration, UNIX_EPOCH};
@@ -45,13 +45,13 @@ pub async fn list(ctx: &Ctx, _: Nothing) -> Done<IndexMap<String, StoredInputs>>
     let others = cluster_files::other_names(&ctx.app);
     let timeout = ctx.request_timeout(NODE_TIMEOUT);
     let responses =
-        peers::call_all(&ctx.app, &others, rest::TRANSITIONS_PART, &Nothing {}, &ctx.user, timeout).await;
+        peers::call_all(&ctx.app, &others, requests::TRANSITIONS_PART, &Nothing {}, &ctx.user, timeout).await;
     for (node, response) in responses {
         match response {
             Ok(inputs) => {
                 by_node.insert(node, inputs);
             }
-            Err(error) => warn_unreachable(ctx, &node, rest::TRANSITIONS_PART.name, &error),
+            Err(error) => warn_unreachable(ctx, &node, requests::TRANSITIONS_PART.name, &error),
         }
     }
     Ok(by_node)
@@ -70,9 +70,9 @@ async fn input_of_peer(ctx: &Ctx, peer: String, name: String) -> Done<String> {
     let request = InputOf { node: None, name };
     let timeout = ctx.request_timeout(NODE_TIMEOUT);
     let mut responses =
-        peers::call_all(&ctx.app, &[peer], rest::TRANSITION_INPUT, &request, &ctx.user, timeout).await;
+        peers::call_all(&ctx.app, &[peer], requests::TRANSITION_INPUT, &request, &ctx.user, timeout).await;
     let (node, response) = responses.pop().ok_or(Stop)?;
-    response.map_err(|error| ctx.fail(unreachable_report(&node, rest::TRANSITION_INPUT.name, &error)))
+    response.map_err(|error| ctx.fail(unreachable_report(&node, requests::TRANSITION_INPUT.name, &error)))
 }
 
 async fn local_input(ctx: &Ctx, name: &str) -> Done<String> {

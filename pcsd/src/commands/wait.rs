@@ -6,7 +6,7 @@ use crate::peers::{self, PeerRequest};
 use rhapsody_api::core::CoreError;
 use rhapsody_api::{Report, messages};
 use rhapsody_engine::EngineError;
-use rhapsody_rest::wait::{Idle, Wait};
+use rhapsody_requests::wait::{Idle, Wait};
 use serde_json::Value;
 use std::time::Duration;
 use tokio::time::Instant;

@@ -15,9 +15,9 @@ use crate::peers::{self, PeerError, PeerRequest};
 use rhapsody_agents_catalog::{AgentName, Agents, Validation};
 use rhapsody_api::{Report, messages};
 use rhapsody_ops::cluster::setup::NODES_MAX;
-use rhapsody_rest::PCSD_ACCEPT_TOKEN;
-use rhapsody_rest::hosts::AcceptToken;
-use rhapsody_rest::workstation::{Logins, ValidateOptions};
+use rhapsody_requests::PCSD_ACCEPT_TOKEN;
+use rhapsody_requests::hosts::AcceptToken;
+use rhapsody_requests::workstation::{Logins, ValidateOptions};
 use std::collections::BTreeMap;
 
 /// Exchanges a user's logins for hosts' tokens, and stores all of those or none. The logins are not stored, because

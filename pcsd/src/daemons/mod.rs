@@ -18,7 +18,7 @@ use anyhow::{Result, bail};
 use rhapsody_api::Message;
 use rhapsody_engine::Feature;
 use rhapsody_host::Paths;
-use rhapsody_rest::daemons::{ServiceAction, ServiceState};
+use rhapsody_requests::daemons::{ServiceAction, ServiceState};
 
 /// A daemon that pcsd controls besides the engine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -2,7 +2,7 @@
 
 use crate::app::App;
 use rhapsody_host::{Paths, Process, files};
-use rhapsody_rest::daemons::{DiskCheck, ServiceState, WatchdogCheck, sbd_settings};
+use rhapsody_requests::daemons::{DiskCheck, ServiceState, WatchdogCheck, sbd_settings};
 use rhapsody_text::input::{self, Kind};
 use rhapsody_watchdog::sysconfig::{self, Settings};
 use std::collections::BTreeMap;

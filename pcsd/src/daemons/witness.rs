@@ -6,7 +6,7 @@ use crate::duties::{Next, Work};
 use anyhow::{Context, Result, bail, ensure};
 use rhapsody_engine::{programs, systemd, tool};
 use rhapsody_host::{Paths, Process, files};
-use rhapsody_rest::daemons::ServiceAction;
+use rhapsody_requests::daemons::ServiceAction;
 use std::path::Path;
 use std::process::Stdio;
 use std::sync::Arc;

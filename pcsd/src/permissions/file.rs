@@ -7,7 +7,7 @@ use crate::replication::{Record, Records, merge};
 use anyhow::Context;
 use rhapsody_host::state::{self, Damage, StateFile};
 use rhapsody_host::{Paths, files};
-use rhapsody_rest::permissions::Entry;
+use rhapsody_requests::permissions::Entry;
 use rhapsody_text::input::{self, Kind};
 use serde_json::{Value, json};
 use std::sync::{Mutex, MutexGuard, PoisonError};

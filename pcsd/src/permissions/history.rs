@@ -11,7 +11,7 @@
 use super::{LEVELS, level_includes};
 use crate::replication::{Record, Records, merge};
 use rhapsody_ops::Permission;
-use rhapsody_rest::permissions::Entry;
+use rhapsody_requests::permissions::Entry;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,6 +1,6 @@
 //! Authorization: the permission list in `pcs_settings.conf`, and its levels.
 //!
-//! The level that a route or command needs is declared only in its table: `pcs::ROUTES`, or those of `rhapsody_rest`
+//! The level that a route or command needs is declared only in its table: `pcs::ROUTES`, or those of `rhapsody_requests`
 //! and `rhapsody_ops`.
 
 mod file;

@@ -6,7 +6,7 @@ use rhapsody_cib::digest::md5_hex;
 use rhapsody_engine::files::names_in;
 use rhapsody_host::files;
 use rhapsody_host::state::{self, StateFile};
-use rhapsody_rest::secrets::SecretName;
+use rhapsody_requests::secrets::SecretName;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::{fs, io};

@@ -15,7 +15,7 @@ use rhapsody_agents_run::local_secrets::CHECKSUM_SUFFIX;
 use rhapsody_engine::files::names_in;
 use rhapsody_host::state::{self, Damage, StateFile};
 use rhapsody_host::{Paths, files, format};
-use rhapsody_rest::secrets::SecretName;
+use rhapsody_requests::secrets::SecretName;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use std::collections::BTreeMap;

@@ -85,7 +85,7 @@ impl Api {
 /// Each command, with a request in which every field that can name a resource names `id`.
 fn requests(id: &str) -> Vec<(&'static str, Value)> {
     let operations = rhapsody_ops::signatures().chain(rhapsody_ops::conf::signatures());
-    let signatures = operations.chain(rhapsody_rest::COMMANDS.iter().map(|row| row.signature));
+    let signatures = operations.chain(rhapsody_requests::COMMANDS.iter().map(|row| row.signature));
     let request = |signature: rhapsody_ops::Signature| {
         let mut params = (signature.blank)();
         for (name, value) in params.as_object_mut().into_iter().flatten() {
@@ -96,7 +96,7 @@ fn requests(id: &str) -> Vec<(&'static str, Value)> {
         (signature.name, params)
     };
     // A preview is tried as a way to run the others.
-    signatures.filter(|signature| signature.name != rhapsody_rest::PREVIEW.name).map(request).collect()
+    signatures.filter(|signature| signature.name != rhapsody_requests::PREVIEW.name).map(request).collect()
 }
 
 #[tokio::test]
@@ -117,7 +117,7 @@ async fn every_command_is_refused_unless_it_shows_the_status_or_operates_the_res
                 expected && !name.starts_with("rhapsody."),
                 "{line}"
             );
-            if rhapsody_rest::declaration(name).unwrap().preview {
+            if rhapsody_requests::declaration(name).unwrap().preview {
                 let preview = json!({"command": name, "params": params});
                 assert_eq!(limited.may_run("rhapsody.preview", preview).await, is_own, "preview of {name}");
             }

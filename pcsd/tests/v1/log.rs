@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::fake_core::FakeCore;
-use rhapsody_rest::journal::OfNode;
+use rhapsody_requests::journal::OfNode;
 
 async fn lines(api: &Api) -> Vec<String> {
     let (_, mut outcome) =

@@ -55,8 +55,8 @@ async fn every_change_is_tested_or_says_that_it_needs_a_key() {
             let (name, command) =
                 (operation["operationId"].as_str().unwrap(), template.strip_prefix("/v1/commands/"));
             let is_read = command
-                .and_then(rhapsody_rest::declaration)
-                .is_some_and(|command| command.effect == rhapsody_rest::Effect::Read);
+                .and_then(rhapsody_requests::declaration)
+                .is_some_and(|command| command.effect == rhapsody_requests::Effect::Read);
             // These leave the cluster as it is.
             if is_read
                 || name.starts_with("diagnose_")

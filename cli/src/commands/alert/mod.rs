@@ -9,7 +9,7 @@ use crate::failure::Failure;
 use crate::grammar::{self, Groups, Pairs};
 use rhapsody_ops::alert::{RecipientRequest, RemoveRecipientRequest, RemoveRequest, Request};
 use rhapsody_ops::table;
-use rhapsody_rest::services::AlertTest;
+use rhapsody_requests::services::AlertTest;
 
 const CONFIG: &[&str] = &["-f", "--output-format"];
 const CHANGE: &[&str] = &["-f", "--dry-run"];
@@ -101,7 +101,7 @@ fn test(context: &mut Context, words: &[String]) -> Done {
     if words.len() > 1 {
         return Err(usage());
     }
-    context.run(rhapsody_rest::ALERT_TEST, &AlertTest::new(words.first().map(String::as_str)))
+    context.run(rhapsody_requests::ALERT_TEST, &AlertTest::new(words.first().map(String::as_str)))
 }
 
 fn recipient_add(context: &mut Context, words: &[String]) -> Done {

@@ -5,14 +5,14 @@ use crate::Done;
 use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
-use rhapsody_rest as rest;
-use rhapsody_rest::files::{BoothOf, BoothSync};
+use rhapsody_requests as requests;
+use rhapsody_requests::files::{BoothOf, BoothSync};
 
 /// Returns the configuration of a node, by default of the one that answers.
 pub fn config_text(context: &mut Context, node: Option<String>) -> Result<String, Failure> {
     let node = node.map_or_else(|| crate::commands::node::local_name(context), Ok)?;
     let request = BoothOf { node, instance_name: instance::name(context)? };
-    let text = context.run(rest::BOOTH_CONFIG_OF, &request)?;
+    let text = context.run(requests::BOOTH_CONFIG_OF, &request)?;
     text.ok_or_else(|| Failure::message("the response is not a booth configuration"))
 }
 
@@ -20,7 +20,7 @@ pub fn pull(context: &mut Context, words: &[String]) -> Done {
     let [node] = words else { return Err(usage()) };
     let request = BoothOf { node: node.clone(), instance_name: instance::name(context)? };
     eprintln!("Fetching booth config from node '{node}'...");
-    context.run(rest::BOOTH_PULL, &request)
+    context.run(requests::BOOTH_PULL, &request)
 }
 
 pub fn sync(context: &mut Context, words: &[String]) -> Done {
@@ -29,5 +29,5 @@ pub fn sync(context: &mut Context, words: &[String]) -> Done {
     }
     let request = BoothSync { instance_name: instance::name(context)?, force_flags: context.force_flags() };
     eprintln!("Sending booth configuration to cluster nodes...");
-    context.run(rest::BOOTH_SYNC, &request)
+    context.run(requests::BOOTH_SYNC, &request)
 }

@@ -9,8 +9,8 @@ use crate::failure::Failure;
 use rhapsody_ops::booth::{cib, config_path};
 use rhapsody_ops::dto::resources::{Group, Primitive, Resources};
 use rhapsody_ops::table;
-use rhapsody_rest as rest;
-use rhapsody_rest::resource::Restart;
+use rhapsody_requests as requests;
+use rhapsody_requests::resource::Restart;
 
 pub fn create(context: &mut Context, words: &[String]) -> Done {
     let ip = match words {
@@ -53,7 +53,8 @@ pub fn restart(context: &mut Context, words: &[String]) -> Done {
     for daemon in daemons {
         // Restart the whole group, so that the address before the daemon is restarted too.
         let id = group_of(&resources, &daemon.id).map_or(&daemon.id, |group| &group.id);
-        context.run(rest::RESOURCE_RESTART, &Restart { resource_id: id.clone(), ..Restart::default() })?;
+        context
+            .run(requests::RESOURCE_RESTART, &Restart { resource_id: id.clone(), ..Restart::default() })?;
     }
     Ok(())
 }

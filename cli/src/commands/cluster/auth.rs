@@ -5,16 +5,16 @@ use crate::Done;
 use crate::commands::host::login::Login;
 use crate::commands::usage;
 use crate::context::Context;
-use rhapsody_rest as rest;
-use rhapsody_rest::Nothing;
-use rhapsody_rest::hosts::Auth;
+use rhapsody_requests as requests;
+use rhapsody_requests::Nothing;
+use rhapsody_requests::hosts::Auth;
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
         return Err(usage());
     }
-    let conf = parse_conf(&context.run(rest::CLUSTER_GET_COROSYNC_CONF, &Nothing {})?)?;
-    let known_hosts = context.run(rest::HOST_LIST, &Nothing {})?;
+    let conf = parse_conf(&context.run(requests::CLUSTER_GET_COROSYNC_CONF, &Nothing {})?)?;
+    let known_hosts = context.run(requests::HOST_LIST, &Nothing {})?;
     let login = Login::read(&context.options)?;
     // A known node keeps its addresses. With an empty list, pcsd connects to the node's name.
     let addresses = |name: &str| known_hosts.get(name).map(|host| host.dest_list.clone()).unwrap_or_default();
@@ -22,5 +22,5 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     let hosts =
         nodes.iter().map(|node| (node.name.clone(), login.credentials(addresses(&node.name)))).collect();
     let request = Auth { hosts, force_flags: context.force_flags() };
-    context.run(rest::AUTH_AUTH_HOSTS, &request)
+    context.run(requests::AUTH_AUTH_HOSTS, &request)
 }

@@ -18,8 +18,8 @@ use rhapsody_ops::property::set::Request;
 use rhapsody_ops::table;
 use rhapsody_readiness::tested::Checked;
 use rhapsody_readiness::{Scope, Site, Verdict, acknowledged, problems, text};
-use rhapsody_rest::CLUSTER_CHECK_CHANGE;
-use rhapsody_rest::readiness::{CHECK_WITH_FACTS, Check, CheckChange, ReadinessAnswer};
+use rhapsody_requests::CLUSTER_CHECK_CHANGE;
+use rhapsody_requests::readiness::{CHECK_WITH_FACTS, Check, CheckChange, ReadinessAnswer};
 use rhapsody_text::printable;
 
 /// The exit code for a cluster that does not pass the check.

@@ -9,15 +9,15 @@ use rhapsody_cib::Cib;
 use rhapsody_engine::saved_copy;
 use rhapsody_ops::cluster::cib_push::{Request, SCOPES};
 use rhapsody_ops::table;
-use rhapsody_rest as rest;
-use rhapsody_rest::state::CibOf;
+use rhapsody_requests as requests;
+use rhapsody_requests::state::CibOf;
 use rhapsody_xml::Document;
 
 pub fn show(context: &mut Context, words: &[String]) -> Done {
     let Arguments { file, scope, .. } = parse(context, words, &["scope"])?;
     let text = match local_text(context, scope.as_deref())? {
         Some(text) => text,
-        None => context.run_for_copy(rest::CLUSTER_CIB, &CibOf { scope })?,
+        None => context.run_for_copy(requests::CLUSTER_CIB, &CibOf { scope })?,
     };
     let Some(path) = file else {
         context.line(text.trim_end());
@@ -36,7 +36,7 @@ pub fn cib_text(context: &mut Context) -> Result<String, Failure> {
 pub fn scoped_text(context: &mut Context, scope: Option<&str>) -> Result<String, Failure> {
     match local_text(context, scope)? {
         Some(text) => Ok(text),
-        None => context.run(rest::CLUSTER_CIB, &CibOf { scope: scope.map(str::to_owned) }),
+        None => context.run(requests::CLUSTER_CIB, &CibOf { scope: scope.map(str::to_owned) }),
     }
 }
 

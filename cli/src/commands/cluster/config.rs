@@ -9,8 +9,8 @@ use crate::output::json;
 use crate::target_conf;
 use rhapsody_ops::cluster::{config_update, uuid};
 use rhapsody_ops::conf;
-use rhapsody_rest as rest;
-use rhapsody_rest::Nothing;
+use rhapsody_requests as requests;
+use rhapsody_requests::Nothing;
 
 /// The keywords of `cluster config update`, each of which is followed by options.
 const GROUPS: &[&str] = &["transport", "compression", "crypto", "totem"];
@@ -53,7 +53,7 @@ pub fn write(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
         return Err(usage());
     }
-    context.run(rest::CLUSTER_CONFIG_WRITE, &Nothing {})
+    context.run(requests::CLUSTER_CONFIG_WRITE, &Nothing {})
 }
 
 pub fn uuid_generate(context: &mut Context, words: &[String]) -> Done {

@@ -3,8 +3,8 @@
 use crate::commands::{confirm, usage};
 use crate::context::Context;
 use crate::{Done, Failure};
-use rhapsody_rest as rest;
-use rhapsody_rest::copy::{CopyFiles, FileAction, FileChange};
+use rhapsody_requests as requests;
+use rhapsody_requests::copy::{CopyFiles, FileAction, FileChange};
 use rhapsody_text::printable;
 
 pub fn run(context: &mut Context, paths: &[String]) -> Done {
@@ -27,7 +27,7 @@ fn change(context: &mut Context, paths: &[String], is_undo: bool) -> Done {
     request.exclude = context.options.values("--exclude");
     request.delete = context.options.has("--delete");
 
-    let plan = context.run(rest::CLUSTER_COPY_PLAN, &request)?;
+    let plan = context.run(requests::CLUSTER_COPY_PLAN, &request)?;
     plan.changes.iter().for_each(|change| crate::dry_run::show_action(context, describe(change)));
     if !plan.changed {
         context.line("No file needs to change");
@@ -43,7 +43,7 @@ fn change(context: &mut Context, paths: &[String], is_undo: bool) -> Done {
         confirm::require(context, "This changes the listed files")?;
     }
     request.plan = Some(plan.plan);
-    let copied = context.run(rest::CLUSTER_COPY, &request)?;
+    let copied = context.run(requests::CLUSTER_COPY, &request)?;
     // pcsd takes a request that has nothing left to do for a repetition. Here another copy has come first.
     if plan.changed && !copied.changed {
         return Err(Failure::message(

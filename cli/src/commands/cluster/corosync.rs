@@ -3,14 +3,14 @@
 use crate::Done;
 use crate::commands::usage;
 use crate::context::Context;
-use rhapsody_rest as rest;
-use rhapsody_rest::Nothing;
-use rhapsody_rest::files::ConfOf;
+use rhapsody_requests as requests;
+use rhapsody_requests::Nothing;
+use rhapsody_requests::files::ConfOf;
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     let text = match words {
-        [] => context.run(rest::CLUSTER_GET_COROSYNC_CONF, &Nothing {})?,
-        [node] => context.run(rest::CLUSTER_COROSYNC, &ConfOf { node: Some(node.clone()) })?,
+        [] => context.run(requests::CLUSTER_GET_COROSYNC_CONF, &Nothing {})?,
+        [node] => context.run(requests::CLUSTER_COROSYNC, &ConfOf { node: Some(node.clone()) })?,
         _ => return Err(usage()),
     };
     context.line(text.trim_end());

@@ -5,8 +5,8 @@ use crate::commands::{confirm, usage};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::live::contexts;
-use rhapsody_rest as rest;
-use rhapsody_rest::cluster::Where;
+use rhapsody_requests as requests;
+use rhapsody_requests::cluster::Where;
 use std::io::IsTerminal;
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
@@ -60,5 +60,5 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
             return Err(Failure::message("destroy was not confirmed, nothing was changed"));
         }
     }
-    context.run(rest::CLUSTER_DESTROY, &Where { all, ..Where::default() })
+    context.run(requests::CLUSTER_DESTROY, &Where { all, ..Where::default() })
 }

@@ -4,8 +4,8 @@ use crate::Done;
 use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
-use rhapsody_rest::cluster::engine::EngineSwitch;
-use rhapsody_rest::{self as rest, Nothing};
+use rhapsody_requests::cluster::engine::EngineSwitch;
+use rhapsody_requests::{self as requests, Nothing};
 
 /// Far more steps than a switch needs. Without a limit, two commands that switch in opposite directions would never
 /// end.
@@ -15,7 +15,7 @@ pub fn show(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
         return Err(usage());
     }
-    let info = context.run(rest::ENGINE, &Nothing {})?;
+    let info = context.run(requests::ENGINE, &Nothing {})?;
     if let Some(target) = info.switching_to {
         eprintln!(
             "Warning: A switch is not finished; 'rhapsody cluster engine switch {target}' continues it"
@@ -44,7 +44,7 @@ pub fn switch(context: &mut Context, words: &[String]) -> Done {
         force_flags: context.force_flags(),
     };
     if context.dry_run.is_some() {
-        let info = context.run(rest::ENGINE, &Nothing {})?;
+        let info = context.run(requests::ENGINE, &Nothing {})?;
         if info.engine != request.engine || info.switching_to.is_some() {
             crate::dry_run::show_action(context, format!("Switch to the engine {engine}"));
         }
@@ -53,7 +53,7 @@ pub fn switch(context: &mut Context, words: &[String]) -> Done {
     // is lost during the command stops the switch, and is fenced only when the administrator repeats the command.
     request.force_flags.0.push("SKIP_OFFLINE_NODES".to_owned());
     for _ in 0..STEPS_MAX {
-        if context.run(rest::ENGINE_SWITCH, &request)?.finished {
+        if context.run(requests::ENGINE_SWITCH, &request)?.finished {
             return Ok(());
         }
         request.force_flags = context.force_flags();

@@ -7,8 +7,8 @@ use crate::commands::{no_arguments, usage};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::json;
-use rhapsody_rest::join::{CreateJoinToken, InitCluster, JoinCluster, JoinToken, RevokeJoinToken};
-use rhapsody_rest::{self as rest, Nothing};
+use rhapsody_requests::join::{CreateJoinToken, InitCluster, JoinCluster, JoinToken, RevokeJoinToken};
+use rhapsody_requests::{self as requests, Nothing};
 
 pub fn init(context: &mut Context, words: &[String]) -> Done {
     let [name, options @ ..] = words else { return Err(usage()) };
@@ -19,7 +19,7 @@ pub fn init(context: &mut Context, words: &[String]) -> Done {
     }
     request.engine =
         context.options.value("--engine").map(str::parse).transpose().map_err(Failure::Message)?;
-    context.run(rest::CLUSTER_INIT, &request)
+    context.run(requests::CLUSTER_INIT, &request)
 }
 
 pub fn join(context: &mut Context, words: &[String]) -> Done {
@@ -30,7 +30,7 @@ pub fn join(context: &mut Context, words: &[String]) -> Done {
     request.addrs = addrs.ok_or_else(|| Failure::message(text))?;
     request.token = paste::read_token()?;
     request.force_flags = context.force_flags();
-    context.run(rest::CLUSTER_JOIN, &request)
+    context.run(requests::CLUSTER_JOIN, &request)
 }
 
 pub fn create_token(context: &mut Context, words: &[String]) -> Done {
@@ -41,7 +41,7 @@ pub fn create_token(context: &mut Context, words: &[String]) -> Done {
     (request.watchdog, request.devices) = (node.watchdog, node.devices);
     request.skip_offline = context.options.has("--skip-offline");
     request.no_watchdog_validation = context.options.has("--no-watchdog-validation");
-    let created = context.run(rest::JOIN_TOKEN_CREATE, &request)?;
+    let created = context.run(requests::JOIN_TOKEN_CREATE, &request)?;
     context.line(if format == "json" { json::pretty(&serde_json::json!(created)) } else { created.secret });
     Ok(())
 }
@@ -49,7 +49,7 @@ pub fn create_token(context: &mut Context, words: &[String]) -> Done {
 pub fn list_tokens(context: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
     let format = context.format(&["text", "json"])?;
-    let tokens = context.run(rest::JOIN_TOKEN_LIST, &Nothing {})?;
+    let tokens = context.run(requests::JOIN_TOKEN_LIST, &Nothing {})?;
     if format == "json" {
         context.line(json::pretty(&serde_json::json!(tokens)));
         return Ok(());
@@ -66,5 +66,5 @@ pub fn revoke_token(context: &mut Context, words: &[String]) -> Done {
     let [node] = words else { return Err(usage()) };
     let mut request = RevokeJoinToken::default();
     request.node.clone_from(node);
-    context.run(rest::JOIN_TOKEN_REVOKE, &request)
+    context.run(requests::JOIN_TOKEN_REVOKE, &request)
 }

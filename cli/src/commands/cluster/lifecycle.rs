@@ -4,15 +4,15 @@ use crate::Done;
 use crate::commands::no_arguments;
 use crate::context::Context;
 use crate::failure::Failure;
-use rhapsody_rest as rest;
-use rhapsody_rest::Nothing;
-use rhapsody_rest::cluster::Where;
+use rhapsody_requests as requests;
+use rhapsody_requests::Nothing;
+use rhapsody_requests::cluster::Where;
 
 pub fn start(context: &mut Context, words: &[String]) -> Done {
     let mut request = select_nodes(context, words)?;
     request.wait = context.wait()?;
     request.force_flags = context.force_flags();
-    context.run(rest::CLUSTER_START, &request)
+    context.run(requests::CLUSTER_START, &request)
 }
 
 pub fn stop(context: &mut Context, words: &[String]) -> Done {
@@ -28,18 +28,18 @@ pub fn stop(context: &mut Context, words: &[String]) -> Done {
     if pacemaker && !corosync {
         request.force_flags.0.push("KEEP_MEMBERSHIP".to_owned());
     }
-    crate::dry_run::run_or_preview(context, rest::CLUSTER_STOP, &request)
+    crate::dry_run::run_or_preview(context, requests::CLUSTER_STOP, &request)
 }
 
 /// Kills the daemons of this node.
 pub fn kill(context: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
-    context.run(rest::CLUSTER_KILL, &Nothing {})
+    context.run(requests::CLUSTER_KILL, &Nothing {})
 }
 
 pub fn enable(context: &mut Context, words: &[String]) -> Done {
     let request = select_nodes(context, words)?;
-    context.run(rest::CLUSTER_ENABLE, &request)
+    context.run(requests::CLUSTER_ENABLE, &request)
 }
 
 pub fn disable(context: &mut Context, words: &[String]) -> Done {
@@ -51,7 +51,7 @@ pub fn disable(context: &mut Context, words: &[String]) -> Done {
             "Warning: The cluster does not see a node that stays out. A service that starts there by itself would run twice"
         );
     }
-    context.run(rest::CLUSTER_DISABLE, &request)
+    context.run(requests::CLUSTER_DISABLE, &request)
 }
 
 /// Selects all nodes with `--all`, or the named nodes, or by default the local node.

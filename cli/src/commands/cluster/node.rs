@@ -9,8 +9,8 @@ use crate::failure::Failure;
 use crate::target_conf;
 use rhapsody_ops::cluster::nodes;
 use rhapsody_ops::conf;
-use rhapsody_rest as rest;
-use rhapsody_rest::cluster::{AddNodes, ClearNode, NewNode};
+use rhapsody_requests as requests;
+use rhapsody_requests::cluster::{AddNodes, ClearNode, NewNode};
 
 /// Adds a cluster node. A dry run shows only the change of corosync.conf.
 pub fn add(context: &mut Context, words: &[String]) -> Done {
@@ -31,7 +31,7 @@ pub fn add(context: &mut Context, words: &[String]) -> Done {
         force_flags,
     };
     forward::for_addition(context, &name)?;
-    context.run(rest::CLUSTER_ADD_NODES, &request)?;
+    context.run(requests::CLUSTER_ADD_NODES, &request)?;
     // The host that has just added the node shares its context, even if it cannot confirm the node yet.
     let adder = context.remote.as_ref().and_then(|remote| remote.chosen()).map(|host| host.name());
     let hosts: Vec<&str> = [name.as_str()].into_iter().chain(adder.as_deref()).collect();
@@ -69,7 +69,7 @@ pub fn remove(context: &mut Context, words: &[String]) -> Done {
     if context.options.has("--dry-run") {
         return target_conf::run(context, conf::CLUSTER_NODE_REMOVE, &request);
     }
-    context.run(rest::CLUSTER_REMOVE_NODES, &request)
+    context.run(requests::CLUSTER_REMOVE_NODES, &request)
 }
 
 pub fn clear(context: &mut Context, words: &[String]) -> Done {
@@ -79,5 +79,5 @@ pub fn clear(context: &mut Context, words: &[String]) -> Done {
         allow_clear_cluster_node: context.options.force(),
         ..ClearNode::default()
     };
-    context.run(rest::CLUSTER_NODE_CLEAR, &request)
+    context.run(requests::CLUSTER_NODE_CLEAR, &request)
 }

@@ -7,8 +7,8 @@ use crate::commands::{confirm, no_arguments, node};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::json;
-use rhapsody_rest::rolling::{CommandEnded, NodeReboot, RebootRequest, RebootStep, RollingReboot};
-use rhapsody_rest::{self as rest, Nothing};
+use rhapsody_requests::rolling::{CommandEnded, NodeReboot, RebootRequest, RebootStep, RollingReboot};
+use rhapsody_requests::{self as requests, Nothing};
 use rhapsody_text::printable;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
@@ -79,7 +79,7 @@ pub fn start(context: &mut Context, words: &[String]) -> Done {
         request.runs_command = true;
     }
     request.dry_run = true;
-    let plan = context.run(rest::CLUSTER_REBOOT, &request)?;
+    let plan = context.run(requests::CLUSTER_REBOOT, &request)?;
     print_plan(context, &plan)?;
     if let Some(script) = &script {
         plan.iter().try_for_each(|step| script.check_access(&step.node))?;
@@ -89,7 +89,7 @@ pub fn start(context: &mut Context, words: &[String]) -> Done {
     }
     confirm::require(context, "These nodes will be rebooted, one after the other")?;
     request.dry_run = false;
-    context.run(rest::CLUSTER_REBOOT, &request)?;
+    context.run(requests::CLUSTER_REBOOT, &request)?;
     eprintln!("The nodes go on if this command ends. 'rhapsody cluster reboot cancel' stops them.");
     follow(context, script.as_ref())
 }
@@ -105,7 +105,7 @@ fn print_plan(context: &mut Context, plan: &[NodeReboot]) -> Done {
 pub fn resume(context: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
     let script = Script::from_options(context)?;
-    let reboot = context.run(rest::CLUSTER_REBOOT_STATUS, &Nothing {})?;
+    let reboot = context.run(requests::CLUSTER_REBOOT_STATUS, &Nothing {})?;
     if let Some(reboot) = reboot.filter(|reboot| reboot.node().is_some()) {
         if script.is_none() && needs_script(&reboot) {
             return Err(Failure::message(SCRIPT_NEEDED));
@@ -114,7 +114,7 @@ pub fn resume(context: &mut Context, words: &[String]) -> Done {
             return Err(Failure::message("this rolling reboot was started without --run"));
         }
     }
-    context.run(rest::CLUSTER_REBOOT_RESUME, &Nothing {})?;
+    context.run(requests::CLUSTER_REBOOT_RESUME, &Nothing {})?;
     follow(context, script.as_ref())
 }
 
@@ -126,13 +126,13 @@ fn needs_script(reboot: &RollingReboot) -> bool {
 
 pub fn cancel(context: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
-    context.run(rest::CLUSTER_REBOOT_CANCEL, &Nothing {})
+    context.run(requests::CLUSTER_REBOOT_CANCEL, &Nothing {})
 }
 
 pub fn status(context: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
     let format = context.format(&["json", "text"])?;
-    let reboot = context.run(rest::CLUSTER_REBOOT_STATUS, &Nothing {})?;
+    let reboot = context.run(requests::CLUSTER_REBOOT_STATUS, &Nothing {})?;
     if format == "json" {
         context.line(json::line(&reboot));
     } else if let Some(reboot) = reboot {
@@ -155,10 +155,10 @@ fn progress_line(reboot: &RollingReboot) -> String {
 fn await_state(context: &mut Context, timeout_s: u64) -> Result<RollingReboot, Failure> {
     let since = Instant::now();
     while since.elapsed().as_secs() < timeout_s {
-        if let Ok(response) = context.run_raw(rest::CLUSTER_REBOOT_STATUS, &Nothing {})
+        if let Ok(response) = context.run_raw(requests::CLUSTER_REBOOT_STATUS, &Nothing {})
             && response.succeeded
         {
-            let reboot = rest::CLUSTER_REBOOT_STATUS.answer(response.result).map_err(Failure::Message)?;
+            let reboot = requests::CLUSTER_REBOOT_STATUS.answer(response.result).map_err(Failure::Message)?;
             return reboot
                 .ok_or_else(|| Failure::message("the rolling reboot was removed from the configuration"));
         }
@@ -172,7 +172,7 @@ fn await_state(context: &mut Context, timeout_s: u64) -> Result<RollingReboot, F
 /// Prints each step until the rolling reboot ends, and runs `script` whenever a node reaches the command step.
 fn follow(context: &mut Context, script: Option<&Script>) -> Done {
     let mut printed_progress = String::new();
-    let mut timeout_s = rest::rolling::TIMEOUT_S;
+    let mut timeout_s = requests::rolling::TIMEOUT_S;
     loop {
         let reboot = await_state(context, timeout_s)?;
         timeout_s = reboot.timeout_s;
@@ -208,7 +208,7 @@ fn run_command_step(context: &mut Context, script: &Script, node: &str, reboot: 
     ended.node = node.to_owned();
     ended.error = script.execute(node, &script.text).err();
     if await_state(context, reboot.timeout_s)? == *reboot {
-        context.run(rest::CLUSTER_REBOOT_COMMAND_ENDED, &ended)?;
+        context.run(requests::CLUSTER_REBOOT_COMMAND_ENDED, &ended)?;
     }
     Ok(())
 }

@@ -10,10 +10,10 @@ use crate::target::Response;
 use crate::target_file::now;
 use rhapsody_cib::Cib;
 use rhapsody_cib::time::format_utc;
-use rhapsody_rest as rest;
-use rhapsody_rest::readiness::Check;
-use rhapsody_rest::rolling::{MoveResult, RehearsalEnd, RehearsalRequest, Rehearse, RehearsedMove};
-use rhapsody_rest::state::CibOf;
+use rhapsody_requests as requests;
+use rhapsody_requests::readiness::Check;
+use rhapsody_requests::rolling::{MoveResult, RehearsalEnd, RehearsalRequest, Rehearse, RehearsedMove};
+use rhapsody_requests::state::CibOf;
 use rhapsody_text::printable;
 use serde::Serialize;
 use std::collections::BTreeSet;
@@ -73,7 +73,7 @@ fn end(context: &mut Context, words: &[String]) -> Done {
     }
     let mut request = RehearsalEnd::default();
     request.force_flags = context.force_flags();
-    context.run(rest::CLUSTER_REHEARSAL_END, &request)
+    context.run(requests::CLUSTER_REHEARSAL_END, &request)
 }
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
@@ -119,7 +119,7 @@ fn request_plan(context: &mut Context, resources: &[String]) -> Result<Vec<Rehea
     request.resources = resources.to_vec();
     request.dry_run = context.options.has("--dry-run");
     request.force_flags = context.force_flags();
-    let plan = context.run(rest::CLUSTER_REHEARSAL_PLAN, &request)?;
+    let plan = context.run(requests::CLUSTER_REHEARSAL_PLAN, &request)?;
     if plan.is_empty() {
         return Err(Failure::message("there is nothing to rehearse: no running service has a spare"));
     }
@@ -129,7 +129,7 @@ fn request_plan(context: &mut Context, resources: &[String]) -> Result<Vec<Rehea
 /// Returns the name for the report's heading. It is empty if the CIB has none or cannot be parsed, which is no reason to
 /// refuse the rehearsal.
 fn cluster_name(context: &mut Context) -> Result<String, Failure> {
-    let cib = Cib::parse(&context.run(rest::CLUSTER_CIB, &CibOf::default())?).ok();
+    let cib = Cib::parse(&context.run(requests::CLUSTER_CIB, &CibOf::default())?).ok();
     Ok(cib.as_ref().and_then(|cib| cib.property("cluster-name")).unwrap_or_default().to_owned())
 }
 
@@ -160,7 +160,7 @@ fn rehearse(
     }
     // Run the readiness check again, so that the status includes the results of the rehearsal. An error is ignored,
     // because the moves have been made and must be reported in any case.
-    let _ = context.run_raw(rest::CLUSTER_CHECK, &Check { probe: true, ..Check::default() });
+    let _ = context.run_raw(requests::CLUSTER_CHECK, &Check { probe: true, ..Check::default() });
     Report { cluster, began_at, ended_at: now(), result: Verdict::from_moves(&moves), moves }
 }
 
@@ -173,7 +173,7 @@ fn move_and_return(
     eprintln!("Moving {} to {} and back", planned.resource, printable::line(&planned.to));
     request.resource = planned.resource.clone();
     request.node = planned.to.clone();
-    let response = context.run_raw(rest::CLUSTER_REHEARSE, request).map_err(|failure| match failure {
+    let response = context.run_raw(requests::CLUSTER_REHEARSE, request).map_err(|failure| match failure {
         Failure::Message(text) => text,
         _ => REQUEST_FAILED.to_owned(),
     })?;
@@ -185,7 +185,7 @@ fn move_and_return(
 /// Returns the moves in pcsd's response, or the reason for its refusal.
 fn moves_of(response: Response) -> Result<Vec<RehearsedMove>, String> {
     if response.succeeded {
-        return rest::CLUSTER_REHEARSE.answer(response.result);
+        return requests::CLUSTER_REHEARSE.answer(response.result);
     }
     let error = response.reports.into_iter().find(|report| report.is_error());
     Err(error.map_or_else(|| REQUEST_FAILED.to_owned(), |error| error.message.message))

@@ -7,8 +7,8 @@ use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::target_file::now;
-use rhapsody_rest as rest;
-use rhapsody_rest::journal::ReportOf;
+use rhapsody_requests as requests;
+use rhapsody_requests::journal::ReportOf;
 use std::path::Path;
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
@@ -24,7 +24,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         to: to_timestamp(to),
         folder: top_directory.to_string_lossy().into_owned(),
     };
-    let response = context.run(rest::CLUSTER_REPORT, &request)?;
+    let response = context.run(requests::CLUSTER_REPORT, &request)?;
     tarball::write(&path, &tarball::decode(&response)?, force)?;
     eprintln!("The report is in '{path}'; its configuration is shown without passwords and keys");
     Ok(())

@@ -13,8 +13,8 @@ use crate::options::Options;
 use crate::target_conf;
 use rhapsody_ops::cluster::setup::{Node, Request};
 use rhapsody_ops::conf;
-use rhapsody_rest as rest;
-use rhapsody_rest::cluster::Setup;
+use rhapsody_requests as requests;
+use rhapsody_requests::cluster::Setup;
 
 pub const OPTIONS: &[&str] = &[
     "--start",
@@ -90,7 +90,7 @@ fn set_up_nodes(context: &mut Context, mut request: Setup) -> Done {
     if is_brief {
         eprintln!("Setting up the cluster '{}' on {}...", request.cluster_name, nodes.join(", "));
     }
-    let mut response = context.run_raw(rest::CLUSTER_SETUP, &request)?;
+    let mut response = context.run_raw(requests::CLUSTER_SETUP, &request)?;
     if is_brief {
         response.reports = super::setup_summary::shorten(response.reports);
     }

@@ -5,19 +5,19 @@ use crate::commands::{no_arguments, usage};
 use crate::context::Context;
 use crate::failure::Failure;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use rhapsody_rest as rest;
-use rhapsody_rest::Nothing;
-use rhapsody_rest::files::{Authkey, Everywhere};
+use rhapsody_requests as requests;
+use rhapsody_requests::Nothing;
+use rhapsody_requests::files::{Authkey, Everywhere};
 use rhapsody_text::input::{self, Kind};
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
-    context.run(rest::CLUSTER_SYNC, &Everywhere { force_flags: context.force_flags() })
+    context.run(requests::CLUSTER_SYNC, &Everywhere { force_flags: context.force_flags() })
 }
 
 pub fn reload(context: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
-    context.run(rest::CLUSTER_RELOAD_COROSYNC_CONF, &Nothing {})
+    context.run(requests::CLUSTER_RELOAD_COROSYNC_CONF, &Nothing {})
 }
 
 pub fn authkey(context: &mut Context, words: &[String]) -> Done {
@@ -31,5 +31,5 @@ pub fn authkey(context: &mut Context, words: &[String]) -> Done {
         _ => return Err(usage()),
     };
     let request = Authkey { key, force_flags: context.force_flags() };
-    context.run(rest::CLUSTER_AUTHKEY, &request)
+    context.run(requests::CLUSTER_AUTHKEY, &request)
 }

@@ -6,8 +6,8 @@ use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
 use rhapsody_api::messages;
-use rhapsody_rest as rest;
-use rhapsody_rest::files::Backup;
+use rhapsody_requests as requests;
+use rhapsody_requests::files::Backup;
 use std::io::{self, IsTerminal, Write};
 use std::path::Path;
 
@@ -41,12 +41,12 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
 fn fetch(context: &mut Context, skips_nodes: bool) -> Result<String, Failure> {
     if skips_nodes {
         let request = Backup { force_flags: vec!["SKIP_OFFLINE_NODES"].into(), ..Backup::default() };
-        let response = context.run_raw(rest::CONFIG_BACKUP, &request)?;
+        let response = context.run_raw(requests::CONFIG_BACKUP, &request)?;
         // A pcsd of 0.8.0 rejects the flag, and compares no nodes.
         let rejection = messages::command_invalid_payload("").code;
         if response.reports.iter().all(|report| report.message.code != rejection) {
-            return context.decode_response(rest::CONFIG_BACKUP, response);
+            return context.decode_response(requests::CONFIG_BACKUP, response);
         }
     }
-    context.run(rest::CONFIG_BACKUP, &Backup::default())
+    context.run(requests::CONFIG_BACKUP, &Backup::default())
 }

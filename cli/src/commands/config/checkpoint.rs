@@ -13,9 +13,9 @@ use rhapsody_cib::{Cib, Version};
 use rhapsody_engine::saved_copy;
 use rhapsody_ops::cluster::cib_push::{self, Request};
 use rhapsody_ops::table;
-use rhapsody_rest as rest;
-use rhapsody_rest::Nothing;
-use rhapsody_rest::files::{Checkpoint, CheckpointOf};
+use rhapsody_requests as requests;
+use rhapsody_requests::Nothing;
+use rhapsody_requests::files::{Checkpoint, CheckpointOf};
 use rhapsody_text::printable;
 use similar::{Algorithm, ChangeTag, capture_diff_slices};
 use std::collections::BTreeMap;
@@ -29,7 +29,7 @@ pub fn list(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
         return Err(usage());
     }
-    let listing = context.run(rest::CONFIG_CHECKPOINTS, &Nothing {})?;
+    let listing = context.run(requests::CONFIG_CHECKPOINTS, &Nothing {})?;
     if listing.checkpoints.is_empty() {
         eprintln!("No checkpoints available");
     }
@@ -73,14 +73,14 @@ fn heading(checkpoint: &Checkpoint, is_damaged: bool) -> String {
 
 /// The numbers of the checkpoints that cannot be restored. There are none if pcsd refuses the request.
 fn damaged_numbers(context: &mut Context) -> Result<Vec<u64>, Failure> {
-    let response = context.run_raw(rest::CONFIG_CHECKPOINTS_DAMAGED, &Nothing {})?;
-    Ok(rest::CONFIG_CHECKPOINTS_DAMAGED.answer(response.result).unwrap_or_default())
+    let response = context.run_raw(requests::CONFIG_CHECKPOINTS_DAMAGED, &Nothing {})?;
+    Ok(requests::CONFIG_CHECKPOINTS_DAMAGED.answer(response.result).unwrap_or_default())
 }
 
 /// Returns the CIB of a checkpoint, or `None` if pcsd refuses the request or the CIB cannot be parsed. Such a checkpoint
 /// is still listed, but without a description.
 fn read_if_available(context: &mut Context, number: u64) -> Result<Option<Cib>, Failure> {
-    let response = context.run_raw(rest::CONFIG_CHECKPOINT, &CheckpointOf { number })?;
+    let response = context.run_raw(requests::CONFIG_CHECKPOINT, &CheckpointOf { number })?;
     Ok(response.result.as_str().and_then(|text| Cib::parse(text).ok()))
 }
 
@@ -229,7 +229,7 @@ fn read_checkpoint(context: &mut Context, word: &str) -> Result<String, Failure>
             "'{word}' is not the number of a checkpoint, 'rhapsody config checkpoint' lists them"
         ))
     })?;
-    context.run_on_node(rest::CONFIG_CHECKPOINT, &CheckpointOf { number })
+    context.run_on_node(requests::CONFIG_CHECKPOINT, &CheckpointOf { number })
 }
 
 fn parse(text: &str) -> Result<Cib, Failure> {

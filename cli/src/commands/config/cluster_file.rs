@@ -7,8 +7,8 @@ use crate::failure::Failure;
 use crate::target::Target;
 use crate::target_file::FileTarget;
 use rhapsody_ops::plan::{self, Export};
-use rhapsody_rest as rest;
-use rhapsody_rest::state::CibOf;
+use rhapsody_requests as requests;
+use rhapsody_requests::state::CibOf;
 use rhapsody_text::printable;
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
@@ -23,7 +23,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     let export = match context.target()? {
         Target::File(file) => export_file(file, with_secrets)?,
         Target::Live(_) => {
-            let text = context.run_for_copy(rest::CLUSTER_CIB, &CibOf::default())?;
+            let text = context.run_for_copy(requests::CLUSTER_CIB, &CibOf::default())?;
             let copy = context.copy_of_live(&text)?;
             crate::output::reports::warn_if_stale(copy.cib());
             export_file(&copy, with_secrets)?

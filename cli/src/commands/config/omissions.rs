@@ -5,7 +5,7 @@ use crate::context::Context;
 use crate::failure::Failure;
 use rhapsody_cib::Cib;
 use rhapsody_ops::expressible::{self, Part};
-use rhapsody_rest::state::CibOf;
+use rhapsody_requests::state::CibOf;
 
 /// What an export covers.
 pub enum Scope<'a> {
@@ -27,10 +27,10 @@ pub fn warn(context: &mut Context, scope: &Scope<'_>, own: &[String]) -> Done {
 }
 
 fn live_cib(context: &mut Context) -> Result<Cib, Failure> {
-    let mut response = context.run_raw(rhapsody_rest::CLUSTER_CIB, &CibOf { scope: None })?;
+    let mut response = context.run_raw(rhapsody_requests::CLUSTER_CIB, &CibOf { scope: None })?;
     // The export has already said what is withheld from this user.
     response.reports.retain(|report| report.is_error());
-    let text: String = context.decode_response(rhapsody_rest::CLUSTER_CIB, response)?;
+    let text: String = context.decode_response(rhapsody_requests::CLUSTER_CIB, response)?;
     Cib::parse(&text).map_err(|error| Failure::Message(format!("invalid cib: {error}")))
 }
 

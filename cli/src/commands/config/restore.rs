@@ -5,8 +5,8 @@ use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
 use base64::prelude::{BASE64_STANDARD, Engine};
-use rhapsody_rest as rest;
-use rhapsody_rest::files::Restore;
+use rhapsody_requests as requests;
+use rhapsody_requests::files::Restore;
 use rhapsody_text::input;
 
 /// The size limit for reading a backup. pcsd has its own limit for requests.
@@ -27,5 +27,5 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     let local = context.options.has("--local");
     let request =
         Restore { tarball: BASE64_STANDARD.encode(tarball), local, force_flags: context.force_flags() };
-    context.run(rest::CONFIG_RESTORE, &request)
+    context.run(requests::CONFIG_RESTORE, &request)
 }

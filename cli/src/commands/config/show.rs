@@ -11,8 +11,8 @@ use crate::target_conf;
 use rhapsody_conf::Conf;
 use rhapsody_ops::configuration::Configuration;
 use rhapsody_ops::dto::resources::Resources;
-use rhapsody_rest as rest;
-use rhapsody_rest::Nothing;
+use rhapsody_requests as requests;
+use rhapsody_requests::Nothing;
 
 /// The quorum options that users configure.
 const QUORUM_OPTIONS: &[&str] =
@@ -89,7 +89,7 @@ fn read_corosync_conf(context: &mut Context) -> Result<Option<Conf>, Failure> {
     if context.options.has("-f") {
         return target_conf::of_this_host();
     }
-    let text = context.run(rest::CLUSTER_GET_COROSYNC_CONF, &Nothing {})?;
+    let text = context.run(requests::CLUSTER_GET_COROSYNC_CONF, &Nothing {})?;
     Ok(Conf::parse(&text).ok())
 }
 

@@ -4,10 +4,10 @@ use super::{Acts, Noun, Verb, no_arguments, usage};
 use crate::Done;
 use crate::context::Context;
 use crate::failure::Failure;
-use rhapsody_rest as rest;
-use rhapsody_rest::Nothing;
-use rhapsody_rest::dr::{Role, SetSite, SiteStatus, Sites};
-use rhapsody_rest::state::StatusOf;
+use rhapsody_requests as requests;
+use rhapsody_requests::Nothing;
+use rhapsody_requests::dr::{Role, SetSite, SiteStatus, Sites};
+use rhapsody_requests::state::StatusOf;
 
 /// The exit code of `dr status` if a site did not report its status.
 const SITE_UNREACHABLE: u8 = 2;
@@ -36,7 +36,7 @@ fn role_name(role: Role) -> &'static str {
 
 fn config(context: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
-    let sites = context.run(rest::DR_CONFIG, &Nothing {})?;
+    let sites = context.run(requests::DR_CONFIG, &Nothing {})?;
     if context.wants_json() {
         return context.json(&sites);
     }
@@ -64,7 +64,7 @@ fn status(context: &mut Context, words: &[String]) -> Done {
         full: context.options.has("--full"),
         hide_inactive: context.options.has("--hide-inactive"),
     };
-    let statuses = context.run(rest::DR_STATUS, &request)?;
+    let statuses = context.run(requests::DR_STATUS, &request)?;
     if context.wants_json() {
         context.json(&statuses)?;
     } else {
@@ -87,12 +87,12 @@ fn print_site_status(context: &mut Context, label: &str, site: &SiteStatus) {
 
 fn set_recovery_site(context: &mut Context, words: &[String]) -> Done {
     let [node] = words else { return Err(usage()) };
-    context.run(rest::DR_SET_RECOVERY_SITE, &SetSite { node: node.clone() })
+    context.run(requests::DR_SET_RECOVERY_SITE, &SetSite { node: node.clone() })
 }
 
 fn destroy(context: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
-    context.run(rest::DR_DESTROY, &Nothing {})
+    context.run(requests::DR_DESTROY, &Nothing {})
 }
 
 #[cfg(test)]

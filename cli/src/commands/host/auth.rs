@@ -10,8 +10,8 @@ use crate::live;
 use crate::live::known_hosts::{self, Destination};
 use crate::live::memory::NewLogins;
 use indexmap::IndexMap;
-use rhapsody_rest as rest;
-use rhapsody_rest::hosts::{Addresses, Auth, AuthToken};
+use rhapsody_requests as requests;
+use rhapsody_requests::hosts::{Addresses, Auth, AuthToken};
 
 /// The addresses of each host, by its name.
 pub type Hosts = IndexMap<String, Vec<Destination>>;
@@ -28,7 +28,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     }
     let hosts = hosts.into_iter().map(|(name, dest_list)| (name, login.credentials(dest_list))).collect();
     let request = Auth { hosts, force_flags: context.force_flags() };
-    context.run(rest::AUTH_AUTH_HOSTS, &request)
+    context.run(requests::AUTH_AUTH_HOSTS, &request)
 }
 
 /// Stores a token that the hosts already accept (`pcsd accept_token`), so that no password is sent.
@@ -43,7 +43,8 @@ fn store_token(context: &mut Context, hosts: &Hosts, token: &str) -> Done {
         .map(|(name, dest_list)| (name.clone(), Addresses { dest_list: dest_list.clone() }))
         .collect();
     let request = AuthToken { hosts, token: token.to_owned() };
-    let call = if context.options.force() { rest::HOST_AUTH_TOKEN_FORCED } else { rest::HOST_AUTH_TOKEN };
+    let call =
+        if context.options.force() { requests::HOST_AUTH_TOKEN_FORCED } else { requests::HOST_AUTH_TOKEN };
     context.run(call, &request)
 }
 

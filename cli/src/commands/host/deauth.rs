@@ -6,15 +6,15 @@ use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::live::known_hosts;
-use rhapsody_rest as rest;
-use rhapsody_rest::hosts::Deauth;
+use rhapsody_requests as requests;
+use rhapsody_requests::hosts::Deauth;
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     if words.iter().any(|word| word.contains('=')) {
         return Err(usage());
     }
     if acts_for_machine(context) {
-        context.run(rest::HOST_DEAUTH, &Deauth { hosts: words.to_vec() })
+        context.run(requests::HOST_DEAUTH, &Deauth { hosts: words.to_vec() })
     } else {
         remove_from_users_file(words)
     }

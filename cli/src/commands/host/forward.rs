@@ -5,8 +5,8 @@ use super::acts_for_machine;
 use crate::Done;
 use crate::context::Context;
 use crate::live::{error_of, known_hosts};
-use rhapsody_rest::HOST_EXCHANGE_LOGINS;
-use rhapsody_rest::workstation::Logins;
+use rhapsody_requests::HOST_EXCHANGE_LOGINS;
+use rhapsody_requests::workstation::Logins;
 
 pub fn for_setup(context: &mut Context, nodes: &[&str]) -> Done {
     let replace_nodes = context.options.force();

@@ -8,7 +8,7 @@ use crate::failure::Failure;
 use crate::live::known_hosts::Destination;
 use crate::live::{LiveError, contexts};
 use crate::output::json;
-use rhapsody_rest::{self as rest, Nothing};
+use rhapsody_requests::{self as requests, Nothing};
 use rhapsody_text::printable;
 use serde::Serialize;
 
@@ -30,7 +30,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     let format = context.format(&["text", "json"])?;
     let mut hosts = own_logins()?;
     if acts_for_machine(context) {
-        for (name, known) in context.run(rest::HOST_LIST, &Nothing {})? {
+        for (name, known) in context.run(requests::HOST_LIST, &Nothing {})? {
             hosts.push(Listed { name, dest_list: known.dest_list, of_machine: true, ..Listed::default() });
         }
     }

@@ -3,7 +3,7 @@
 use crate::failure::Failure;
 use crate::live::known_hosts::Destination;
 use crate::options::Options;
-use rhapsody_rest::hosts::Credentials;
+use rhapsody_requests::hosts::Credentials;
 use std::io::{IsTerminal, Write};
 
 pub struct Login {

@@ -13,8 +13,8 @@ use crate::target_file::now;
 use crate::{Done, colour};
 use rhapsody_api::core::EventData;
 use rhapsody_cib::Cib;
-use rhapsody_rest as rest;
-use rhapsody_rest::journal::{Log, OfNode, Search};
+use rhapsody_requests as requests;
+use rhapsody_requests::journal::{Log, OfNode, Search};
 use rhapsody_story::Story;
 use rhapsody_story::log::{Entry, Filter, merge};
 use serde::Serialize;
@@ -110,7 +110,7 @@ fn run(context: &mut Context, words: &[String]) -> Done {
 /// Returns the cluster's CIB, or `None` if it cannot be read.
 fn live_cib(context: &mut Context) -> Option<Cib> {
     if context.remote.is_some() {
-        let response = context.run_raw(rhapsody_rest::CLUSTER_CIB, &Default::default()).ok()?;
+        let response = context.run_raw(rhapsody_requests::CLUSTER_CIB, &Default::default()).ok()?;
         return Cib::parse(response.result.as_str()?).ok();
     }
     Store::open_ignoring_shadow("rhapsody log").ok()?.cib().ok()
@@ -122,11 +122,11 @@ pub fn read(
     request: &Log,
     about: Option<Vec<String>>,
 ) -> Result<Vec<OfNode>, Failure> {
-    let response = context.run_raw(rest::LOG, request)?;
+    let response = context.run_raw(requests::LOG, request)?;
     if about.is_some() && response.reports.iter().any(|report| report.message.code == "LOG_INCOMPLETE") {
-        return context.run(rest::LOG_SEARCH, &Search::new(request, about));
+        return context.run(requests::LOG_SEARCH, &Search::new(request, about));
     }
-    context.decode_response(rest::LOG, response)
+    context.decode_response(requests::LOG, response)
 }
 
 /// Selects the nodes and the period, which by default is the last day.

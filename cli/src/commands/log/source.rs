@@ -4,8 +4,8 @@ use crate::live::{Live, Remote, error_of};
 use rhapsody_api::core::Event;
 use rhapsody_client::ClientError;
 use rhapsody_engine::session::Session;
-use rhapsody_rest::EVENTS;
-use rhapsody_rest::journal::Events;
+use rhapsody_requests::EVENTS;
+use rhapsody_requests::journal::Events;
 use std::time::Duration;
 
 /// The timeout of one wait for the local engine. When it expires, the wait starts again.

@@ -6,8 +6,8 @@ use crate::failure::Failure;
 use crate::output::reports;
 use crate::{Done, dry_run};
 use rhapsody_api::Report;
-use rhapsody_rest as rest;
-use rhapsody_rest::rolling::{NodeDrain, NodeReturn, TIMEOUT_S, WATCH_MAX_S};
+use rhapsody_requests as requests;
+use rhapsody_requests::rolling::{NodeDrain, NodeReturn, TIMEOUT_S, WATCH_MAX_S};
 use std::io::IsTerminal;
 
 /// The largest number of steps, each with its own timeout, that pcsd performs for one request. A rehearsal has that many.
@@ -54,7 +54,7 @@ pub fn drain(context: &mut Context, words: &[String]) -> Done {
     if !context.options.has("--dry-run") {
         announce(context, &request)?;
     }
-    dry_run::run_or_preview(context, rest::NODE_DRAIN, &request)
+    dry_run::run_or_preview(context, requests::NODE_DRAIN, &request)
 }
 
 /// Shows which other nodes the drain will wait for. On a terminal, it asks before a replica is promoted that cannot be
@@ -63,9 +63,9 @@ pub fn drain(context: &mut Context, words: &[String]) -> Done {
 ///
 /// The preview's other reports, including errors, are dropped, because the drain itself reports them again.
 fn announce(context: &mut Context, request: &NodeDrain) -> Done {
-    let params = serde_json::from_value(rest::NODE_DRAIN.params(request)).unwrap_or_default();
-    let preview = rest::preview::Request { command: rest::NODE_DRAIN.name.to_owned(), params };
-    let mut shown = context.run_raw(rest::PREVIEW, &preview)?.reports;
+    let params = serde_json::from_value(requests::NODE_DRAIN.params(request)).unwrap_or_default();
+    let preview = requests::preview::Request { command: requests::NODE_DRAIN.name.to_owned(), params };
+    let mut shown = context.run_raw(requests::PREVIEW, &preview)?.reports;
     let may_ask = std::io::stdin().is_terminal() && !confirm::is_forced(context);
     let is_question = |report: &Report| may_ask && report.message.code == "REPLICA_NOT_COMPARED";
     shown.retain(|report| report.message.code == "NODE_IS_OUT" || is_question(report));
@@ -82,5 +82,5 @@ pub fn bring_back(context: &mut Context, words: &[String]) -> Done {
     request.node = optional_node(words)?;
     request.wait_timeout = configure_timeouts(context)?;
     request.force_flags = context.force_flags();
-    context.run(rest::NODE_RETURN, &request)
+    context.run(requests::NODE_RETURN, &request)
 }

@@ -9,7 +9,7 @@ pub use attribute::warn_placement;
 use super::{Acts, Noun, Verb};
 use crate::context::Context;
 use crate::failure::Failure;
-use rhapsody_rest::{self as rest, Nothing};
+use rhapsody_requests::{self as requests, Nothing};
 use standby::Mode;
 
 const LEAVE_MODE: &[&str] = &["-f", "--all", "--dry-run", "--wait"];
@@ -80,5 +80,5 @@ pub const NOUN: Noun = Noun {
 
 /// Returns the name of the node that handles the requests.
 pub fn local_name(context: &mut Context) -> Result<String, Failure> {
-    Ok(context.run(rest::CORE_MEMBERS, &Nothing {})?.local)
+    Ok(context.run(requests::CORE_MEMBERS, &Nothing {})?.local)
 }

@@ -6,9 +6,9 @@ use crate::failure::Failure;
 use crate::{Done, grammar};
 use rhapsody_ops::node::standby::{MaintenanceAll, MaintenanceList, StandbyAll, StandbyList};
 use rhapsody_ops::table;
-use rhapsody_rest as rest;
-use rhapsody_rest::rolling::NodesOut;
-use rhapsody_rest::wait::{Idle, Wait};
+use rhapsody_requests as requests;
+use rhapsody_requests::rolling::NodesOut;
+use rhapsody_requests::wait::{Idle, Wait};
 
 #[derive(Clone, Copy)]
 pub enum Mode {
@@ -44,9 +44,9 @@ fn warn_of_copies(context: &mut Context, words: &[String]) -> Done {
     }
     let mut nodes = NodesOut::default();
     (nodes.nodes, nodes.all) = (words.to_vec(), context.options.has("--all"));
-    let params = serde_json::from_value(rest::NODE_STANDBY.params(&nodes)).unwrap_or_default();
-    let request = rest::preview::Request { command: rest::NODE_STANDBY.name.to_owned(), params };
-    let mut reports = context.run_raw(rest::PREVIEW, &request)?.reports;
+    let params = serde_json::from_value(requests::NODE_STANDBY.params(&nodes)).unwrap_or_default();
+    let request = requests::preview::Request { command: requests::NODE_STANDBY.name.to_owned(), params };
+    let mut reports = context.run_raw(requests::PREVIEW, &request)?.reports;
     reports.retain(|report| report.message.code == rhapsody_api::messages::only_good_copy("").code);
     crate::output::reports::print(&reports, false);
     Ok(())
@@ -105,12 +105,12 @@ fn enter_with_reason(context: &mut Context, words: &[String], mode: Mode) -> Don
     request.until =
         context.options.value("--until").map(|text| grammar::end_time(text, force)).transpose()?;
     let call = match mode {
-        Mode::Standby => rest::NODE_STANDBY,
-        Mode::Maintenance => rest::NODE_MAINTENANCE,
+        Mode::Standby => requests::NODE_STANDBY,
+        Mode::Maintenance => requests::NODE_MAINTENANCE,
     };
     context.run(call, &request)?;
     match context.wait()? {
         Wait::No => Ok(()),
-        wait_value => context.run(rest::NODE_WAIT, &Idle { wait_value }),
+        wait_value => context.run(requests::NODE_WAIT, &Idle { wait_value }),
     }
 }

@@ -6,9 +6,9 @@ use crate::context::Context;
 use crate::failure::Failure;
 use rhapsody_api::Report;
 use rhapsody_api::report::Level;
-use rhapsody_rest as rest;
-use rhapsody_rest::Nothing;
-use rhapsody_rest::hosts::CertKey;
+use rhapsody_requests as requests;
+use rhapsody_requests::Nothing;
+use rhapsody_requests::hosts::CertKey;
 
 /// The codes of the reports about a node that does not respond.
 const OFFLINE_CODES: &[&str] =
@@ -22,7 +22,7 @@ pub fn certkey(context: &mut Context, words: &[String]) -> Done {
     };
     let request =
         CertKey { certificate: read(certificate)?, key: read(key)?, force_flags: context.force_flags() };
-    context.run(rest::PCSD_CERTKEY, &request)?;
+    context.run(requests::PCSD_CERTKEY, &request)?;
     eprintln!("Certificate and key updated");
     Ok(())
 }
@@ -32,7 +32,7 @@ pub fn sync(context: &mut Context, words: &[String]) -> Done {
         return Err(usage());
     }
     // pcsd always updates the nodes that respond, so `--skip-offline` only turns the other nodes' errors into warnings.
-    let mut response = context.run_raw(rest::PCSD_SYNC_CERTIFICATES, &Nothing {})?;
+    let mut response = context.run_raw(requests::PCSD_SYNC_CERTIFICATES, &Nothing {})?;
     if context.options.has("--skip-offline") {
         for report in &mut response.reports {
             if OFFLINE_CODES.contains(&report.message.code.as_str()) {

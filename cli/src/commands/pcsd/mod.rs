@@ -9,8 +9,8 @@ use super::{Acts, Noun, Verb};
 use crate::Done;
 use crate::context::Context;
 use crate::failure::Failure;
-use rhapsody_rest as rest;
-use rhapsody_rest::hosts::PcsdStatus;
+use rhapsody_requests as requests;
+use rhapsody_requests::hosts::PcsdStatus;
 
 /// The exit code of `pcsd status` if any node is not online, as automation expects.
 const NOT_ALL_ONLINE: u8 = 2;
@@ -33,7 +33,7 @@ pub const NOUN: Noun = Noun {
 
 /// Prints the state of pcsd on each node. `status pcsd` and `cluster pcsd-status` run it too.
 pub fn status(context: &mut Context, words: &[String]) -> Done {
-    let nodes = context.run(rest::PCSD_STATUS, &PcsdStatus { nodes: words.to_vec() })?;
+    let nodes = context.run(requests::PCSD_STATUS, &PcsdStatus { nodes: words.to_vec() })?;
     if context.wants_json() {
         context.json(&nodes)?;
     } else {

@@ -4,21 +4,21 @@ use crate::Done;
 use crate::context::Context;
 use crate::failure::Failure;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use rhapsody_rest as rest;
-use rhapsody_rest::hosts::{AcceptToken, DropTokens};
+use rhapsody_requests as requests;
+use rhapsody_requests::hosts::{AcceptToken, DropTokens};
 use rhapsody_text::input::{self, Kind};
 
 /// The size limit of a binary token file, which is the same in pcs.
 const FILE_BYTES_MAX: usize = 256;
 
 pub fn deauth(context: &mut Context, words: &[String]) -> Done {
-    context.run(rest::PCSD_DEAUTH, &DropTokens { tokens: words.to_vec() })
+    context.run(requests::PCSD_DEAUTH, &DropTokens { tokens: words.to_vec() })
 }
 
 pub fn accept_token(context: &mut Context, words: &[String]) -> Done {
     let [path] = words else { return Err(Failure::message("1 argument required")) };
     let token = read_token(path)?;
-    context.run(rest::PCSD_ACCEPT_TOKEN, &AcceptToken { token })
+    context.run(requests::PCSD_ACCEPT_TOKEN, &AcceptToken { token })
 }
 
 /// Reads a token from a file of text or of arbitrary bytes.

@@ -13,7 +13,7 @@ use rhapsody_cib::{Cib, ClusterOptions};
 use rhapsody_ops::dto::nvset::{Nvpair, Nvset};
 use rhapsody_ops::property::config::{Properties, READONLY, Request};
 use rhapsody_ops::table;
-use rhapsody_rest as rest;
+use rhapsody_requests as requests;
 use std::collections::HashMap;
 
 /// The id of the set that takes precedence over all others.
@@ -118,7 +118,7 @@ fn whole_cib(context: &mut Context) -> Result<Cib, Failure> {
     if let Some(cib) = context.cib()? {
         return Ok(cib.clone());
     }
-    let text = context.run(rest::CLUSTER_CIB, &Default::default())?;
+    let text = context.run(requests::CLUSTER_CIB, &Default::default())?;
     Cib::parse(&text).map_err(|error| Failure::Message(format!("unable to parse the live CIB: {error}")))
 }
 

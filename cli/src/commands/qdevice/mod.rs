@@ -5,10 +5,10 @@ use crate::Done;
 use crate::context::Context;
 use crate::failure::Failure;
 use rhapsody_api::messages;
-use rhapsody_rest as rest;
-use rhapsody_rest::Nothing;
-use rhapsody_rest::daemons::ServiceAction::{self, Disable, Enable, Kill, Start, Stop};
-use rhapsody_rest::daemons::{
+use rhapsody_requests as requests;
+use rhapsody_requests::Nothing;
+use rhapsody_requests::daemons::ServiceAction::{self, Disable, Enable, Kill, Start, Stop};
+use rhapsody_requests::daemons::{
     ControlServer, DestroyServer, ImportCertificate, ServerStatus, SetupClient, SetupServer,
 };
 use rhapsody_text::input::{self, Kind};
@@ -70,19 +70,19 @@ fn setup(context: &mut Context, words: &[String]) -> Done {
     }
     let request =
         SetupServer { enable: context.options.has("--enable"), start: context.options.has("--start") };
-    context.run(rest::QDEVICE_SETUP, &request)
+    context.run(requests::QDEVICE_SETUP, &request)
 }
 
 fn destroy(context: &mut Context, words: &[String]) -> Done {
     let [model] = words else { return Err(usage()) };
     check_model(model)?;
-    context.run(rest::QDEVICE_DESTROY, &DestroyServer { force_flags: context.force_flags() })
+    context.run(requests::QDEVICE_DESTROY, &DestroyServer { force_flags: context.force_flags() })
 }
 
 fn control(context: &mut Context, words: &[String], action: ServiceAction) -> Done {
     let [model] = words else { return Err(usage()) };
     check_model(model)?;
-    context.run(rest::QDEVICE_CONTROL, &ControlServer { action, force_flags: context.force_flags() })
+    context.run(requests::QDEVICE_CONTROL, &ControlServer { action, force_flags: context.force_flags() })
 }
 
 pub fn status(context: &mut Context, words: &[String]) -> Done {
@@ -93,25 +93,25 @@ pub fn status(context: &mut Context, words: &[String]) -> Done {
     };
     check_model(model)?;
     let request = ServerStatus { verbose: context.options.has("--full"), cluster };
-    let text = context.run(rest::QDEVICE_STATUS, &request)?;
+    let text = context.run(requests::QDEVICE_STATUS, &request)?;
     context.text(text.trim_end())
 }
 
 fn client_setup(context: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
     let ca_certificate = certificate_from_stdin()?;
-    context.run(rest::QDEVICE_CLIENT_SETUP, &SetupClient { ca_certificate })
+    context.run(requests::QDEVICE_CLIENT_SETUP, &SetupClient { ca_certificate })
 }
 
 fn client_import(context: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
     let certificate = certificate_from_stdin()?;
-    context.run(rest::QDEVICE_CLIENT_IMPORT, &ImportCertificate { certificate })
+    context.run(requests::QDEVICE_CLIENT_IMPORT, &ImportCertificate { certificate })
 }
 
 fn client_destroy(context: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
-    context.run(rest::QDEVICE_CLIENT_DESTROY, &Nothing {})
+    context.run(requests::QDEVICE_CLIENT_DESTROY, &Nothing {})
 }
 
 fn certificate_from_stdin() -> Result<String, Failure> {

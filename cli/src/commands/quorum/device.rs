@@ -9,8 +9,8 @@ use crate::grammar::{self, Groups, Pairs};
 use crate::target_conf;
 use rhapsody_ops::conf;
 use rhapsody_ops::quorum::device::{Add, Remove, Update};
-use rhapsody_rest::QUORUM_DEVICE_STATUS;
-use rhapsody_rest::daemons::ClientStatus;
+use rhapsody_requests::QUORUM_DEVICE_STATUS;
+use rhapsody_requests::daemons::ClientStatus;
 
 /// The keywords that introduce the options of the model and of the heuristics.
 const KEYWORDS: &[&str] = &["model", "heuristics"];

@@ -3,12 +3,12 @@
 use crate::Done;
 use crate::commands::no_arguments;
 use crate::context::Context;
-use rhapsody_rest as rest;
-use rhapsody_rest::Nothing;
+use rhapsody_requests as requests;
+use rhapsody_requests::Nothing;
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
-    let response = context.run(rest::QUORUM_STATUS, &Nothing {})?;
+    let response = context.run(requests::QUORUM_STATUS, &Nothing {})?;
     if context.wants_json() {
         return context.json(&response.quorum);
     }
@@ -19,7 +19,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
 /// Runs `status corosync`, which prints only the members.
 pub fn membership(context: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
-    let response = context.run(rest::QUORUM_STATUS, &Nothing {})?;
+    let response = context.run(requests::QUORUM_STATUS, &Nothing {})?;
     if context.wants_json() {
         return context.json(&response.quorum);
     }

@@ -4,16 +4,16 @@ use crate::Done;
 use crate::commands::{confirm, no_arguments, usage};
 use crate::context::Context;
 use crate::failure::Failure;
-use rhapsody_rest as rest;
-use rhapsody_rest::Nothing;
-use rhapsody_rest::state::Votes;
+use rhapsody_requests as requests;
+use rhapsody_requests::Nothing;
+use rhapsody_requests::state::Votes;
 
 pub fn expected(context: &mut Context, words: &[String]) -> Done {
     let [text] = words else { return Err(usage()) };
     let Some(votes) = text.parse::<u32>().ok().filter(|votes| *votes > 0) else {
         return Err(Failure::Message(format!("'{text}' is not a number of votes, use a positive integer")));
     };
-    context.run(rest::QUORUM_EXPECTED_VOTES, &Votes { votes })
+    context.run(requests::QUORUM_EXPECTED_VOTES, &Votes { votes })
 }
 
 pub fn unblock(context: &mut Context, words: &[String]) -> Done {
@@ -22,7 +22,7 @@ pub fn unblock(context: &mut Context, words: &[String]) -> Done {
                    that still runs can corrupt data.";
     let hint = "if you have seen that they are down, repeat with --force";
     confirm::require_unless_forced(context, warning, hint)?;
-    context.run(rest::QUORUM_UNBLOCK, &Nothing {})?;
+    context.run(requests::QUORUM_UNBLOCK, &Nothing {})?;
     eprintln!("Quorum unblocked");
     eprintln!("Waiting for nodes canceled");
     Ok(())

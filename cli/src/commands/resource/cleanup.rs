@@ -6,8 +6,8 @@ use crate::context::Context;
 use crate::dry_run::run_or_preview;
 use crate::failure::Failure;
 use crate::grammar::{self, Pairs};
-use rhapsody_rest as rest;
-use rhapsody_rest::resource::{Cleanup, Refresh};
+use rhapsody_requests as requests;
+use rhapsody_requests::resource::{Cleanup, Refresh};
 
 pub fn cleanup(context: &mut Context, words: &[String]) -> Done {
     let (resource, mut filters) = resource_and_filters(words)?;
@@ -22,7 +22,7 @@ pub fn cleanup(context: &mut Context, words: &[String]) -> Done {
     }
     let strict = context.options.has("--strict");
     let request = Cleanup { resource, node, operation, interval, strict };
-    run_or_preview(context, rest::RESOURCE_CLEANUP, &request)
+    run_or_preview(context, requests::RESOURCE_CLEANUP, &request)
 }
 
 pub fn refresh(context: &mut Context, words: &[String]) -> Done {
@@ -33,7 +33,7 @@ pub fn refresh(context: &mut Context, words: &[String]) -> Done {
     }
     let strict = context.options.has("--strict");
     let request = Refresh { resource, node, strict };
-    context.run(rest::RESOURCE_REFRESH, &request).map(|_| ())
+    context.run(requests::RESOURCE_REFRESH, &request).map(|_| ())
 }
 
 /// Parses an optional resource id and `name=value` filters, in any order.

@@ -9,7 +9,7 @@ use crate::output::resources_text::Printer;
 use crate::output::{json, resources_cmd};
 use rhapsody_agents_run::local_secrets::PLACEHOLDER;
 use rhapsody_ops::dto::resources::Resources;
-use rhapsody_rest::secrets::SecretName;
+use rhapsody_requests::secrets::SecretName;
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     let format = context.format(&["cmd", "json", "text"])?;
@@ -75,7 +75,7 @@ pub fn with_secrets(
         let pairs = primitive.instance_attributes.iter_mut().flat_map(|set| &mut set.nvpairs);
         for pair in pairs.filter(|pair| pair.value == PLACEHOLDER) {
             let name = SecretName { resource: primitive.id.clone(), parameter: pair.name.clone() };
-            pair.value = context.run(rhapsody_rest::SECRET_GET, &name)?;
+            pair.value = context.run(rhapsody_requests::SECRET_GET, &name)?;
         }
     }
     Ok(resources)

@@ -7,7 +7,7 @@ use crate::live::environment;
 use rhapsody_ops::dto::resources::{Primitive, Resources};
 use rhapsody_ops::resource::tree;
 use rhapsody_ops::table;
-use rhapsody_rest::HOST_SUMMARY;
+use rhapsody_requests::HOST_SUMMARY;
 
 /// Many verbs exist under both `resource` and `stonith`. Each of the two nouns handles one kind of resource.
 #[derive(Clone, Copy, PartialEq, Eq)]

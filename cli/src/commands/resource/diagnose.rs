@@ -4,12 +4,12 @@ use crate::commands::usage;
 use crate::context::Context;
 use crate::output::advice;
 use crate::{Done, colour};
-use rhapsody_rest::diagnosis::DiagnosisOf;
+use rhapsody_requests::diagnosis::DiagnosisOf;
 use rhapsody_text::printable;
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     let [id] = words else { return Err(usage()) };
-    let diagnosis = context.run(rhapsody_rest::RESOURCE_DIAGNOSE, &DiagnosisOf::new(id))?;
+    let diagnosis = context.run(rhapsody_requests::RESOURCE_DIAGNOSE, &DiagnosisOf::new(id))?;
     if context.wants_json() {
         return context.json(&diagnosis);
     }

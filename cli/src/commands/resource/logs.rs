@@ -4,7 +4,7 @@ use crate::Done;
 use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
-use rhapsody_rest::diagnosis::{ResourceLog, ResourceLogsOf};
+use rhapsody_requests::diagnosis::{ResourceLog, ResourceLogsOf};
 use rhapsody_text::printable;
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
@@ -12,7 +12,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     let mut request = ResourceLogsOf::new(id);
     request.node = context.options.value("--node").map(str::to_owned);
     request.lines = context.options.value("--lines").map(parse_lines).transpose()?;
-    let found = context.run(rhapsody_rest::RESOURCE_LOGS, &request)?;
+    let found = context.run(rhapsody_requests::RESOURCE_LOGS, &request)?;
     if found.is_capped {
         eprintln!("Warning: older lines are left out, because at most 500 are shown");
     }

@@ -9,8 +9,8 @@ use crate::failure::Failure;
 use crate::grammar;
 use rhapsody_ops::resource::moving::{ClearRequest, Request};
 use rhapsody_ops::table;
-use rhapsody_rest as rest;
-use rhapsody_rest::resource::{Move, Restart};
+use rhapsody_requests as requests;
+use rhapsody_requests::resource::{Move, Restart};
 
 /// Runs `resource move`, which moves the resource and leaves no constraint behind.
 pub fn move_away(context: &mut Context, words: &[String]) -> Done {
@@ -29,7 +29,7 @@ pub fn move_away(context: &mut Context, words: &[String]) -> Done {
         strict: context.options.has("--strict"),
         force_flags: context.force_flags(),
     };
-    run_or_preview(context, rest::RESOURCE_MOVE_AUTOCLEAN, &request)
+    run_or_preview(context, requests::RESOURCE_MOVE_AUTOCLEAN, &request)
 }
 
 pub fn move_with_constraint(context: &mut Context, words: &[String]) -> Done {
@@ -71,7 +71,7 @@ pub fn restart(context: &mut Context, words: &[String]) -> Done {
     refuse_fence_devices(context, std::slice::from_ref(resource), None)?;
     let timeout = context.wait_seconds()?.filter(|seconds| *seconds > 0);
     let request = Restart { resource_id: resource.clone(), node, timeout: timeout.map(Into::into) };
-    run_or_preview(context, rest::RESOURCE_RESTART, &request)
+    run_or_preview(context, requests::RESOURCE_RESTART, &request)
 }
 
 /// Parses `RESOURCE [NODE] [lifetime=DURATION]` for the commands that add a location constraint.

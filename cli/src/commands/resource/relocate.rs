@@ -5,9 +5,9 @@ use crate::Done;
 use crate::commands::{no_arguments, status};
 use crate::context::Context;
 use crate::failure::Failure;
-use rhapsody_rest as rest;
-use rhapsody_rest::Nothing;
-use rhapsody_rest::resource::Relocate;
+use rhapsody_requests as requests;
+use rhapsody_requests::Nothing;
+use rhapsody_requests::resource::Relocate;
 use rhapsody_status::{effects, relocation};
 use serde_json::json;
 use std::collections::BTreeSet;
@@ -44,13 +44,13 @@ pub fn dry_run(context: &mut Context, words: &[String]) -> Done {
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     check_ids(context, words)?;
     let request = Relocate { resource_ids: words.to_vec(), force_flags: context.force_flags() };
-    context.run(rest::RESOURCE_RELOCATE_RUN, &request)?;
+    context.run(requests::RESOURCE_RELOCATE_RUN, &request)?;
     Ok(())
 }
 
 pub fn clear(context: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
-    context.run(rest::RESOURCE_RELOCATE_CLEAR, &Nothing {})?;
+    context.run(requests::RESOURCE_RELOCATE_CLEAR, &Nothing {})?;
     Ok(())
 }
 

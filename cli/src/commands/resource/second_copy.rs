@@ -6,8 +6,8 @@ use crate::context::Context;
 use crate::failure::Failure;
 use rhapsody_cib::{Cib, nvpair, ties};
 use rhapsody_host::Paths;
-use rhapsody_rest::state::CibOf;
-use rhapsody_rest::{self as rest, Call, Nothing};
+use rhapsody_requests::state::CibOf;
+use rhapsody_requests::{self as requests, Call, Nothing};
 use rhapsody_status::Status;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -48,8 +48,8 @@ pub fn check(context: &mut Context, id: &str, action: &str) -> Done {
 
 /// The cluster's CIB, and the name of this node.
 fn live_state(context: &mut Context) -> Option<(Cib, String)> {
-    let cib = Cib::parse(&ask(context, rest::CLUSTER_CIB, &CibOf::default())?).ok()?;
-    Some((cib, ask(context, rest::CORE_MEMBERS, &Nothing {})?.local))
+    let cib = Cib::parse(&ask(context, requests::CLUSTER_CIB, &CibOf::default())?).ok()?;
+    Some((cib, ask(context, requests::CORE_MEMBERS, &Nothing {})?.local))
 }
 
 fn ask<R: Serialize, T: DeserializeOwned>(context: &mut Context, call: Call<R, T>, request: &R) -> Option<T> {

@@ -9,8 +9,8 @@ use crate::options::Options;
 use crate::output::reports;
 use rhapsody_ops::resource::switch::{ManageRequest, Request};
 use rhapsody_ops::{Call, table};
-use rhapsody_rest as rest;
-use rhapsody_rest::resource::Disable;
+use rhapsody_requests as requests;
+use rhapsody_requests::resource::Disable;
 
 pub fn enable(context: &mut Context, ids: &[String]) -> Done {
     require_ids(ids, "enable")?;
@@ -94,10 +94,10 @@ fn disable_safely(context: &mut Context, ids: &[String]) -> Done {
     wait::check_option(context)?;
     let request = disable_request(context, ids);
     if !context.options.has("--brief") {
-        context.change(rest::RESOURCE_DISABLE_SAFE, &request)?;
+        context.change(requests::RESOURCE_DISABLE_SAFE, &request)?;
         return Ok(());
     }
-    let response = context.change_raw(rest::RESOURCE_DISABLE_SAFE, &request)?;
+    let response = context.change_raw(requests::RESOURCE_DISABLE_SAFE, &request)?;
     if response.succeeded {
         return Ok(());
     }
@@ -111,7 +111,7 @@ fn disable_safely(context: &mut Context, ids: &[String]) -> Done {
 /// Prints the effects of disabling the resources, or with `--brief` only the ids of the other affected resources.
 fn simulate_disable(context: &mut Context, ids: &[String]) -> Done {
     let request = disable_request(context, ids);
-    let simulation = context.run(rest::RESOURCE_DISABLE_SIMULATE, &request)?;
+    let simulation = context.run(requests::RESOURCE_DISABLE_SIMULATE, &request)?;
     if context.wants_json() {
         return context.json(&simulation);
     }

@@ -2,7 +2,7 @@
 
 use crate::context::Context;
 use crate::output::advice;
-use rhapsody_rest::services::{UnitFailure, UnitFailuresOf};
+use rhapsody_requests::services::{UnitFailure, UnitFailuresOf};
 use rhapsody_text::printable;
 
 /// Returns the section about the failed units of one resource, or of all. It is empty if no unit has failed.
@@ -32,6 +32,6 @@ fn query(context: &mut Context, resource: Option<&str>) -> Option<Vec<UnitFailur
     if context.target().ok()?.is_file() {
         return None;
     }
-    let response = context.run_raw(rhapsody_rest::UNIT_FAILURES, &UnitFailuresOf::new(resource)).ok()?;
+    let response = context.run_raw(rhapsody_requests::UNIT_FAILURES, &UnitFailuresOf::new(resource)).ok()?;
     serde_json::from_value(response.result).ok()
 }

@@ -10,7 +10,7 @@ use indexmap::IndexSet;
 use rhapsody_api::conditions::{Advice, Condition};
 use rhapsody_cib::{Cib, Score};
 use rhapsody_readiness::problems;
-use rhapsody_rest::state::StatusOf;
+use rhapsody_requests::state::StatusOf;
 use rhapsody_scheduler::config::Role;
 use rhapsody_scheduler::explain::{FailedOperation, NodeReasons, Part, Reasons, explain};
 use rhapsody_scheduler::summary::ResourceChange;
@@ -73,7 +73,7 @@ fn problem_lines(context: &mut Context, cib: &Cib, instances: &[Reasons]) -> Opt
     let primitives = instances.iter().filter_map(|it| config.resource_or_instance(&it.id));
     let ids: IndexSet<&str> =
         primitives.flat_map(|it| config.lineage(it)).map(|it| config[it].name.as_str()).collect();
-    let response = context.run_raw(rhapsody_rest::STATUS, &StatusOf::default()).ok()?;
+    let response = context.run_raw(rhapsody_requests::STATUS, &StatusOf::default()).ok()?;
     let mut listed = advice::problems_of(&response.result);
     listed
         .retain(|problem| problem.resources.iter().chain(&problem.down).any(|id| ids.contains(id.as_str())));

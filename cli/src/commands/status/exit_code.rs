@@ -7,7 +7,7 @@ use crate::context::Context;
 use crate::failure::Failure;
 use rhapsody_api::conditions::{Condition, Kind, Trait};
 use rhapsody_readiness::problems;
-use rhapsody_rest::{HOST_SUMMARY, Nothing};
+use rhapsody_requests::{HOST_SUMMARY, Nothing};
 use serde_json::{Value, json};
 
 const HAS_PROBLEM: u8 = 2;

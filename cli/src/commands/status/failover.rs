@@ -4,8 +4,8 @@ use crate::Done;
 use crate::commands::no_arguments;
 use crate::context::Context;
 use rhapsody_api::core::{Event, EventData, Topic};
-use rhapsody_rest as rest;
-use rhapsody_rest::journal::{EVENTS_MAX, Log, Period};
+use rhapsody_requests as requests;
+use rhapsody_requests::journal::{EVENTS_MAX, Log, Period};
 use rhapsody_story::failover::{Failover, FailoverCause, Tracker};
 use serde::Serialize;
 use serde_json::Value;
@@ -33,7 +33,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
     let format = context.format(&["text", "json"])?;
     // Read the journal on disk, because a failover may be examined hours later.
-    let mut events = context.run(rest::LOG_PART, &Period { from: 0, to: u64::MAX })?;
+    let mut events = context.run(requests::LOG_PART, &Period { from: 0, to: u64::MAX })?;
     if events.len() >= EVENTS_MAX && last_failover(&events).is_none() {
         let request = Log { from: 0, to: rhapsody_host::unix_seconds(), all: false };
         let journals = crate::commands::log::read(context, &request, Some(Vec::new()))?;

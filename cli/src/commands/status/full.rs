@@ -10,9 +10,9 @@ use crate::failure::Failure;
 use crate::output::{advice, json};
 use crate::version::is_called_pcs;
 use rhapsody_api::conditions::Condition;
-use rhapsody_rest as rest;
-use rhapsody_rest::Nothing;
-use rhapsody_rest::state::{Plaintext, Shown, StatusOf};
+use rhapsody_requests as requests;
+use rhapsody_requests::Nothing;
+use rhapsody_requests::state::{Plaintext, Shown, StatusOf};
 use rhapsody_status::overview::Overview;
 use rhapsody_status::{PcsOptions, Sections, Show};
 use serde::Deserialize;
@@ -32,7 +32,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     if format == "text" && is_called_pcs() && !context.options.has("-f") {
         let verbose = context.options.has("--full");
         let request = Plaintext { verbose, hide_inactive_resources: context.options.has("--hide-inactive") };
-        let text = context.run(rest::STATUS_FULL_CLUSTER_STATUS_PLAINTEXT, &request)?;
+        let text = context.run(requests::STATUS_FULL_CLUSTER_STATUS_PLAINTEXT, &request)?;
         return colour::print_status(context, text.trim_end());
     }
     let shown = fetch(context)?;
@@ -88,7 +88,7 @@ pub fn fetch(context: &mut Context) -> Result<Fetched, Failure> {
         return from_files::status(context, PcsOptions { full, hide_inactive });
     }
     // The call's own result type skips the JSON part, so the response is decoded here.
-    let response = context.run_raw(rest::STATUS, &StatusOf { full, hide_inactive })?;
+    let response = context.run_raw(requests::STATUS, &StatusOf { full, hide_inactive })?;
     let answer = context.handle_response(response)?;
     let problems = advice::problems_of(&answer);
     let overview = Overview::deserialize(&answer["overview"]).ok();
@@ -102,7 +102,7 @@ pub fn xml(context: &mut Context, words: &[String]) -> Done {
     let xml = if context.options.has("-f") {
         model::get(context)?.xml(XML_REQUEST, &Show { inactive: true, ..Show::only(Sections::ALL) })
     } else {
-        context.run(rest::STATUS_XML, &Nothing {})?
+        context.run(requests::STATUS_XML, &Nothing {})?
     };
     context.line(xml.trim_end());
     Ok(())

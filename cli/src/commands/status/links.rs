@@ -4,8 +4,8 @@ use crate::Done;
 use crate::commands::no_arguments;
 use crate::context::Context;
 use crate::failure::Failure;
-use rhapsody_rest as rest;
-use rhapsody_rest::Nothing;
+use rhapsody_requests as requests;
+use rhapsody_requests::Nothing;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -42,7 +42,7 @@ struct Peer {
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
-    let response = context.run(rest::CORE_STATISTICS, &Nothing {})?;
+    let response = context.run(requests::CORE_STATISTICS, &Nothing {})?;
     let Statistics { links } = serde_json::from_value(response)
         .map_err(|error| Failure::Message(format!("unable to read the link statistics: {error}")))?;
 

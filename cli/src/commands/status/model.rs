@@ -3,8 +3,8 @@
 use crate::context::Context;
 use crate::failure::Failure;
 use rhapsody_cib::Cib;
-use rhapsody_rest as rest;
-use rhapsody_rest::state::CibOf;
+use rhapsody_requests as requests;
+use rhapsody_requests::state::CibOf;
 use rhapsody_status::Status;
 
 /// Returns the current status of the file (`-f`) or of the cluster.
@@ -31,7 +31,7 @@ pub fn live_text(context: &mut Context) -> Result<String, Failure> {
     if let Some((_, copy)) = context.held() {
         return Ok(copy.to_xml());
     }
-    context.run(rest::CLUSTER_CIB, &CibOf::default())
+    context.run(requests::CLUSTER_CIB, &CibOf::default())
 }
 
 /// Returns the seconds since 1970, as the scheduler takes them.

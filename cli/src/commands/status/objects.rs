@@ -6,7 +6,7 @@ use crate::context::Context;
 use crate::failure::Failure;
 use rhapsody_cib::Cib;
 use rhapsody_ops::objects::Kind;
-use rhapsody_rest::{self as rest, Nothing};
+use rhapsody_requests::{self as requests, Nothing};
 use rhapsody_status::Status;
 use rhapsody_status::placement::Instances;
 use serde_json::{Value, json};
@@ -42,10 +42,10 @@ pub fn cluster(context: &mut Context, cib: &Cib) -> Result<Value, Failure> {
         cluster["status"] = json!(Status::new(cib, model::now()));
         return Ok(cluster);
     }
-    let members = context.run(rest::CORE_MEMBERS, &Nothing {})?;
+    let members = context.run(requests::CORE_MEMBERS, &Nothing {})?;
     cluster["local_node"] = json!(members.local);
     cluster["rhapsody_version"] = json!(versions.get(members.local.as_str()));
-    cluster["quorum"] = json!(context.run(rest::QUORUM_STATUS, &Nothing {})?.quorum);
+    cluster["quorum"] = json!(context.run(requests::QUORUM_STATUS, &Nothing {})?.quorum);
     cluster["members"] = json!(members.members);
     cluster["status"] = full::fetch(context)?.status;
     Ok(cluster)

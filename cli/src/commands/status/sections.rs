@@ -8,9 +8,9 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::target_conf;
 use rhapsody_ops::objects::Kind;
-use rhapsody_rest as rest;
-use rhapsody_rest::Nothing;
-use rhapsody_rest::hosts::PcsdStatus;
+use rhapsody_requests as requests;
+use rhapsody_requests::Nothing;
+use rhapsody_requests::hosts::PcsdStatus;
 use rhapsody_status::{Status, Surroundings};
 use serde_json::json;
 use std::fmt::Display;
@@ -29,7 +29,7 @@ pub fn nodes(context: &mut Context, words: &[String]) -> Done {
         ["corosync"] => {
             refuse_if_given(context, &["--corosync_conf", "-f"])?;
             if context.wants_json() {
-                let members = context.run(rest::CORE_MEMBERS, &Nothing {})?.members;
+                let members = context.run(requests::CORE_MEMBERS, &Nothing {})?.members;
                 return context.json(&members);
             }
             corosync_nodes_text(context)?
@@ -37,7 +37,7 @@ pub fn nodes(context: &mut Context, words: &[String]) -> Done {
         ["both"] => {
             refuse_if_given(context, &["--corosync_conf", "-f"])?;
             if context.wants_json() {
-                let members = context.run(rest::CORE_MEMBERS, &Nothing {})?.members;
+                let members = context.run(requests::CORE_MEMBERS, &Nothing {})?.members;
                 let nodes = objects::list(&model::cib(context)?, Kind::Node);
                 return context.json(&json!({"corosync": members, "pacemaker": nodes}));
             }
@@ -60,7 +60,7 @@ fn configured_nodes(context: &mut Context) -> Done {
     let corosync_nodes: Vec<String> = if context.options.has("-f") || context.options.has("--corosync_conf") {
         target_conf::membership(context)?.map(|membership| membership.nodes).unwrap_or_default()
     } else {
-        let members = context.run(rest::CORE_MEMBERS, &Nothing {})?.members;
+        let members = context.run(requests::CORE_MEMBERS, &Nothing {})?.members;
         members.into_iter().map(|member| member.name).collect()
     };
     let status = model::get(context)?;
@@ -79,7 +79,7 @@ fn configured_nodes(context: &mut Context) -> Done {
 
 /// Lists the online and the offline members, sorted by name.
 fn corosync_nodes_text(context: &mut Context) -> Result<String, Failure> {
-    let mut members = context.run(rest::CORE_MEMBERS, &Nothing {})?.members;
+    let mut members = context.run(requests::CORE_MEMBERS, &Nothing {})?.members;
     members.sort_by(|left, right| left.name.cmp(&right.name));
     let online = members.iter().filter(|member| member.online).map(|member| &member.name);
     let offline = members.iter().filter(|member| !member.online).map(|member| &member.name);
@@ -105,7 +105,7 @@ pub fn cluster(context: &mut Context, words: &[String]) -> Done {
     }
     let mut surroundings = Surroundings::default();
     if context.options.value("-f").is_none() {
-        surroundings.pcsd = context.run(rest::PCSD_STATUS, &PcsdStatus::default())?.into_iter().collect();
+        surroundings.pcsd = context.run(requests::PCSD_STATUS, &PcsdStatus::default())?.into_iter().collect();
     }
     // The warnings go between the section's title and its body.
     let text = status.pcs_cluster_text(&surroundings);

@@ -5,8 +5,8 @@ use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
 use rhapsody_cib::time::input;
-use rhapsody_rest as rest;
-use rhapsody_rest::wait::{Idle, Wait};
+use rhapsody_requests as requests;
+use rhapsody_requests::wait::{Idle, Wait};
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     let wait_value = match words {
@@ -14,7 +14,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         [timeout] => Wait::seconds(parse_seconds(timeout)?),
         _ => return Err(usage()),
     };
-    context.run(rest::CLUSTER_WAIT_FOR_PCMK_IDLE, &Idle { wait_value })
+    context.run(requests::CLUSTER_WAIT_FOR_PCMK_IDLE, &Idle { wait_value })
 }
 
 /// Parses a duration, and rounds it up to whole seconds.

@@ -6,13 +6,13 @@ use crate::context::Context;
 use crate::dry_run::run_or_preview;
 use crate::failure::Failure;
 use rhapsody_api::core::FenceAction;
-use rhapsody_rest as rest;
-use rhapsody_rest::fencing::{Confirm, Fence};
+use rhapsody_requests as requests;
+use rhapsody_requests::fencing::{Confirm, Fence};
 
 pub fn fence(context: &mut Context, words: &[String]) -> Done {
     let [node] = words else { return Err(node_count_error("fence")) };
     let action = if context.options.has("--off") { FenceAction::Off } else { FenceAction::Reboot };
-    run_or_preview(context, rest::STONITH_FENCE, &Fence { node: node.clone(), action: Some(action) })
+    run_or_preview(context, requests::STONITH_FENCE, &Fence { node: node.clone(), action: Some(action) })
 }
 
 pub fn confirm(context: &mut Context, words: &[String]) -> Done {
@@ -26,7 +26,7 @@ pub fn confirm(context: &mut Context, words: &[String]) -> Done {
         &warning,
         "if you have seen that it is down, confirm with --yes",
     )?;
-    context.run(rest::STONITH_CONFIRM, &Confirm { node: node.clone(), ..Confirm::default() })
+    context.run(requests::STONITH_CONFIRM, &Confirm { node: node.clone(), ..Confirm::default() })
 }
 
 fn node_count_error(action: &str) -> Failure {

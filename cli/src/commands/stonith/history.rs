@@ -5,9 +5,9 @@ use crate::commands::{no_arguments, usage};
 use crate::context::Context;
 use crate::failure::Failure;
 use rhapsody_api::core::{FenceEvent, FenceState};
-use rhapsody_rest as rest;
-use rhapsody_rest::Nothing;
-use rhapsody_rest::fencing::CleanHistory;
+use rhapsody_requests as requests;
+use rhapsody_requests::Nothing;
+use rhapsody_requests::fencing::CleanHistory;
 use rhapsody_status::{FenceWords, fencings_found};
 
 pub fn show(context: &mut Context, words: &[String]) -> Done {
@@ -35,7 +35,7 @@ pub fn show(context: &mut Context, words: &[String]) -> Done {
 
 pub fn cleanup(context: &mut Context, words: &[String]) -> Done {
     let node = optional_node(words)?;
-    context.run(rest::STONITH_HISTORY_CLEANUP, &CleanHistory { node: node.map(str::to_owned) })
+    context.run(requests::STONITH_HISTORY_CLEANUP, &CleanHistory { node: node.map(str::to_owned) })
 }
 
 /// Only prints the number of events. All members already have the same history, so there is nothing to gather.
@@ -47,7 +47,7 @@ pub fn update(context: &mut Context, words: &[String]) -> Done {
 }
 
 fn read_history(context: &mut Context) -> Result<Vec<FenceEvent>, Failure> {
-    context.run(rest::STONITH_HISTORY, &Nothing {})
+    context.run(requests::STONITH_HISTORY, &Nothing {})
 }
 
 fn optional_node(words: &[String]) -> Result<Option<&str>, Failure> {

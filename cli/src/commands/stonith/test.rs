@@ -5,8 +5,8 @@ use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::json;
-use rhapsody_rest::fencing::{Test, TestedNode};
-use rhapsody_rest::{STONITH_TEST, STONITH_TEST_FORCED};
+use rhapsody_requests::fencing::{Test, TestedNode};
+use rhapsody_requests::{STONITH_TEST, STONITH_TEST_FORCED};
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     if words.len() > 1 {

@@ -7,8 +7,8 @@ use crate::compat::exit::{Exit, Outcome, Problem};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::options::Options;
-use rhapsody_rest as rest;
-use rhapsody_rest::daemons::{ClientStatus, ControlServer, ServerStatus, ServiceAction};
+use rhapsody_requests as requests;
+use rhapsody_requests::daemons::{ClientStatus, ControlServer, ServerStatus, ServiceAction};
 
 const COMMON_OPTIONS: &[Opt] = &[
     ('H', "shutdown", Arg::No),
@@ -32,7 +32,7 @@ pub fn client(words: &[String]) -> Outcome {
     }
     let mut context = Context::new(Options::default());
     let request = ClientStatus { verbose: args.has("verbose") };
-    let text = context.run(rest::QUORUM_DEVICE_STATUS, &request).map_err(report_unreachable)?;
+    let text = context.run(requests::QUORUM_DEVICE_STATUS, &request).map_err(report_unreachable)?;
     say!("{}", text.trim_end());
     Ok(Exit::Ok)
 }
@@ -46,12 +46,12 @@ pub fn server(words: &[String]) -> Outcome {
     let mut context = Context::new(Options::default());
     if args.has("shutdown") {
         let request = ControlServer { action: ServiceAction::Stop, force_flags: vec!["FORCE"].into() };
-        context.run(rest::QDEVICE_CONTROL, &request).map_err(report_unreachable)?;
+        context.run(requests::QDEVICE_CONTROL, &request).map_err(report_unreachable)?;
         return Ok(Exit::Ok);
     }
     let request =
         ServerStatus { verbose: args.has("verbose"), cluster: args.value("cluster").map(str::to_owned) };
-    let text = context.run(rest::QDEVICE_STATUS, &request).map_err(report_unreachable)?;
+    let text = context.run(requests::QDEVICE_STATUS, &request).map_err(report_unreachable)?;
     let (summary, clusters) = split_server_status(&text);
     say_part!("{}", if args.has("list") { clusters } else { summary });
     Ok(Exit::Ok)

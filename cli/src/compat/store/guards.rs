@@ -138,7 +138,8 @@ pub(super) fn send_secrets(old: &Cib, new: &Cib) {
     if nodes.is_empty() {
         return;
     }
-    let (command, params) = (rhapsody_rest::SECRET_PREPARE.name, serde_json::json!({"json": new.to_xml()}));
+    let (command, params) =
+        (rhapsody_requests::SECRET_PREPARE.name, serde_json::json!({"json": new.to_xml()}));
     match Live::local()
         .ok()
         .and_then(|pcsd| pcsd.run_named(command, params, Default::default(), TRIAL_TIMEOUT).ok())

@@ -20,8 +20,8 @@ use rhapsody_client::ClientError;
 use rhapsody_engine::migration::guard::Guard;
 use rhapsody_engine::session::Session;
 use rhapsody_host::{Paths, text_file};
-use rhapsody_rest as rest;
-use rhapsody_rest::state::Asked;
+use rhapsody_requests as requests;
+use rhapsody_requests::state::Asked;
 use rhapsody_text::input::{self, Kind};
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
@@ -151,12 +151,12 @@ impl Store {
 /// Lets pcsd forward a request, and converts its errors to those of a direct connection.
 fn send_through_pcsd(pcsd: &Live, request: Request) -> Result<Response, ClientError> {
     let task = pcsd
-        .run_for(rest::CORE_REQUEST, &Asked { request }, PCSD_TIMEOUT)
+        .run_for(requests::CORE_REQUEST, &Asked { request }, PCSD_TIMEOUT)
         .map_err(|error| ClientError::Io(std::io::Error::other(error.to_string())))?;
     if let Some(report) = task.reports.iter().find(|report| report.is_error()) {
         return Err(ClientError::Core(CoreError::Denied { text: report.message.message.clone() }));
     }
-    match rest::CORE_REQUEST.answer(task.result).map_err(ClientError::Protocol)? {
+    match requests::CORE_REQUEST.answer(task.result).map_err(ClientError::Protocol)? {
         Response::Error(error) => Err(ClientError::Core(error)),
         response => Ok(response),
     }

@@ -21,7 +21,7 @@ fn a_deadline_also_ends_a_lookup_that_hangs() {
         Err(LiveError::NotRoot)
     };
     let remote = Remote { connect, ..Remote::logged_in("n1") }.within(Duration::from_millis(20));
-    let answer = remote.run_for(rest::HOST_SUMMARY, &rest::Nothing {}, survey::TIMEOUT);
+    let answer = remote.run_for(requests::HOST_SUMMARY, &requests::Nothing {}, survey::TIMEOUT);
     assert!(matches!(answer, Err(LiveError::Silent { .. })));
 }
 
@@ -29,7 +29,7 @@ fn a_deadline_also_ends_a_lookup_that_hangs() {
 fn nothing_is_sent_after_a_missed_answer() {
     let remote = Remote { connect: |_| panic!("a host was contacted"), ..Remote::logged_in("n1") };
     remote.clone().abandon("no agents".to_owned());
-    let answer = remote.run_for(rest::CLUSTER_KILL, &rest::Nothing {}, survey::TIMEOUT);
+    let answer = remote.run_for(requests::CLUSTER_KILL, &requests::Nothing {}, survey::TIMEOUT);
     assert_eq!(answer.err().map(|error| error.to_string()).as_deref(), Some("no agents"));
 }
 

@@ -4,7 +4,7 @@
 use super::{Answer, Survey};
 use crate::live::identity::Identity;
 use crate::live::{Live, LiveError};
-use rhapsody_rest::{HOST_PEERS, Nothing};
+use rhapsody_requests::{HOST_PEERS, Nothing};
 use std::time::Duration;
 
 const TIMEOUT: Duration = Duration::from_secs(10);

@@ -4,11 +4,11 @@ use super::render;
 use crate::state::Tone;
 use crate::{Context, Reply, http_status};
 use maud::html;
-use rhapsody_rest::diagnosis::{Diagnosis, DiagnosisOf, DiagnosisState};
+use rhapsody_requests::diagnosis::{Diagnosis, DiagnosisOf, DiagnosisState};
 
 pub fn dialog(context: &Context, id: &str) -> Reply {
     let Diagnosis { cause, summary, steps, .. } =
-        match context.query(rhapsody_rest::RESOURCE_DIAGNOSE, &DiagnosisOf::new(id)) {
+        match context.query(rhapsody_requests::RESOURCE_DIAGNOSE, &DiagnosisOf::new(id)) {
             Ok(diagnosis) => diagnosis,
             Err(error) => return Reply::new(error.status, render::failure(&error)),
         };

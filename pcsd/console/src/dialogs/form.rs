@@ -56,7 +56,7 @@ pub fn force_flags(input: &Input) -> ForceFlags {
 impl Form {
     /// A form without fields that runs `call` with `request`.
     pub fn new<R: Serialize, T>(title: String, verb: &'static str, call: Call<R, T>, request: &R) -> Form {
-        let declaration = rhapsody_rest::declaration(call.name);
+        let declaration = rhapsody_requests::declaration(call.name);
         Form {
             title,
             verb,

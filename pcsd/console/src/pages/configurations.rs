@@ -6,7 +6,7 @@ use crate::{Context, Error, Input, http_status};
 use maud::{Html, html};
 use rhapsody_cib::{Cib, secrets};
 use rhapsody_ops::cib_diff;
-use rhapsody_rest::files::{Checkpoint, CheckpointOf};
+use rhapsody_requests::files::{Checkpoint, CheckpointOf};
 use std::cmp::Reverse;
 
 /// Names the live configuration in a query, where a checkpoint is named by its number.
@@ -14,7 +14,8 @@ const CURRENT: &str = "current";
 
 /// Lists the checkpoints, and compares the configurations that the query names as `from` and `to`.
 pub fn page(context: &Context, query: &Input) -> Result<Page, Error> {
-    let mut checkpoints = context.query(rhapsody_rest::CONFIG_CHECKPOINTS, &Default::default())?.checkpoints;
+    let mut checkpoints =
+        context.query(rhapsody_requests::CONFIG_CHECKPOINTS, &Default::default())?.checkpoints;
     checkpoints.sort_by_key(|checkpoint| Reverse((checkpoint.written, checkpoint.number)));
     let names: Vec<String> = checkpoints.iter().map(|checkpoint| checkpoint.number.to_string()).collect();
     // By default, compare with the second newest checkpoint, to show the latest change.
@@ -78,7 +79,7 @@ fn load(context: &Context, name: &str) -> Result<Cib, Error> {
         context.cluster()?.cib.clone()
     } else {
         let number = name.parse().map_err(|_| Error::not_found("checkpoint", name))?;
-        let xml = context.query(rhapsody_rest::CONFIG_CHECKPOINT, &CheckpointOf { number })?;
+        let xml = context.query(rhapsody_requests::CONFIG_CHECKPOINT, &CheckpointOf { number })?;
         Cib::parse(&xml).map_err(|error| {
             Error::refused(
                 http_status::INTERNAL_SERVER_ERROR,

@@ -91,7 +91,7 @@ pub fn constraints(context: &Context) -> Result<Page, Error> {
 
 pub fn tokens(context: &Context) -> Result<Page, Error> {
     let rows = html! {
-        @for listed in context.query(rhapsody_rest::API_TOKEN_LIST, &Default::default())? {
+        @for listed in context.query(rhapsody_requests::API_TOKEN_LIST, &Default::default())? {
             @let token = &listed.token;
             tr data-filter data-key=(token.name) {
                 td { b { (token.name) } }

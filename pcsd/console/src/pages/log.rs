@@ -6,7 +6,7 @@ use crate::widgets::{self, base_id, count, filter, time};
 use crate::{Context, Error};
 use maud::{Html, html};
 use rhapsody_api::core::{Event, EventData, Topic};
-use rhapsody_rest::journal::{EVENTS_MAX, Log};
+use rhapsody_requests::journal::{EVENTS_MAX, Log};
 use rhapsody_story::{Line, Priority, Story};
 use std::cmp::Reverse;
 
@@ -91,7 +91,7 @@ fn read(context: &Context, Scope { days, all_nodes }: Scope) -> Result<(Vec<Entr
         all: all_nodes,
     };
     let (mut entries, mut is_cut) = (Vec::new(), false);
-    for journal in context.query(rhapsody_rest::LOG, &request)? {
+    for journal in context.query(rhapsody_requests::LOG, &request)? {
         is_cut |= journal.events.len() >= EVENTS_MAX;
         let mut formatter = Story::default();
         entries.extend(journal.events.iter().filter_map(|event| Entry::new(event, &mut formatter)));

@@ -9,7 +9,7 @@ use rhapsody_ops::cib_diff::masked;
 use rhapsody_ops::resource::{check, tree};
 use rhapsody_readiness::checks::failing;
 use rhapsody_readiness::leaders::follows_leader;
-use rhapsody_rest::services::UnitLogOf;
+use rhapsody_requests::services::UnitLogOf;
 use rhapsody_status::{Entry, Resource};
 use std::collections::{BTreeSet, HashMap};
 
@@ -149,7 +149,7 @@ pub fn has_unit(cib: &Cib, element: Element) -> bool {
 
 /// The last lines of each running unit in the resource, which its page includes.
 pub fn unit_logs(context: &Context, id: &str) -> Html {
-    let logs = match context.query(rhapsody_rest::UNIT_LOG, &UnitLogOf::new(id)) {
+    let logs = match context.query(rhapsody_requests::UNIT_LOG, &UnitLogOf::new(id)) {
         Ok(logs) => logs,
         Err(error) => return widgets::error(&error),
     };

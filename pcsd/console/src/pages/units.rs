@@ -2,7 +2,7 @@
 
 use crate::{Cluster, Context};
 use maud::{Html, html};
-use rhapsody_rest::services::UnitFailuresOf;
+use rhapsody_requests::services::UnitFailuresOf;
 use rhapsody_status::retried;
 
 /// Renders the failed units of the resource `id`. The query is skipped if the cluster has no failed action.
@@ -13,7 +13,7 @@ pub fn failures(context: &Context, cluster: Cluster, id: &str) -> Html {
         return html! {};
     }
     let request = UnitFailuresOf::new(Some(id));
-    let failures = context.query(rhapsody_rest::UNIT_FAILURES, &request).unwrap_or_default();
+    let failures = context.query(rhapsody_requests::UNIT_FAILURES, &request).unwrap_or_default();
     html! {
         @if !failures.is_empty() {
             section.card id="units" {
@@ -30,7 +30,7 @@ pub fn failures(context: &Context, cluster: Cluster, id: &str) -> Html {
 
 /// The newest failure of the resource `id` with its log lines, which the card of its problem includes.
 pub fn reason(context: &Context, id: &str) -> Html {
-    let failures = context.query(rhapsody_rest::UNIT_FAILURES, &UnitFailuresOf::new(Some(id)));
+    let failures = context.query(rhapsody_requests::UNIT_FAILURES, &UnitFailuresOf::new(Some(id)));
     html! {
         @if let Some(failure) = failures.unwrap_or_default().last() {
             p.detail { "Last failure: " (failure.summary.trim_end_matches('.')) "." }

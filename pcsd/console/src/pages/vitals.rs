@@ -8,7 +8,7 @@ use rhapsody_api::conditions;
 use rhapsody_api::core::Quorum;
 use rhapsody_ops::objects::Kind;
 use rhapsody_readiness::{Readiness, WatchdogState, WitnessState};
-use rhapsody_rest::state::Members;
+use rhapsody_requests::state::Members;
 use rhapsody_status::Status;
 
 /// The value of one indicator.

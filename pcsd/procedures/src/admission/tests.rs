@@ -33,10 +33,10 @@ FenceTest f    f        f        f       f   f   f       .     f      f         
 fn every_command_with_a_claim_is_judged_beside_every_procedure() {
     let mut rows = PAIRS.trim().lines().map(|line| line.split_whitespace().collect::<Vec<_>>());
     let (columns, rows) = (rows.next().unwrap(), rows.collect::<Vec<_>>());
-    let names = rhapsody_rest::COMMANDS.iter().map(|row| row.signature.name);
+    let names = rhapsody_requests::COMMANDS.iter().map(|row| row.signature.name);
     let names = names.chain(rhapsody_ops::conf::signatures().map(|signature| signature.name));
     let declared: Vec<_> =
-        names.filter_map(|name| Some((name, rhapsody_rest::declaration(name)?.claim?))).collect();
+        names.filter_map(|name| Some((name, rhapsody_requests::declaration(name)?.claim?))).collect();
     for row in &rows {
         assert!(
             declared.iter().any(|(_, kind)| format!("{kind:?}") == row[0]),
@@ -65,7 +65,7 @@ fn every_command_with_a_claim_is_judged_beside_every_procedure() {
 
 #[test]
 fn the_commands_of_an_emergency_claim_nothing() {
-    use rhapsody_rest::declared::*;
+    use rhapsody_requests::declared::*;
     for command in [STONITH_FENCE, STONITH_CONFIRM, CLUSTER_START, CLUSTER_KILL, CLUSTER_DESTROY, NODE_RETURN]
     {
         assert_eq!(command.claim, None, "{}", command.name());

@@ -3,7 +3,7 @@
 use super::notes::command_of;
 use super::plan::{Listings, Plan, found};
 use super::{ACL, Change, Content, Listing, Version, is_within};
-use rhapsody_rest::copy::CopyFiles;
+use rhapsody_requests::copy::CopyFiles;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The words by which a refusal says that a file is in use.

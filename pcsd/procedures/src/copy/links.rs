@@ -4,7 +4,7 @@ use super::notes::command_of;
 use super::plan::{Listings, Plan};
 use super::run::roots;
 use super::{Content, is_within};
-use rhapsody_rest::copy::CopyFiles;
+use rhapsody_requests::copy::CopyFiles;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 

@@ -2,7 +2,7 @@
 
 use crate::{Ctx, comma_list};
 use futures_util::future::join_all;
-use rhapsody_rest::copy::CopyFiles;
+use rhapsody_requests::copy::CopyFiles;
 use rhapsody_text::printable;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};

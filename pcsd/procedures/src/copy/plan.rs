@@ -3,7 +3,7 @@
 use super::notes::{Note, command_of};
 use super::versions::{Previous, PreviousTime};
 use super::{Change, Content, Found, Listing, Notes, Version, Work, digest, is_within};
-use rhapsody_rest::copy::CopyFiles;
+use rhapsody_requests::copy::CopyFiles;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -5,7 +5,7 @@ use super::{Change, Content, Contents, Failure, LinkQuery, Notes, Reply, Routes,
 use crate::{Ctx, Done, Stop};
 use futures_util::future::join_all;
 use rhapsody_api::{Message, Report, messages};
-use rhapsody_rest::copy::{Copied, CopyFiles, FileAction, FileChange, PATHS_MAX};
+use rhapsody_requests::copy::{Copied, CopyFiles, FileAction, FileChange, PATHS_MAX};
 use rhapsody_text::printable;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;

@@ -4,7 +4,7 @@ use crate::comma_list;
 use crate::view::{Failure, View};
 use rhapsody_api::core::CRASHED;
 use rhapsody_readiness::checks;
-use rhapsody_rest::rolling::WATCH_MAX_S;
+use rhapsody_requests::rolling::WATCH_MAX_S;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::time::Duration;

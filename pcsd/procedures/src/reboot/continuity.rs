@@ -5,7 +5,7 @@
 
 use crate::view::View;
 use crate::{Ctx, Done, transient};
-use rhapsody_rest::rolling::RollingReboot;
+use rhapsody_requests::rolling::RollingReboot;
 
 pub const ATTRIBUTE: &str = "#rolling-reboot";
 

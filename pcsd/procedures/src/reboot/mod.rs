@@ -19,7 +19,7 @@ use crate::{
 };
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
-use rhapsody_rest::rolling::{CommandEnded, NodeReboot, RebootRequest, RebootStep, RollingReboot};
+use rhapsody_requests::rolling::{CommandEnded, NodeReboot, RebootRequest, RebootStep, RollingReboot};
 
 /// The error of the user's command is cut to this length, because it is stored in the CIB.
 const ERROR_CHARS_MAX: usize = 500;

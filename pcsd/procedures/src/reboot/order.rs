@@ -10,7 +10,7 @@ use crate::view::{Placement, View, promotion_score_attribute};
 use crate::{drain, records};
 use rhapsody_cib::{Cib, nvpair};
 use rhapsody_readiness::{Site, leaders, outlook};
-use rhapsody_rest::rolling::NodeReboot;
+use rhapsody_requests::rolling::NodeReboot;
 
 /// A node that could not be drained at its point in the order.
 #[derive(Debug)]

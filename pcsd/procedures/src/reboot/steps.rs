@@ -12,7 +12,7 @@ use crate::{Ctx, Done};
 use crate::{comma_list, drain, timeout};
 use rhapsody_api::core::{FenceEvent, FenceState};
 use rhapsody_cib::Cib;
-use rhapsody_rest::rolling::{RebootStep, RollingReboot};
+use rhapsody_requests::rolling::{RebootStep, RollingReboot};
 use std::time::Duration;
 
 /// How long to wait after `systemctl reboot` fails. If the shutdown itself killed that command, this process also ends

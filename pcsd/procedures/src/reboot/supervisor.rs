@@ -4,7 +4,7 @@ use super::{continuity, edit_if_unchanged};
 use crate::view::View;
 use crate::{Ctx, Done};
 use crate::{gate, records, timeout};
-use rhapsody_rest::rolling::{RebootStep, RollingReboot};
+use rhapsody_requests::rolling::{RebootStep, RollingReboot};
 use std::time::Duration;
 use std::time::Instant;
 

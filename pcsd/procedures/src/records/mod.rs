@@ -13,7 +13,7 @@ use super::roles::Roles;
 use super::view::Placement;
 use rhapsody_cib::time::format_local;
 use rhapsody_cib::{Cib, Element, boolean, nvpair};
-use rhapsody_rest::rolling::RollingReboot;
+use rhapsody_requests::rolling::RollingReboot;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};

@@ -6,7 +6,7 @@
 use super::{ATTRIBUTES, DRAIN, Drain, REBOOT, REHEARSAL, Reason, get, is_on, read, read_all, set, write};
 use crate::preferences;
 use rhapsody_cib::Cib;
-use rhapsody_rest::rolling::RollingReboot;
+use rhapsody_requests::rolling::RollingReboot;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 

@@ -8,7 +8,7 @@ use rhapsody_api::conditions::released::parse_advice;
 use rhapsody_api::conditions::{Advice, Condition, Kind};
 use rhapsody_cib::Cib;
 use rhapsody_cib::time::format_local;
-use rhapsody_rest::rolling::{RebootStep, RollingReboot};
+use rhapsody_requests::rolling::{RebootStep, RollingReboot};
 use rhapsody_status::Warning;
 use rhapsody_text::printable;
 

@@ -14,7 +14,7 @@ use crate::view::{Placement, View};
 use crate::{Comparison, Ctx, Done, comma_list, update_cib};
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
-use rhapsody_rest::rolling::RehearsalEnd;
+use rhapsody_requests::rolling::RehearsalEnd;
 use std::collections::BTreeSet;
 use std::time::Duration;
 

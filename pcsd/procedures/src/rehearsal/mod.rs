@@ -19,7 +19,7 @@ use crate::consent::Consent;
 use crate::{Claim, Ctx, Done, Stop, View, gate, timeout, validate_watch};
 use rhapsody_api::{Report, messages};
 use rhapsody_readiness::{ResourceProblem, Site, marks};
-use rhapsody_rest::rolling::{MoveResult, RehearsalRequest, Rehearse, RehearsedMove};
+use rhapsody_requests::rolling::{MoveResult, RehearsalRequest, Rehearse, RehearsedMove};
 
 /// Lists the moves that a rehearsal would make, and those that it would skip. Unless it is a dry run, an interrupted
 /// rehearsal is undone first.

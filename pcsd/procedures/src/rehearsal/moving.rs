@@ -13,7 +13,7 @@ use crate::roles::Roles;
 use crate::view::{Placement, View};
 use crate::{Ctx, Done};
 use rhapsody_readiness::{Layout, conditions};
-use rhapsody_rest::rolling::{MoveResult, RehearsedMove};
+use rhapsody_requests::rolling::{MoveResult, RehearsedMove};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;

@@ -7,7 +7,7 @@ use crate::{comma_list, records};
 use rhapsody_api::conditions::{Condition, Kind};
 use rhapsody_cib::Cib;
 use rhapsody_readiness::{Finding, Outlook, Recovery, Site, conditions, outlook};
-use rhapsody_rest::rolling::{MoveResult, RehearsedMove};
+use rhapsody_requests::rolling::{MoveResult, RehearsedMove};
 use rhapsody_scheduler::Cluster;
 use std::collections::BTreeSet;
 

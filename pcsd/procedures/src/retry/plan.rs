@@ -6,7 +6,7 @@ use rhapsody_cib::{Cib, Element, boolean, nvpair};
 use rhapsody_ops::resource::check::{self, RETRY_START};
 use rhapsody_ops::resource::tree;
 use rhapsody_readiness::checks::fails_open;
-use rhapsody_rest::resource::Cleanup;
+use rhapsody_requests::resource::Cleanup;
 use rhapsody_status::Status;
 use rhapsody_status::effects::{self, Touch};
 use std::collections::BTreeMap;

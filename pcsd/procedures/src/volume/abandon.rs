@@ -4,7 +4,7 @@ use super::{Record, Site, Step, order, refuse, stop};
 use crate::{ATTEMPTS_MAX, Done, Stop};
 use rhapsody_api::{Report, messages};
 use rhapsody_ops::volume;
-use rhapsody_rest::volume::{AbandonVolume, VolumePlan};
+use rhapsody_requests::volume::{AbandonVolume, VolumePlan};
 
 /// Unless it `is_dry_run`, the caller has the cluster lock.
 pub async fn abandon(site: &impl Site, request: &AbandonVolume, is_dry_run: bool) -> Done<VolumePlan> {

@@ -6,7 +6,7 @@ use super::disk::{Stamp, identity};
 use super::pair::{self, Half};
 use super::{Examination, Objections, Site, Step, Target, order};
 use crate::{Done, Stop};
-use rhapsody_rest::volume::{AttachDisk, VolumePlan, size_text};
+use rhapsody_requests::volume::{AttachDisk, VolumePlan, size_text};
 use serde::{Deserialize, Serialize};
 
 /// What the source says about the volume.

@@ -11,7 +11,7 @@ use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
 use rhapsody_ops::resource::tree;
 use rhapsody_ops::volume;
-use rhapsody_rest::volume::{CreateVolume, VolumePlan, size_text};
+use rhapsody_requests::volume::{CreateVolume, VolumePlan, size_text};
 use std::net::{IpAddr, SocketAddr};
 
 const MINORS_MAX: u32 = 256;

@@ -1,7 +1,7 @@
 //! What a node has found on a disk, and whether that allows a write.
 
 use super::Reply;
-use rhapsody_rest::volume::PlannedDisk;
+use rhapsody_requests::volume::PlannedDisk;
 use serde::{Deserialize, Serialize};
 
 /// Where the first write puts its mark. It is inside the first MiB, and behind the part that DRBD requires to be empty.

@@ -3,7 +3,7 @@
 use super::disk::Stamp;
 use rhapsody_cib::Cib;
 use rhapsody_ops::volume::NewVolume;
-use rhapsody_rest::volume::{CreateVolume, PlannedDisk};
+use rhapsody_requests::volume::{CreateVolume, PlannedDisk};
 use serde::{Deserialize, Serialize};
 use std::net::SocketAddr;
 

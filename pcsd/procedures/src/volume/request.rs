@@ -1,7 +1,7 @@
 //! The checks of a request that need no node. Its texts go into DRBD's file and into advice, so they have few characters.
 
 use super::Reply;
-use rhapsody_rest::volume::{AttachDisk, CreateVolume};
+use rhapsody_requests::volume::{AttachDisk, CreateVolume};
 use std::ops::RangeInclusive;
 
 /// The ports that a new volume may get.

@@ -6,7 +6,7 @@ mod world;
 use futures_util::FutureExt;
 use rhapsody_cib::Cib;
 use rhapsody_procedures::volume::{self, Record, Replacement, Setting};
-use rhapsody_rest::volume::{AbandonVolume, AttachDisk, CreateVolume};
+use rhapsody_requests::volume::{AbandonVolume, AttachDisk, CreateVolume};
 use std::collections::BTreeSet;
 use world::{Fault, Medium, NODES, Owner, Use, World};
 

@@ -3,7 +3,7 @@
 use super::summaries::STEADY_MS;
 use crate::commands::volume::diagnosis::{Diagnosis, describe};
 use rhapsody_api::conditions::{Condition, Kind};
-use rhapsody_rest::volume::VolumeState;
+use rhapsody_requests::volume::VolumeState;
 use std::collections::BTreeMap;
 
 /// Both maps are by the volume's name.
@@ -57,7 +57,7 @@ impl MirrorFaults {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rhapsody_rest::volume::{Volume, VolumeCopy};
+    use rhapsody_requests::volume::{Volume, VolumeCopy};
 
     /// `disk` is that of the only copy.
     fn found(state: VolumeState, disk: Option<&str>, kind: Option<Kind>) -> [Diagnosis; 1] {

@@ -14,7 +14,7 @@ use crate::commands::calls::{ALERT_TEST_PART, Json};
 pub use programs::Delivery;
 use programs::Message;
 use rhapsody_api::{Report, messages};
-use rhapsody_rest::services::AlertTest;
+use rhapsody_requests::services::AlertTest;
 use serde_json::json;
 use std::time::Duration;
 

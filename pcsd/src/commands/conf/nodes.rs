@@ -14,7 +14,7 @@ use rhapsody_conf::Conf;
 use rhapsody_ops::cluster::rename;
 use rhapsody_ops::{Call, Outcome, conf};
 use rhapsody_procedures::files::Plan;
-use rhapsody_rest::declared;
+use rhapsody_requests::declared;
 use serde::Serialize;
 
 /// Runs the operation on a copy of `before`, emits its reports, and returns the changed file. Nothing is written.

@@ -9,8 +9,8 @@ use base64::Engine as _;
 use rhapsody_api::{Report, messages};
 use rhapsody_conf::Conf;
 use rhapsody_procedures::files::Plan;
-use rhapsody_rest::files::{Authkey, Everywhere, SetConf};
-use rhapsody_rest::{Nothing, declared};
+use rhapsody_requests::files::{Authkey, Everywhere, SetConf};
+use rhapsody_requests::{Nothing, declared};
 use std::collections::BTreeSet;
 
 /// The key lengths that the core accepts.

@@ -16,9 +16,9 @@ use rhapsody_ops::configuration::Configuration;
 use rhapsody_ops::plan::{self, Cause, Options, Plan, Reference, Refusal, Wanted};
 use rhapsody_ops::resource::tree;
 use rhapsody_ops::work::{ForceFlags, NodeNames};
-use rhapsody_rest::files::{PutClusterFile, PutConfiguration};
-use rhapsody_rest::resource::Removed;
-use rhapsody_rest::wait::Idle;
+use rhapsody_requests::files::{PutClusterFile, PutConfiguration};
+use rhapsody_requests::resource::Removed;
+use rhapsody_requests::wait::Idle;
 use std::collections::HashSet;
 use std::sync::Arc;
 

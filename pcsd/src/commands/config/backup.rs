@@ -17,8 +17,8 @@ use rhapsody_ops::guards;
 use rhapsody_ops::resource::tree;
 use rhapsody_ops::work::ForceFlags;
 use rhapsody_procedures::files::{Ledger, Plan};
-use rhapsody_rest::declared;
-use rhapsody_rest::files::{self, Restore};
+use rhapsody_requests::declared;
+use rhapsody_requests::files::{self, Restore};
 
 /// Returns the tarball in base64. A node without quorum may have missed changes, so it asks the others.
 pub async fn backup(ctx: &Ctx, params: files::Backup) -> Done<String> {

@@ -4,8 +4,8 @@ use crate::acl_filter;
 use crate::commands::{Ctx, Done, cib};
 use rhapsody_api::messages;
 use rhapsody_cib::Cib;
-use rhapsody_rest::Nothing;
-use rhapsody_rest::files::{CheckpointOf, Checkpoints};
+use rhapsody_requests::Nothing;
+use rhapsody_requests::files::{CheckpointOf, Checkpoints};
 
 pub async fn list(ctx: &Ctx, _: Nothing) -> Done<Checkpoints> {
     let stored = ctx.app.engine().checkpoints();

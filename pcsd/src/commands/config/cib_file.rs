@@ -7,7 +7,7 @@ use anyhow::{Context, anyhow, bail, ensure};
 use rhapsody_api::messages;
 use rhapsody_cib::{Cib, secrets, unsupported};
 use rhapsody_engine::migration;
-use rhapsody_rest::workstation::Answer;
+use rhapsody_requests::workstation::Answer;
 use rhapsody_text::input::{self, Kind};
 
 /// `None` for a tarball, or anything else that is not XML.

@@ -9,8 +9,8 @@ use anyhow::Context;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use rhapsody_api::{Message, messages};
 use rhapsody_cib::Cib;
-use rhapsody_rest::workstation::{Answer, HostSummary, newest};
-use rhapsody_rest::{self as rest, Nothing, files};
+use rhapsody_requests::workstation::{Answer, HostSummary, newest};
+use rhapsody_requests::{self as requests, Nothing, files};
 use std::cmp::Reverse;
 
 /// The best configuration that could be found.
@@ -61,7 +61,7 @@ pub async fn tarball_of(ctx: &Ctx, node: &Answer) -> anyhow::Result<String> {
     let request = files::Backup { local: node.summary.release.is_some(), ..files::Backup::default() };
     let (nodes, timeout) = (std::slice::from_ref(&node.host), ctx.request_timeout(peers::REQUEST_TIMEOUT));
     let mut responses =
-        peers::call_all(&ctx.app, nodes, rest::CONFIG_BACKUP, &request, &ctx.user, timeout).await;
+        peers::call_all(&ctx.app, nodes, requests::CONFIG_BACKUP, &request, &ctx.user, timeout).await;
     let (_, response) = responses.pop().context("it was not asked")?;
     response.map_err(|error| anyhow::anyhow!("{error}"))
 }
@@ -85,7 +85,7 @@ impl Copies {
         let others: Vec<String> = nodes.iter().filter(asks).cloned().collect();
         let timeout = ctx.request_timeout(QUERY_TIMEOUT);
         let responses =
-            peers::call_all(&ctx.app, &others, rest::HOST_SUMMARY, &Nothing {}, &ctx.user, timeout).await;
+            peers::call_all(&ctx.app, &others, requests::HOST_SUMMARY, &Nothing {}, &ctx.user, timeout).await;
         Ok(Copies::new(Answer { host: here, summary: own }, responses))
     }
 

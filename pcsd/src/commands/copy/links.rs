@@ -3,7 +3,7 @@
 use super::limits::Identity;
 use super::tree::{Tree, unreadable};
 use rhapsody_procedures::copy::{Content, LinkQuery, Route, Routes, digest, is_within};
-use rhapsody_rest::copy::BYTES_MAX;
+use rhapsody_requests::copy::BYTES_MAX;
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
 

@@ -26,7 +26,7 @@ use rhapsody_procedures::copy::{
 };
 use rhapsody_procedures::runner::Pending;
 use rhapsody_readiness::Layout;
-use rhapsody_rest::copy::{Copied, CopyFiles};
+use rhapsody_requests::copy::{Copied, CopyFiles};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};

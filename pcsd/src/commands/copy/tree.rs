@@ -5,7 +5,7 @@ use super::limits::{Forbidden, Identity};
 use super::writers::{self, FileId};
 use rhapsody_host::Paths;
 use rhapsody_procedures::copy::{Content, Found, Version, digest};
-use rhapsody_rest::copy::{BYTES_MAX, PATHS_MAX};
+use rhapsody_requests::copy::{BYTES_MAX, PATHS_MAX};
 use rustix::fs::{IFlags, Mode, OFlags};
 use rustix::io::Errno;
 use std::collections::{BTreeMap, BTreeSet};

@@ -15,7 +15,7 @@ use crate::commands::{Ctx, cib, on_nodes};
 use crate::peers::PeerError;
 use futures_util::future::join_all;
 use rhapsody_readiness::Layout;
-use rhapsody_rest::services::{UnitFailure, UnitFailuresOf};
+use rhapsody_requests::services::{UnitFailure, UnitFailuresOf};
 use serde::de::DeserializeOwned;
 use std::collections::BTreeMap;
 use std::net::IpAddr;

@@ -22,7 +22,7 @@ use notes::{Notes, Step, Weight};
 use rhapsody_api::messages;
 use rhapsody_cib::{Cib, secrets};
 use rhapsody_readiness::Layout;
-use rhapsody_rest::diagnosis::{Diagnosis, DiagnosisOf};
+use rhapsody_requests::diagnosis::{Diagnosis, DiagnosisOf};
 use rhapsody_text::printable;
 use scope::{Kind, Scope};
 use std::collections::BTreeSet;

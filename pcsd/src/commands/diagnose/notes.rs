@@ -1,6 +1,6 @@
 //! What the steps have seen, and which of it is the most likely cause.
 
-use rhapsody_rest::diagnosis::{DiagnosedCause, Diagnosis, DiagnosisState, DiagnosisStep};
+use rhapsody_requests::diagnosis::{DiagnosedCause, Diagnosis, DiagnosisState, DiagnosisStep};
 use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

@@ -7,7 +7,7 @@ use super::node::excerpt::Entry;
 use super::node::runs::FailedRun;
 use super::notes::{Notes, Step, Weight, ago};
 use super::scope::{Kind, Part, Scope};
-use rhapsody_rest::services::UnitFailure;
+use rhapsody_requests::services::UnitFailure;
 use rhapsody_status::Failure;
 use std::collections::BTreeSet;
 

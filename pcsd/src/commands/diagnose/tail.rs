@@ -9,7 +9,7 @@ use crate::commands::{Ctx, Done};
 use futures_util::future::join_all;
 use rhapsody_api::messages;
 use rhapsody_cib::{Cib, secrets};
-use rhapsody_rest::diagnosis::{ResourceLog, ResourceLogs, ResourceLogsOf};
+use rhapsody_requests::diagnosis::{ResourceLog, ResourceLogs, ResourceLogsOf};
 use rhapsody_text::printable;
 use std::collections::BTreeMap;
 use tokio::time::Instant;

@@ -11,7 +11,7 @@ use rhapsody_api::core::{FenceAction, FenceEvent, FenceState};
 use rhapsody_api::{Report, messages};
 use rhapsody_conf::Conf;
 use rhapsody_readiness::Site;
-use rhapsody_rest::cluster::engine::EngineSwitch;
+use rhapsody_requests::cluster::engine::EngineSwitch;
 
 /// Adds the nodes that have become unreachable to `state.left_out` and `state.to_fence`, and returns whether there
 /// were any.

@@ -8,7 +8,7 @@ use rhapsody_cib::Cib;
 use rhapsody_engine::migration::leases;
 use rhapsody_engine::{EngineKind, TicketValues, migration};
 use rhapsody_host::unix_seconds;
-use rhapsody_rest::resource::Restart;
+use rhapsody_requests::resource::Restart;
 use rhapsody_status::{Resource, Status};
 
 /// The running booth-site resources.

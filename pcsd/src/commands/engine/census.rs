@@ -7,8 +7,8 @@ use crate::commands::{Ctx, Done, Stop};
 use crate::peers::PeerError;
 use rhapsody_api::messages;
 use rhapsody_engine::EngineKind;
-use rhapsody_rest::ENGINE_SWITCH_PART;
-use rhapsody_rest::cluster::engine::EngineSwitch;
+use rhapsody_requests::ENGINE_SWITCH_PART;
+use rhapsody_requests::cluster::engine::EngineSwitch;
 
 /// The nodes' responses at the beginning of a request.
 #[derive(Default)]

@@ -20,8 +20,8 @@ use super::{Ctx, Done, runner, stop_unless};
 use crate::app::App;
 use census::Census;
 use rhapsody_api::messages;
-use rhapsody_rest::cluster::engine::{EngineInfo, EngineSwitch, SwitchProgress};
-use rhapsody_rest::{Nothing, declared};
+use rhapsody_requests::cluster::engine::{EngineInfo, EngineSwitch, SwitchProgress};
+use rhapsody_requests::{Nothing, declared};
 use state::{Finished, State, Step};
 use task::Task;
 

@@ -9,7 +9,7 @@ use rhapsody_cib::Cib;
 use rhapsody_conf::Conf;
 use rhapsody_engine::migration::pending;
 use rhapsody_engine::{Capabilities, EngineKind, migration, node_state};
-use rhapsody_rest::wait::Wait;
+use rhapsody_requests::wait::Wait;
 use std::time::Duration;
 
 const IDLE_TIMEOUT: Duration = Duration::from_secs(120);

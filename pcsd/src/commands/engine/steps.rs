@@ -8,7 +8,7 @@ use crate::commands::{Ctx, Done, Stop, cib, commit, wait};
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
 use rhapsody_engine::{EngineKind, migration, node_state};
-use rhapsody_rest::wait::Wait;
+use rhapsody_requests::wait::Wait;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 

@@ -19,8 +19,8 @@ use rhapsody_engine::node_state;
 use rhapsody_fencing::FenceAction;
 use rhapsody_fencing::devices::{self, Device};
 use rhapsody_fencing::topology::{self, Level};
-use rhapsody_rest::declared;
-use rhapsody_rest::fencing::{DeviceProbe, Test, TestedNode};
+use rhapsody_requests::declared;
+use rhapsody_requests::fencing::{DeviceProbe, Test, TestedNode};
 use std::collections::BTreeMap;
 
 /// The configuration and the query results from which the test draws its conclusions.

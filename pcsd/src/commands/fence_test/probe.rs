@@ -16,8 +16,8 @@ use rhapsody_fencing::agents::{Agent, parse_list};
 use rhapsody_fencing::bans::is_banned;
 use rhapsody_fencing::devices::{self, Check, Device};
 use rhapsody_host::Process;
-use rhapsody_rest::STONITH_TEST_PART;
-use rhapsody_rest::fencing::{DeviceProbe, ProbeDevices, ProbeResult, Probed};
+use rhapsody_requests::STONITH_TEST_PART;
+use rhapsody_requests::fencing::{DeviceProbe, ProbeDevices, ProbeResult, Probed};
 use std::time::{Duration, Instant};
 
 /// Once this many members have received a response from a device about a target, no further member queries it.

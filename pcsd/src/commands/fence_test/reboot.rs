@@ -9,8 +9,8 @@ use rhapsody_cib::Cib;
 use rhapsody_conf::Conf;
 use rhapsody_engine::node_state;
 use rhapsody_fencing::devices::Device;
-use rhapsody_rest::fencing::{ProbeDevices, TestedNode};
-use rhapsody_rest::state::Members;
+use rhapsody_requests::fencing::{ProbeDevices, TestedNode};
+use rhapsody_requests::state::Members;
 use std::time::{Duration, Instant};
 use tokio::task::JoinHandle;
 

@@ -6,7 +6,7 @@ use rhapsody_api::core::Quorum;
 use rhapsody_api::{Message, messages};
 use rhapsody_cib::{Cib, Element, duration};
 use rhapsody_fencing::devices::Device;
-use rhapsody_rest::fencing::{ProbeResult, TestedDevice, TestedNode};
+use rhapsody_requests::fencing::{ProbeResult, TestedDevice, TestedNode};
 
 /// A reboot is about this many requests to the device: status, off, status, on.
 const REQUESTS_PER_REBOOT: u64 = 4;

@@ -7,7 +7,7 @@ use rhapsody_conf::Conf;
 use rhapsody_engine::node_state;
 use rhapsody_fencing::devices::Device;
 use rhapsody_host::Paths;
-use rhapsody_rest::Nothing;
+use rhapsody_requests::Nothing;
 use rhapsody_watchdog::disk::Disk;
 use rhapsody_watchdog::sysconfig::{self, Settings};
 use rhapsody_watchdog::{ATTRIBUTE, Announcement, LOST_DISKS_ATTRIBUTE, timing};

@@ -6,8 +6,8 @@ use crate::{cluster_files, peers};
 use rhapsody_api::conditions::released::Sources;
 use rhapsody_api::conditions::{Advice, Condition, Kind};
 use rhapsody_readiness::{DeviceEvidence, Evidence, ResourceProblem};
-use rhapsody_rest::CLUSTER_CHECK_DEVICES;
-use rhapsody_rest::fencing::{DeviceProbe, ProbeDevices, ProbeResult, Probed};
+use rhapsody_requests::CLUSTER_CHECK_DEVICES;
+use rhapsody_requests::fencing::{DeviceProbe, ProbeDevices, ProbeResult, Probed};
 use std::time::Duration;
 use tokio::time::{Instant, timeout_at};
 

@@ -2,7 +2,7 @@
 
 use super::*;
 use rhapsody_api::core::{Quorum, QuorumMember};
-use rhapsody_rest::fencing::ProbeResult;
+use rhapsody_requests::fencing::ProbeResult;
 use rhapsody_watchdog::Announcement;
 
 /// How long the device takes for each query.

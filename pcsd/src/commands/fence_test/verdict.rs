@@ -6,7 +6,7 @@ use rhapsody_fencing::agents::Agent;
 use rhapsody_fencing::assignment::Assigned;
 use rhapsody_fencing::devices::Device;
 use rhapsody_fencing::topology::Level;
-use rhapsody_rest::fencing::{DeviceProbe, ProbeResult, TestedDevice, TestedLevel, TestedNode};
+use rhapsody_requests::fencing::{DeviceProbe, ProbeResult, TestedDevice, TestedLevel, TestedNode};
 
 /// Evaluates each fencing level of the node.
 pub fn of_node(facts: &Facts, node: &str) -> TestedNode {

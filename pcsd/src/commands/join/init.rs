@@ -5,9 +5,9 @@ use crate::commands::{Ctx, Done, hosts, setup};
 use crate::host_names;
 use rhapsody_api::messages;
 use rhapsody_ops::cluster::setup::Node;
-use rhapsody_rest::cluster::Setup;
-use rhapsody_rest::join::InitCluster;
-use rhapsody_rest::wait::Wait;
+use rhapsody_requests::cluster::Setup;
+use rhapsody_requests::join::InitCluster;
+use rhapsody_requests::wait::Wait;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 

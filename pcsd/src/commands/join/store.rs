@@ -2,7 +2,7 @@
 
 use rhapsody_host::state::StateFile;
 use rhapsody_host::{Paths, files, unix_seconds};
-use rhapsody_rest::cluster::NewNode;
+use rhapsody_requests::cluster::NewNode;
 use serde::{Deserialize, Serialize};
 use std::sync::{Mutex, PoisonError};
 

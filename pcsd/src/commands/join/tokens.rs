@@ -9,10 +9,10 @@ use rhapsody_api::messages;
 use rhapsody_conf::{Conf, Section};
 use rhapsody_host::unix_seconds;
 use rhapsody_procedures::joining;
-use rhapsody_rest::Nothing;
-use rhapsody_rest::cluster::NewNode;
-use rhapsody_rest::join::token::Token;
-use rhapsody_rest::join::{CreateJoinToken, CreatedJoinToken, JoinToken, RevokeJoinToken};
+use rhapsody_requests::Nothing;
+use rhapsody_requests::cluster::NewNode;
+use rhapsody_requests::join::token::Token;
+use rhapsody_requests::join::{CreateJoinToken, CreatedJoinToken, JoinToken, RevokeJoinToken};
 use std::net::IpAddr;
 
 const LIFETIME_S: u64 = 3600;

@@ -10,8 +10,8 @@ use crate::peers::Responses;
 use crate::{cluster_files, peers};
 use rhapsody_api::core::Event;
 use rhapsody_api::{Report, messages};
-use rhapsody_rest as rest;
-use rhapsody_rest::journal::{EVENTS_MAX, Found, Log, OfNode, Period, Search};
+use rhapsody_requests as requests;
+use rhapsody_requests::journal::{EVENTS_MAX, Found, Log, OfNode, Period, Search};
 use selection::Selection;
 use std::time::Duration;
 use tokio::sync::Semaphore;
@@ -81,7 +81,7 @@ pub async fn search(ctx: &Ctx, search: Search) -> Done<Vec<OfNode>> {
                 }
                 by_node.push(OfNode { node, events });
             }
-            Err(error) => warn_unreachable(ctx, &node, rest::LOG_SEARCH_PART.name, &error),
+            Err(error) => warn_unreachable(ctx, &node, requests::LOG_SEARCH_PART.name, &error),
         }
     }
     Ok(by_node)
@@ -89,5 +89,5 @@ pub async fn search(ctx: &Ctx, search: Search) -> Done<Vec<OfNode>> {
 
 async fn search_on_others(ctx: &Ctx, search: &Search) -> Responses<Found> {
     let (others, timeout) = (cluster_files::other_names(&ctx.app), ctx.request_timeout(NODE_TIMEOUT));
-    peers::call_all(&ctx.app, &others, rest::LOG_SEARCH_PART, search, &ctx.user, timeout).await
+    peers::call_all(&ctx.app, &others, requests::LOG_SEARCH_PART, search, &ctx.user, timeout).await
 }

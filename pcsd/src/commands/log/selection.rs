@@ -10,7 +10,7 @@ use serde_json::Value;
 use std::collections::VecDeque;
 
 pub struct Selection<'a> {
-    /// See [`Search::about`](rhapsody_rest::journal::Search::about).
+    /// See [`Search::about`](rhapsody_requests::journal::Search::about).
     about: Option<&'a [String]>,
     filter: &'a EventFilter,
     limit: usize,

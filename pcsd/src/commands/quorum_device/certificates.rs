@@ -10,7 +10,7 @@ use base64::prelude::{BASE64_STANDARD, Engine};
 use rhapsody_api::{Report, messages};
 use rhapsody_conf::Conf;
 use rhapsody_ops::quorum::config::device;
-use rhapsody_rest::daemons::ClientCertificate;
+use rhapsody_requests::daemons::ClientCertificate;
 use std::time::Duration;
 
 const CA_PATH: &str = "remote/qdevice_net_get_ca_certificate";

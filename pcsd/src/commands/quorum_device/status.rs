@@ -8,7 +8,7 @@ use rhapsody_api::messages;
 use rhapsody_conf::witness::Algorithm;
 use rhapsody_conf::{Conf, Settings, TieBreaker, Witness};
 use rhapsody_ops::quorum::config::device;
-use rhapsody_rest::daemons::ClientStatus;
+use rhapsody_requests::daemons::ClientStatus;
 use serde::Deserialize;
 
 /// The width of the column of labels.

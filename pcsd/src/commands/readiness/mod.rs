@@ -16,7 +16,7 @@ use rhapsody_cib::{Cib, acl};
 use rhapsody_readiness::budget::Effort;
 use rhapsody_readiness::tested::Checked;
 use rhapsody_readiness::{Scope, problems, text};
-use rhapsody_rest::readiness::{Check, CheckChange};
+use rhapsody_requests::readiness::{Check, CheckChange};
 use std::sync::Arc;
 
 /// The latest result, for a status. That of a single node shows no prediction, and needs only the findings.

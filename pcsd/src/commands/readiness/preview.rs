@@ -8,7 +8,7 @@ use rhapsody_api::messages;
 use rhapsody_cib::Cib;
 use rhapsody_readiness::PredictedFailure;
 use rhapsody_readiness::text::main_causes;
-use rhapsody_rest::cluster::Where;
+use rhapsody_requests::cluster::Where;
 
 /// The way in which a command takes nodes out of the cluster.
 #[derive(Clone, Copy)]

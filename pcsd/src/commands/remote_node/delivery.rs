@@ -15,7 +15,7 @@ use rhapsody_api::conditions::{self, Condition};
 use rhapsody_cib::Cib;
 use rhapsody_engine::{VersionKey, node_state};
 use rhapsody_readiness::remote::secrets::{self, Needs};
-use rhapsody_rest::secrets::{SecretName, SecretRecord};
+use rhapsody_requests::secrets::{SecretName, SecretRecord};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};

@@ -11,7 +11,7 @@ use crate::peers::{self, PeerError};
 use crate::secrets;
 use rhapsody_api::messages;
 use rhapsody_host::files;
-use rhapsody_rest::secrets::{SecretName, SecretRecord};
+use rhapsody_requests::secrets::{SecretName, SecretRecord};
 use ring::hmac;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;

@@ -10,7 +10,7 @@ use crate::{acl_filter, cluster_files};
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::{Cib, patch};
 use rhapsody_readiness::remote::secrets::new_needs;
-use rhapsody_rest::secrets::SecretName;
+use rhapsody_requests::secrets::SecretName;
 
 /// What it means for a command if an online node does not get a secret.
 #[derive(Clone, Copy, PartialEq)]

@@ -9,7 +9,7 @@ use rhapsody_cib::{Cib, RuleContext, nvpair};
 use rhapsody_host::unix_seconds;
 use rhapsody_ops::resource::tree;
 use rhapsody_procedures::failures::covered_primitives;
-use rhapsody_rest::resource::Refresh;
+use rhapsody_requests::resource::Refresh;
 use rhapsody_status::Status;
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -15,7 +15,7 @@ use rhapsody_api::{Message, messages};
 use rhapsody_cib::{Cib, Element};
 use rhapsody_ops::awaited::{Awaited, Wish};
 use rhapsody_ops::resource::tree;
-use rhapsody_rest::wait::Wait;
+use rhapsody_requests::wait::Wait;
 use shortfall::Shortfall;
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -64,7 +64,7 @@ impl Expectation {
 
     /// The expectation of a command that turns `old` into `new`.
     pub fn of_command(step: &Step, old: &Cib, new: &Cib) -> Expectation {
-        if rhapsody_rest::declaration(&step.command).is_some_and(|command| command.replaces_cib) {
+        if rhapsody_requests::declaration(&step.command).is_some_and(|command| command.replaces_cib) {
             return Expectation::of_difference(old, new);
         }
         let resources = rhapsody_ops::awaited(&step.command, step.params.clone(), new);

@@ -14,7 +14,7 @@ use rhapsody_ops::objects::Kind;
 use rhapsody_ops::resource::{check, tree};
 use rhapsody_procedures::failures::{FailedOperation, covered_primitives, forget_failures};
 use rhapsody_readiness::checks::budgets;
-use rhapsody_rest::resource::{Cleaned, Cleanup, Refresh};
+use rhapsody_requests::resource::{Cleaned, Cleanup, Refresh};
 use rhapsody_status::retried::{self, Record};
 
 pub async fn cleanup(ctx: &Ctx, mut params: Cleanup) -> Done<Cleaned> {

@@ -10,9 +10,9 @@ use rhapsody_host::unix_seconds;
 use rhapsody_ops::constraint::location::{Preference, Request};
 use rhapsody_ops::resource::tree;
 use rhapsody_ops::table;
-use rhapsody_rest::Nothing;
-use rhapsody_rest::resource::Relocate;
-use rhapsody_rest::wait::Wait;
+use rhapsody_requests::Nothing;
+use rhapsody_requests::resource::Relocate;
+use rhapsody_requests::wait::Wait;
 use rhapsody_status::relocation;
 
 /// The prefix of the constraints' ids. pcs uses the same, so that each program can remove the other's.

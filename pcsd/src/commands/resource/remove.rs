@@ -11,7 +11,7 @@ use rhapsody_host::unix_seconds;
 use rhapsody_ops::cluster::cib_push;
 use rhapsody_ops::resource::tree;
 use rhapsody_ops::{cib_elements, table};
-use rhapsody_rest::resource::Removed;
+use rhapsody_requests::resource::Removed;
 use rhapsody_status::Status;
 use serde_json::Value;
 use std::collections::BTreeSet;

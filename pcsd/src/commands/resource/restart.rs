@@ -14,8 +14,8 @@ use rhapsody_ops::awaited::Wish;
 use rhapsody_ops::resource::moving::Request;
 use rhapsody_ops::resource::{switch, tree};
 use rhapsody_ops::table;
-use rhapsody_rest::resource::Restart;
-use rhapsody_rest::wait::Wait;
+use rhapsody_requests::resource::Restart;
+use rhapsody_requests::wait::Wait;
 use serde_json::Value;
 use std::collections::BTreeSet;
 

@@ -6,7 +6,7 @@ use crate::commands::{Ctx, Done, Stop, commit};
 use rhapsody_api::messages;
 use rhapsody_ops::resource::switch::Request;
 use rhapsody_ops::table;
-use rhapsody_rest::resource::{Disable, Simulated};
+use rhapsody_requests::resource::{Disable, Simulated};
 
 /// The predicted effect of disabling the resources.
 struct Prediction {

@@ -8,18 +8,18 @@ use rhapsody_cib::Cib;
 use rhapsody_engine::Scope;
 use rhapsody_procedures::runner::Cluster as _;
 use rhapsody_procedures::{self as procedures, records};
-use rhapsody_rest::cluster::Where;
-use rhapsody_rest::rolling::{
+use rhapsody_requests::cluster::Where;
+use rhapsody_requests::rolling::{
     CommandEnded, NodeDrain, NodeReboot, NodeReturn, RebootRequest, RehearsalEnd, RehearsalRequest, Rehearse,
     RehearsedMove, RollingReboot,
 };
-use rhapsody_rest::wait::Wait;
-use rhapsody_rest::{self as rest, Nothing};
+use rhapsody_requests::wait::Wait;
+use rhapsody_requests::{self as requests, Nothing};
 use std::time::Instant;
 
 pub async fn drain(ctx: &Ctx, params: NodeDrain) -> Done {
     authorize(ctx).await?;
-    waits::publish(ctx, rest::NODE_DRAIN.name, params.node.as_deref());
+    waits::publish(ctx, requests::NODE_DRAIN.name, params.node.as_deref());
     procedures::drain_node(ctx, params).await
 }
 
@@ -30,7 +30,7 @@ pub async fn preview_drain(ctx: &Ctx, _: &Cib, params: NodeDrain) -> Done<Scenar
 
 /// Starts the cluster on the node if needed, and returns the node.
 pub async fn return_node(ctx: &Ctx, params: NodeReturn) -> Done {
-    waits::publish(ctx, rest::NODE_RETURN.name, params.node.as_deref());
+    waits::publish(ctx, requests::NODE_RETURN.name, params.node.as_deref());
     let wait = procedures::timeout(params.wait_timeout);
     let (here, deadline) = (own_name(&ctx.app).await, Instant::now() + wait);
     let node = params.node.unwrap_or_else(|| here.clone());
@@ -117,12 +117,12 @@ pub async fn plan_rehearsal(ctx: &Ctx, request: RehearsalRequest) -> Done<Vec<Re
 
 pub async fn rehearse(ctx: &Ctx, request: Rehearse) -> Done<Vec<RehearsedMove>> {
     authorize(ctx).await?;
-    waits::publish(ctx, rest::CLUSTER_REHEARSE.name, Some(&request.node));
+    waits::publish(ctx, requests::CLUSTER_REHEARSE.name, Some(&request.node));
     procedures::rehearse(ctx, request).await
 }
 
 pub async fn end_rehearsal(ctx: &Ctx, request: RehearsalEnd) -> Done {
     authorize(ctx).await?;
-    waits::publish(ctx, rest::CLUSTER_REHEARSAL_END.name, None);
+    waits::publish(ctx, requests::CLUSTER_REHEARSAL_END.name, None);
     procedures::end_rehearsal(ctx, request).await
 }

@@ -8,7 +8,7 @@ use crate::duties::{Next, Work};
 use crate::peers;
 use rhapsody_engine::systemd;
 use rhapsody_host::files;
-use rhapsody_rest::{CLUSTER_REBOOT_OBSTACLE, Nothing};
+use rhapsody_requests::{CLUSTER_REBOOT_OBSTACLE, Nothing};
 use std::sync::Arc;
 use std::time::Duration;
 

@@ -11,7 +11,7 @@ use rhapsody_cib::Cib;
 use rhapsody_ops::table;
 use rhapsody_procedures::records::{self, Mode, Reason};
 use rhapsody_procedures::validate_reason;
-use rhapsody_rest::rolling::NodesOut;
+use rhapsody_requests::rolling::NodesOut;
 use serde_json::json;
 
 /// The longest time after which the same duration still counts as a repetition, and not as an extension.

@@ -2,7 +2,7 @@
 
 use crate::commands::readiness::planned::authorize;
 use crate::commands::{Ctx, Done};
-use rhapsody_rest::rolling::WaitOf;
+use rhapsody_requests::rolling::WaitOf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
 /// The sentence about one command's wait.

@@ -16,7 +16,7 @@ use rhapsody_procedures::retry::Clearing;
 use rhapsody_procedures::runner::{Cluster, Inhibitors, Lock, Machine, Pending, Survey};
 use rhapsody_procedures::{Answer, Comparison, CopyAtRisk, Listener, Sighting, View};
 use rhapsody_readiness::{Finding, Site};
-use rhapsody_rest::readiness::Check;
+use rhapsody_requests::readiness::Check;
 use rhapsody_scheduler::config::Agent;
 use rustix::fs::{FlockOperation, flock};
 use std::collections::{BTreeMap, BTreeSet};

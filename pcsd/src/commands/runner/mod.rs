@@ -16,7 +16,7 @@ use rhapsody_procedures::admission::{self, Claims};
 use rhapsody_procedures::files::{Command, Entry, Nodes, Order, Outcome, Reply};
 use rhapsody_procedures::runner::{Files, Pending, Process};
 use rhapsody_procedures::{Claim, Runner};
-use rhapsody_rest::Declaration;
+use rhapsody_requests::Declaration;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 

@@ -12,9 +12,9 @@ use crate::daemons::{Daemon, sbd};
 use crate::peers::{self, PeerRequest};
 use indexmap::IndexMap;
 use rhapsody_api::messages;
-use rhapsody_rest::Nothing;
-use rhapsody_rest::daemons::{CheckSbd, SbdCheck, SbdConfig};
-use rhapsody_rest::fencing::SbdState;
+use rhapsody_requests::Nothing;
+use rhapsody_requests::daemons::{CheckSbd, SbdCheck, SbdConfig};
+use rhapsody_requests::fencing::SbdState;
 use serde_json::Value;
 
 /// Returns each node's configuration file, or `None` for a node that does not provide one.

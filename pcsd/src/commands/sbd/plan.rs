@@ -4,7 +4,7 @@ use indexmap::IndexMap;
 use rhapsody_api::messages;
 use rhapsody_ops::options::{Check, Kind, Options, Table};
 use rhapsody_ops::reports::Reports;
-use rhapsody_rest::daemons::EnableSbd;
+use rhapsody_requests::daemons::EnableSbd;
 use rhapsody_watchdog::sysconfig::DISKS_MAX;
 
 const DEFAULT_WATCHDOG: &str = "/dev/watchdog";
@@ -173,7 +173,7 @@ fn assignment(name: &str, value: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rhapsody_rest::daemons::{sbd_devices, sbd_settings};
+    use rhapsody_requests::daemons::{sbd_devices, sbd_settings};
     use serde_json::{Value, json};
 
     /// Returns the plan for the nodes n1 and n2, and the codes of the errors.

@@ -9,7 +9,7 @@ use rhapsody_conf::Conf;
 use rhapsody_ops::conf::QUORUM_UPDATE;
 use rhapsody_ops::options::Options;
 use rhapsody_ops::quorum;
-use rhapsody_rest::daemons::sbd_devices;
+use rhapsody_requests::daemons::sbd_devices;
 use rhapsody_watchdog::sysconfig::Settings;
 use rhapsody_watchdog::timing;
 use std::collections::BTreeMap;

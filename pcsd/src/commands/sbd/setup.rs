@@ -9,10 +9,10 @@ use rhapsody_conf::Conf;
 use rhapsody_ops::options::Options;
 use rhapsody_ops::reports::Reports;
 use rhapsody_procedures::{Claim, files};
-use rhapsody_rest::cluster::NewNode;
-use rhapsody_rest::daemons::{EnableSbd, SbdCheck, sbd_devices};
-use rhapsody_rest::fencing::DisableSbd;
-use rhapsody_rest::{Nothing, declared};
+use rhapsody_requests::cluster::NewNode;
+use rhapsody_requests::daemons::{EnableSbd, SbdCheck, sbd_devices};
+use rhapsody_requests::fencing::DisableSbd;
+use rhapsody_requests::{Nothing, declared};
 use rhapsody_watchdog::sysconfig::Settings;
 use std::collections::BTreeMap;
 

@@ -20,7 +20,7 @@ use rhapsody_ops::cluster::setup::{self, NODES_MAX};
 use rhapsody_ops::conf::Env;
 use rhapsody_ops::options::Options;
 use rhapsody_ops::reports::Reports;
-use rhapsody_rest::cluster::Setup;
+use rhapsody_requests::cluster::Setup;
 use serde_json::{Map, Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -9,7 +9,7 @@ use crate::commands::{Ctx, Done, cib, on_nodes};
 use rhapsody_cib::{Cib, secrets};
 use rhapsody_ops::cib_diff::masked;
 use rhapsody_ops::resource::{check, tree};
-use rhapsody_rest::services::{UnitFailure, UnitFailuresOf};
+use rhapsody_requests::services::{UnitFailure, UnitFailuresOf};
 use rhapsody_status::retried::{self, Retried};
 use rhapsody_status::{Failure, Status};
 use std::collections::BTreeSet;

@@ -9,7 +9,7 @@ use crate::commands::{Ctx, Done, cib, on_nodes};
 use rhapsody_api::messages;
 use rhapsody_cib::secrets;
 use rhapsody_ops::resource::tree;
-use rhapsody_rest::services::{UnitLog, UnitLogOf};
+use rhapsody_requests::services::{UnitLog, UnitLogOf};
 use rhapsody_status::Status;
 use std::time::Duration;
 

@@ -15,7 +15,7 @@ use rhapsody_procedures::runner::Cluster as _;
 use rhapsody_procedures::volume::{
     self as procedure, Examination, Record, Reply, Signature, Site, Stage, Stamp, path_of_file,
 };
-use rhapsody_rest::volume::{AdoptVolume, CreateVolume, VolumePlan};
+use rhapsody_requests::volume::{AdoptVolume, CreateVolume, VolumePlan};
 use serde::{Deserialize, Serialize};
 
 /// Where a node finds DRBD's metadata.
@@ -56,7 +56,7 @@ pub async fn plan(ctx: &Ctx, request: AdoptVolume) -> Done<VolumePlan> {
 }
 
 pub async fn run(ctx: &Ctx, request: AdoptVolume) -> Done<VolumePlan> {
-    let site = Command::publishing(ctx, rhapsody_rest::VOLUME_ADOPT.name, Some(&request.name));
+    let site = Command::publishing(ctx, rhapsody_requests::VOLUME_ADOPT.name, Some(&request.name));
     site.show("Examining the nodes and their disks".to_owned());
     let planned = prepare(ctx, &request).await?;
     let Planned { name, mount, verdict, .. } = &planned;

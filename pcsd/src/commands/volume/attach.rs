@@ -9,8 +9,8 @@ use rhapsody_api::{Report, messages};
 use rhapsody_ops::volume::{self, Mirror};
 use rhapsody_procedures::runner::Cluster as _;
 use rhapsody_procedures::volume::{self as procedure, Attachment, Replacement, Reply, Site};
-use rhapsody_rest::resource::Cleanup;
-use rhapsody_rest::volume::{AttachDisk, VolumePlan};
+use rhapsody_requests::resource::Cleanup;
+use rhapsody_requests::volume::{AttachDisk, VolumePlan};
 
 /// An attachment against which nothing speaks.
 struct Planned {
@@ -27,7 +27,7 @@ pub async fn plan(ctx: &Ctx, request: AttachDisk) -> Done<VolumePlan> {
 
 pub async fn run(ctx: &Ctx, request: AttachDisk) -> Done<VolumePlan> {
     let (site, node) =
-        (Command::publishing(ctx, rhapsody_rest::VOLUME_ATTACH.name, Some(&request.node)), &request.node);
+        (Command::publishing(ctx, rhapsody_requests::VOLUME_ATTACH.name, Some(&request.node)), &request.node);
     let Planned { mirror, attachment, plan, changes } = prepare(ctx, &request).await?;
     procedure::attach_disk(&site, &attachment, &request.identities).await?;
     site.show(format!("Attaching the disk on {node}"));

@@ -9,7 +9,7 @@ use rhapsody_api::conditions::{Advice, Condition, Kind, quote};
 use rhapsody_cib::Cib;
 use rhapsody_ops::volume::{self, Mirror};
 use rhapsody_procedures::volume::Reply;
-use rhapsody_rest::volume::{Volume, VolumeCopy, VolumeState, size_text};
+use rhapsody_requests::volume::{Volume, VolumeCopy, VolumeState, size_text};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// By the node's name.

@@ -33,7 +33,9 @@ use rhapsody_procedures::runner::Cluster as _;
 use rhapsody_procedures::volume::{
     self as procedure, Creation, Examination, Facts, Host, Record, Reply, Site, Step,
 };
-use rhapsody_rest::volume::{AbandonVolume, AdoptVolume, AttachDisk, CreateVolume, PromoteCopy, VolumePlan};
+use rhapsody_requests::volume::{
+    AbandonVolume, AdoptVolume, AttachDisk, CreateVolume, PromoteCopy, VolumePlan,
+};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -156,7 +158,7 @@ pub async fn plan(ctx: &Ctx, request: CreateVolume) -> Done<VolumePlan> {
 }
 
 pub async fn create(ctx: &Ctx, request: CreateVolume) -> Done<VolumePlan> {
-    let site = Command::publishing(ctx, rhapsody_rest::VOLUME_CREATE.name, Some(&request.name));
+    let site = Command::publishing(ctx, rhapsody_requests::VOLUME_CREATE.name, Some(&request.name));
     let creation = prepare(&site, &request).await?;
     procedure::create(&site, &creation, &request.identities).await?;
     ctx.unlock_cluster();

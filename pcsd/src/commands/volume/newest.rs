@@ -2,7 +2,7 @@
 
 use crate::drbd::state::{CONSISTENT, DISKLESS, INCONSISTENT, OUTDATED, UP_TO_DATE};
 use rhapsody_api::conditions::{Advice, quote};
-use rhapsody_rest::volume::VolumeCopy;
+use rhapsody_requests::volume::VolumeCopy;
 
 /// The nodes that are known to have the newest data.
 ///

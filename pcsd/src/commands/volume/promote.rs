@@ -17,8 +17,8 @@ use rhapsody_ops::volume::{self, Mirror};
 use rhapsody_procedures::View;
 use rhapsody_procedures::runner::Cluster as _;
 use rhapsody_procedures::volume::{Reply, Site};
-use rhapsody_rest::resource::Refresh;
-use rhapsody_rest::volume::{PromoteCopy, VolumePlan};
+use rhapsody_requests::resource::Refresh;
+use rhapsody_requests::volume::{PromoteCopy, VolumePlan};
 
 /// What the machine of another copy says.
 #[derive(Clone)]
@@ -46,7 +46,7 @@ pub async fn plan(ctx: &Ctx, mut request: PromoteCopy) -> Done<VolumePlan> {
 }
 
 pub async fn run(ctx: &Ctx, mut request: PromoteCopy) -> Done<VolumePlan> {
-    let site = Command::publishing(ctx, rhapsody_rest::VOLUME_PROMOTE.name, Some(&request.node));
+    let site = Command::publishing(ctx, rhapsody_requests::VOLUME_PROMOTE.name, Some(&request.node));
     let Planned { mirror, needs_force, plan } = prepare(ctx, &mut request).await?;
     let PromoteCopy { name, node, accept_loss, .. } = &request;
     if !accept_loss {

@@ -11,7 +11,7 @@ use rhapsody_procedures::View;
 use rhapsody_procedures::runner::Cluster as _;
 use rhapsody_procedures::volume::{Reply, Setting};
 use rhapsody_readiness::tested::usable_levels;
-use rhapsody_rest::volume::CreateVolume;
+use rhapsody_requests::volume::CreateVolume;
 use std::net::IpAddr;
 
 const SECRET_BYTES: usize = 24;

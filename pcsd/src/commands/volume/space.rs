@@ -9,8 +9,8 @@ use rhapsody_api::conditions::{Advice, Condition, Kind};
 use rhapsody_ops::volume;
 use rhapsody_procedures::runner::Cluster as _;
 use rhapsody_procedures::volume::Reply;
-use rhapsody_rest::Nothing;
-use rhapsody_rest::volume::{Volume, VolumeSpace};
+use rhapsody_requests::Nothing;
+use rhapsody_requests::volume::{Volume, VolumeSpace};
 use std::time::Duration;
 
 const NEARLY_FULL_PERCENT: u64 = 90;

@@ -15,8 +15,8 @@ use rhapsody_ops::volume::{self, Mirror};
 use rhapsody_procedures::View;
 use rhapsody_procedures::runner::Cluster as _;
 use rhapsody_procedures::volume::Reply;
-use rhapsody_rest::Nothing;
-use rhapsody_rest::volume::{Volume, VolumeState};
+use rhapsody_requests::Nothing;
+use rhapsody_requests::volume::{Volume, VolumeState};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 

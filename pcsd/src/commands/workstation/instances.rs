@@ -6,8 +6,8 @@ use crate::commands::{Ctx, Done};
 use crate::known_hosts::Destination;
 use crate::{cluster_files, corosync, peers};
 use futures_util::future::join_all;
-use rhapsody_rest::workstation::PeerInstances;
-use rhapsody_rest::{HOST_SUMMARY, Nothing};
+use rhapsody_requests::workstation::PeerInstances;
+use rhapsody_requests::{HOST_SUMMARY, Nothing};
 use std::time::Duration;
 
 /// What a node that is down costs.

@@ -6,8 +6,8 @@ use crate::{cluster_files, corosync};
 use rhapsody_engine::{EngineKind, corosync_conf, systemd};
 use rhapsody_node::Document;
 use rhapsody_node::replica::config::Configuration;
-use rhapsody_rest::Nothing;
-use rhapsody_rest::workstation::{HostSummary, StoredCopy};
+use rhapsody_requests::Nothing;
+use rhapsody_requests::workstation::{HostSummary, StoredCopy};
 use std::time::Duration;
 use tokio::time::timeout;
 

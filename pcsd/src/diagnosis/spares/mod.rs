@@ -44,7 +44,7 @@ use rhapsody_api::conditions::Condition;
 use rhapsody_api::messages;
 use rhapsody_cib::Cib;
 use rhapsody_readiness::Candidate;
-use rhapsody_rest::Nothing;
+use rhapsody_requests::Nothing;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tokio::sync::Semaphore;

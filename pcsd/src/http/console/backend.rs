@@ -85,7 +85,7 @@ struct Commands {
 }
 
 impl Backend for Commands {
-    fn volumes(&self) -> Vec<rhapsody_rest::volume::Volume> {
+    fn volumes(&self) -> Vec<rhapsody_requests::volume::Volume> {
         let sees_all =
             self.runtime.block_on(view::get(&self.app, &self.user)).is_ok_and(|view| !view.is_partial);
         if sees_all { self.app.mirrors.volumes() } else { Vec::new() }

@@ -7,7 +7,7 @@ use rhapsody_agents_catalog::{AgentName, Agents};
 use rhapsody_api::Report;
 use rhapsody_api::task::{Command, CommandOptions, TaskFinish};
 use rhapsody_ops::{agents, conf, dto, table};
-use rhapsody_rest as rest;
+use rhapsody_requests as requests;
 use serde_json::{Value, json};
 use std::collections::HashMap;
 use std::sync::LazyLock;
@@ -16,10 +16,10 @@ pub const PREFIX: &str = "/api/v1/";
 
 /// Paths that do not follow from the command's name.
 const IRREGULAR: [(&str, &str); 4] = [
-    ("cluster-property-remove-name/v1", rest::CLUSTER_PROPERTY_REMOVE_CLUSTER_NAME.name),
+    ("cluster-property-remove-name/v1", requests::CLUSTER_PROPERTY_REMOVE_CLUSTER_NAME.name),
     ("node-maintenance-unmaintenance/v1", table::NODE_MAINTENANCE_UNMAINTENANCE_LIST.name),
     ("node-standby-unstandby/v1", table::NODE_STANDBY_UNSTANDBY_LIST.name),
-    ("scsi-unfence-node/v2", rest::SCSI_UNFENCE_NODE.name),
+    ("scsi-unfence-node/v2", requests::SCSI_UNFENCE_NODE.name),
 ];
 
 /// The name of the command at a path.
@@ -31,7 +31,7 @@ fn command_at(path: &str) -> Option<&'static str> {
 /// Each of pcs's commands, such as `resource.create`, is at a path such as `resource-create/v1`. Rhapsody's own commands
 /// have none.
 fn commands_by_path() -> HashMap<String, &'static str> {
-    let of_pcsd = rest::COMMANDS.iter().map(|row| row.signature);
+    let of_pcsd = requests::COMMANDS.iter().map(|row| row.signature);
     let signatures = rhapsody_ops::signatures().chain(conf::signatures()).chain(of_pcsd);
     let regular = signatures
         .map(|signature| signature.name)
@@ -82,7 +82,7 @@ pub async fn run(call: Call) -> Reply {
 /// Handles `/remote/cluster_add_nodes`, which has the same envelope with flat reports.
 pub async fn add_nodes(call: Call) -> Result<Reply, Reply> {
     let params = Value::Object(required_json(&call, "data_json")?);
-    let envelope = execute(&call, rest::CLUSTER_ADD_NODES.name, params).await;
+    let envelope = execute(&call, requests::CLUSTER_ADD_NODES.name, params).await;
     let mut response = json!(envelope);
     response["report_list"] = envelope.report_list.into_iter().map(flat_report).collect();
     Ok(Reply::v0(&response))

@@ -22,7 +22,7 @@ use crate::http::{Call, Reply};
 use crate::permissions::Access::{self, Needs, Public, Token};
 use crate::permissions::Permission::{Full, Grant, Read, Write};
 use axum::http::Method;
-use rhapsody_rest::daemons::ServiceAction::{Disable, Enable, Start, Stop};
+use rhapsody_requests::daemons::ServiceAction::{Disable, Enable, Start, Stop};
 use std::collections::HashMap;
 use std::future::Future;
 use std::pin::Pin;

@@ -3,7 +3,7 @@
 use crate::http::{Call, Reply};
 use rhapsody_agents_catalog::{AgentName, Agents};
 use rhapsody_engine::{programs, tool};
-use rhapsody_rest::declared;
+use rhapsody_requests::declared;
 use serde_json::{Value, json};
 use std::time::Duration;
 use tokio::process::Command;

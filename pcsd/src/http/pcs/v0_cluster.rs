@@ -8,8 +8,8 @@ use crate::{cluster_files, local_node};
 use rhapsody_api::core::CoreError;
 use rhapsody_api::task::{Command, CommandOptions, TaskFinish};
 use rhapsody_engine::EngineError;
-use rhapsody_rest::CLUSTER_STOP;
-use rhapsody_rest::cluster::Where;
+use rhapsody_requests::CLUSTER_STOP;
+use rhapsody_requests::cluster::Where;
 use serde_json::json;
 use std::time::{Duration, Instant};
 

@@ -5,8 +5,8 @@ use crate::commands::{qdevice, services};
 use crate::daemons::Daemon;
 use crate::http::{Call, Reply};
 use indexmap::IndexMap;
-use rhapsody_rest::Nothing;
-use rhapsody_rest::daemons::{ImportCertificate, ServiceAction, SetupClient, SignRequest};
+use rhapsody_requests::Nothing;
+use rhapsody_requests::daemons::{ImportCertificate, ServiceAction, SetupClient, SignRequest};
 use serde::Deserialize;
 use serde_json::{Map, json};
 

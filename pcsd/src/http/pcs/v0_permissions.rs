@@ -5,8 +5,8 @@ use crate::commands::{self, permissions, stop_unless, sync_options};
 use crate::http::{Call, Reply};
 use indexmap::IndexMap;
 use rhapsody_api::task::{Command, CommandOptions, TaskFinish};
-use rhapsody_rest::permissions::{Entry, ReplacePermissions, SyncOptions};
-use rhapsody_rest::{CLUSTER_SET_PERMISSIONS, Nothing};
+use rhapsody_requests::permissions::{Entry, ReplacePermissions, SyncOptions};
+use rhapsody_requests::{CLUSTER_SET_PERMISSIONS, Nothing};
 use serde::Deserialize;
 use serde_json::{Value, json};
 

@@ -3,8 +3,8 @@
 use super::v0_command::{context, reply, required, required_json};
 use crate::commands::{sbd, services};
 use crate::http::{Call, Reply};
-use rhapsody_rest::Nothing;
-use rhapsody_rest::daemons::{CheckSbd, SbdConfig};
+use rhapsody_requests::Nothing;
+use rhapsody_requests::daemons::{CheckSbd, SbdConfig};
 use serde_json::json;
 
 /// Checks the service, and the optional parameters `watchdog` (a path) and `device_list` (paths in JSON).

@@ -58,7 +58,10 @@ fn media_type(headers: &HeaderMap) -> String {
 
 /// Returns the command that takes a cluster file as text, so that errors can name lines, and that command's fields.
 fn put_file(run: Run, text: &str) -> (Run, Value) {
-    (Run { command: rhapsody_rest::CONFIG_PUT_FILE.name, body: Body::Fields, ..run }, json!({"text": text}))
+    (
+        Run { command: rhapsody_requests::CONFIG_PUT_FILE.name, body: Body::Fields, ..run },
+        json!({"text": text}),
+    )
 }
 
 /// Takes JSON that is no snapshot of the configuration for a cluster file. `problem` says why it is no snapshot.

@@ -13,9 +13,9 @@ use crate::permissions;
 use rhapsody_api::task::{Command, TaskFinish};
 use rhapsody_api::{Report, messages};
 use rhapsody_ops::Declaration;
-use rhapsody_rest::Effect;
-pub use rhapsody_rest::preview::Outcome;
-use rhapsody_rest::wait::Wait;
+use rhapsody_requests::Effect;
+pub use rhapsody_requests::preview::Outcome;
+use rhapsody_requests::wait::Wait;
 use serde_json::{Value, json};
 use std::sync::Arc;
 

@@ -13,13 +13,15 @@ pub async fn failovers(call: Call) -> HandlerResult {
 
 pub async fn tokens(call: Call) -> HandlerResult {
     let tokens =
-        execute::result_of(call.app.clone(), call.user.clone(), rhapsody_rest::API_TOKEN_LIST.name).await?;
+        execute::result_of(call.app.clone(), call.user.clone(), rhapsody_requests::API_TOKEN_LIST.name)
+            .await?;
     list_or_entry(&call, &tokens, "token", "name")
 }
 
 pub async fn volumes(call: Call) -> HandlerResult {
     let is_measured = call.query.is_set(super::query::MEASURE);
-    let command = if is_measured { rhapsody_rest::VOLUME_MEASURE } else { rhapsody_rest::VOLUME_LIST };
+    let command =
+        if is_measured { rhapsody_requests::VOLUME_MEASURE } else { rhapsody_requests::VOLUME_LIST };
     let volumes = execute::result_of(call.app.clone(), call.user.clone(), command.name).await?;
     list_or_entry(&call, &volumes, "volume", "name")
 }

@@ -7,7 +7,7 @@ use super::{execute, view};
 use crate::auth::SECONDS_PER_DAY;
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::time::{format_utc, input};
-use rhapsody_rest::journal::{Log, OfNode, Search};
+use rhapsody_requests::journal::{Log, OfNode, Search};
 use rhapsody_story::log::{self, Entry, Filter};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -52,7 +52,7 @@ pub async fn get(call: Call) -> HandlerResult {
     let request = request(&call)?;
     let mut filter = filter(&call).await;
     let params = json!(Search::new(&request, filter.names()));
-    let (app, user, command) = (call.app.clone(), call.user.clone(), rhapsody_rest::LOG_SEARCH.name);
+    let (app, user, command) = (call.app.clone(), call.user.clone(), rhapsody_requests::LOG_SEARCH.name);
     let outcome = execute::run(app, user, command, params, Default::default(), Default::default()).await?;
     let formatted = tokio::task::spawn_blocking(move || {
         let journals: Vec<OfNode> = serde_json::from_value(outcome.result).ok()?;

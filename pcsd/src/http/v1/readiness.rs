@@ -9,7 +9,7 @@ use rhapsody_api::conditions::Condition;
 use rhapsody_api::messages;
 use rhapsody_readiness::tested::Checked;
 use rhapsody_readiness::{Verdict, text};
-use rhapsody_rest::readiness::ReadinessAnswer;
+use rhapsody_requests::readiness::ReadinessAnswer;
 use serde_json::json;
 use std::sync::Arc;
 
@@ -24,7 +24,7 @@ pub async fn problems(call: Call) -> HandlerResult {
 
 /// Runs `cluster check`, and responds with its result and verdict.
 pub async fn get(call: Call) -> HandlerResult {
-    let command = rhapsody_rest::CLUSTER_CHECK.name;
+    let command = rhapsody_requests::CLUSTER_CHECK.name;
     let result = execute::result_of(call.app.clone(), call.user.clone(), command).await?;
     let readiness: Checked = serde_json::from_value(result).map_err(|_| messages::internal_error())?;
     let response = ReadinessAnswer::with_facts(&readiness, Verdict::of_checked(&readiness).as_str());

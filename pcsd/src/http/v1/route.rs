@@ -95,7 +95,9 @@ pub enum Body {
 
 /// Lists the schemas of all commands. pcsd's own come first, because they replace operations of the same name.
 pub fn all_commands() -> impl Iterator<Item = &'static Schemas> {
-    [rhapsody_rest::SCHEMAS, table::READ_SCHEMAS, table::CHANGE_SCHEMAS, conf::SCHEMAS].into_iter().flatten()
+    [rhapsody_requests::SCHEMAS, table::READ_SCHEMAS, table::CHANGE_SCHEMAS, conf::SCHEMAS]
+        .into_iter()
+        .flatten()
 }
 
 fn schemas(command: &str) -> &'static Schemas {
@@ -103,7 +105,7 @@ fn schemas(command: &str) -> &'static Schemas {
 }
 
 pub fn declaration(command: &str) -> &'static Declaration {
-    rhapsody_rest::declaration(command).expect("routes name commands by their rows")
+    rhapsody_requests::declaration(command).expect("routes name commands by their rows")
 }
 
 impl Route {
@@ -212,7 +214,7 @@ impl Run {
     }
 
     fn is_guarded(self) -> bool {
-        self.command == rhapsody_rest::RESOURCE_MOVE_AUTOCLEAN.name
+        self.command == rhapsody_requests::RESOURCE_MOVE_AUTOCLEAN.name
             || rhapsody_ops::declaration(self.command)
                 .is_some_and(|operation| operation.effect == Effect::Cib)
     }
@@ -233,11 +235,12 @@ impl Run {
             required.retain(|name| name.as_str().and_then(|name| from_path.get(name)).is_none());
         }
         // An operation on corosync.conf does not declare `skip_offline`, because pcsd takes it out of the request.
-        if declaration(self.command).effect == Effect::Conf && rhapsody_rest::find(self.command).is_none() {
+        if declaration(self.command).effect == Effect::Conf && rhapsody_requests::find(self.command).is_none()
+        {
             schema["properties"]["skip_offline"] = json!({"type": "boolean"});
         }
         // `promoted` is a serde alias, which the derived schema lacks.
-        if self.command == rhapsody_rest::RESOURCE_MOVE_AUTOCLEAN.name {
+        if self.command == rhapsody_requests::RESOURCE_MOVE_AUTOCLEAN.name {
             schema["properties"]["promoted"] =
                 json!({"type": "boolean", "description": "Only the promoted role."});
         }
@@ -255,7 +258,7 @@ impl Run {
             return schema::define(generator, "Outcome", outcome);
         }
         // The crate that declares the command does not know the type of the status.
-        if self.command == rhapsody_rest::STATUS.name {
+        if self.command == rhapsody_requests::STATUS.name {
             result["properties"]["status"] = schema::for_type::<rhapsody_status::Status>(generator);
         }
         // A dry run may have no result.

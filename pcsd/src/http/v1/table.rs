@@ -11,9 +11,9 @@ use rhapsody_ops::configuration::Configuration;
 use rhapsody_ops::objects::Kind;
 use rhapsody_ops::objects::items::ItemKind;
 use rhapsody_ops::{conf, table as ops};
-use rhapsody_rest as rest;
-use rhapsody_rest::readiness::ReadinessAnswer;
-use rhapsody_rest::tokens::ApiToken;
+use rhapsody_requests as requests;
+use rhapsody_requests::readiness::ReadinessAnswer;
+use rhapsody_requests::tokens::ApiToken;
 use rhapsody_status::overview::Service;
 use rhapsody_status::why::Explanation;
 use rhapsody_story::failover::Failover;
@@ -144,21 +144,21 @@ fn dedicated_command_routes() -> Vec<Route> {
     command_routes! {
         PUT "/v1/config" put_config
             "Apply a whole configuration, as JSON or as a cluster file in application/toml":
-            rest::CONFIG_PUT, Unchecked, Configuration, |_| json!({});
+            requests::CONFIG_PUT, Unchecked, Configuration, |_| json!({});
         PATCH "/v1/cluster" patch_cluster "Change options of corosync.conf":
             conf::CLUSTER_CONFIG_UPDATE, Unchecked, Fields, |_| json!({});
         POST "/v1/hosts" authenticate_hosts "Let this node log in to hosts, before a setup or an addition":
-            rest::AUTH_AUTH_HOSTS, Unchecked, Fields, |_| json!({});
+            requests::AUTH_AUTH_HOSTS, Unchecked, Fields, |_| json!({});
         POST "/v1/cluster/setup" setup_cluster "Create a cluster of authenticated hosts":
-            rest::CLUSTER_SETUP, Unchecked, Fields, |_| json!({});
+            requests::CLUSTER_SETUP, Unchecked, Fields, |_| json!({});
         POST "/v1/cluster/enable" enable_cluster "Start the cluster at boot on this node, on some or on all":
-            rest::CLUSTER_ENABLE, Unchecked, Fields, |_| json!({});
+            requests::CLUSTER_ENABLE, Unchecked, Fields, |_| json!({});
         POST "/v1/cluster/disable" disable_cluster "Do not start the cluster at boot on this node, on some or on all":
-            rest::CLUSTER_DISABLE, Unchecked, Fields, |_| json!({});
+            requests::CLUSTER_DISABLE, Unchecked, Fields, |_| json!({});
         POST "/v1/cluster/start" start_cluster "Start the cluster on this node, on some or on all":
-            rest::CLUSTER_START, Unchecked, Fields, |_| json!({});
+            requests::CLUSTER_START, Unchecked, Fields, |_| json!({});
         POST "/v1/cluster/stop" stop_cluster "Stop the cluster on this node, on some or on all":
-            rest::CLUSTER_STOP, Unchecked, Fields, |_| json!({});
+            requests::CLUSTER_STOP, Unchecked, Fields, |_| json!({});
 
         DELETE "/v1/resources/{id}" delete_resource "Stop the resource, and delete it with its constraints":
             ops::CIB_REMOVE_ELEMENTS, Object(Kind::Resource), None, |id| json!({"ids": [id]});
@@ -171,7 +171,7 @@ fn dedicated_command_routes() -> Vec<Route> {
         DELETE "/v1/fence-devices/{id}" delete_fence_device "Delete the fence device":
             ops::CIB_REMOVE_ELEMENTS, Object(Kind::FenceDevice), None, |id| json!({"ids": [id]});
         DELETE "/v1/nodes/{id}" delete_node "Remove the node from the cluster":
-            rest::CLUSTER_REMOVE_NODES, Object(Kind::Node), None, |id| json!({"node_list": [id]});
+            requests::CLUSTER_REMOVE_NODES, Object(Kind::Node), None, |id| json!({"node_list": [id]});
         DELETE "/v1/properties/{id}" delete_property "Reset the property to its default":
             ops::CLUSTER_PROPERTY_SET_PROPERTIES, Object(Kind::Property), None,
             |id| json!({"cluster_properties": {id: ""}});
@@ -183,7 +183,7 @@ fn dedicated_command_routes() -> Vec<Route> {
             ops::RESOURCE_CHECK_STEER, AnyResource, Fields, |id| json!({"resource_id": id});
 
         POST "/v1/nodes" add_nodes "Add authenticated hosts to the cluster":
-            rest::CLUSTER_ADD_NODES, Unchecked, Fields, |_| json!({});
+            requests::CLUSTER_ADD_NODES, Unchecked, Fields, |_| json!({});
         POST "/v1/nodes/{id}/unstandby" unstandby_node "Let the node run resources again":
             ops::NODE_STANDBY_UNSTANDBY_LIST, Object(Kind::Node), None,
             |id| json!({"node_names": [id], "standby": false});
@@ -192,27 +192,27 @@ fn dedicated_command_routes() -> Vec<Route> {
             |id| json!({"node_names": [id], "maintenance": false});
         POST "/v1/nodes/{id}/drain" drain_node
             "Wait until no other node is out, and move the services off the node":
-            rest::NODE_DRAIN, Object(Kind::Node), Fields, |id| json!({"node": id});
+            requests::NODE_DRAIN, Object(Kind::Node), Fields, |id| json!({"node": id});
         POST "/v1/nodes/{id}/return" return_node
             "End the node's standby, and wait until its replicas have caught up":
-            rest::NODE_RETURN, Unchecked, Fields, |id| json!({"node": id});
+            requests::NODE_RETURN, Unchecked, Fields, |id| json!({"node": id});
         POST "/v1/nodes/{id}/fence" fence_node "Fence the node":
-            rest::STONITH_FENCE, Object(Kind::Node), Fields, |id| json!({"node": id});
+            requests::STONITH_FENCE, Object(Kind::Node), Fields, |id| json!({"node": id});
 
         POST "/v1/volumes" create_volume "Mirror a blank disk of each of two nodes, format it, and have it mounted":
-            rest::VOLUME_CREATE, Unchecked, Fields, |_| json!({});
+            requests::VOLUME_CREATE, Unchecked, Fields, |_| json!({});
         POST "/v1/volumes/{id}/attach" attach_disk "Give a node of the volume a blank disk in place of a lost one":
-            rest::VOLUME_ATTACH, Unchecked, Fields, |id| json!({"name": id});
+            requests::VOLUME_ATTACH, Unchecked, Fields, |id| json!({"name": id});
         POST "/v1/volumes/{id}/promote" promote_copy "Put a lone copy back into service, and give up what only the other has":
-            rest::VOLUME_PROMOTE, Unchecked, Fields, |id| json!({"name": id});
+            requests::VOLUME_PROMOTE, Unchecked, Fields, |id| json!({"name": id});
         POST "/v1/volumes/{id}/adopt" adopt_volume "Give a volume that was once created its resources again":
-            rest::VOLUME_ADOPT, Unchecked, Fields, |id| json!({"name": id});
+            requests::VOLUME_ADOPT, Unchecked, Fields, |id| json!({"name": id});
         POST "/v1/volumes/{id}/abandon" abandon_volume "Give up the unfinished creation of the volume":
-            rest::VOLUME_ABANDON, Unchecked, Fields, |id| json!({"name": id});
+            requests::VOLUME_ABANDON, Unchecked, Fields, |id| json!({"name": id});
         POST "/v1/tokens" create_token "Create a token that is valid on every node":
-            rest::API_TOKEN_CREATE, Unchecked, Fields, |_| json!({});
+            requests::API_TOKEN_CREATE, Unchecked, Fields, |_| json!({});
         DELETE "/v1/tokens/{id}" revoke_token "Revoke the token on every node":
-            rest::TOKEN_REVOKE, Unchecked, None, |id| json!({"name": id});
+            requests::TOKEN_REVOKE, Unchecked, None, |id| json!({"name": id});
     }
 }
 
@@ -220,19 +220,19 @@ fn dedicated_command_routes() -> Vec<Route> {
 fn action_routes(noun: &str, subject: Subject) -> Vec<Route> {
     let mut routes = command_routes! {
         POST "move" move "Move IT, and leave no constraint":
-            rest::RESOURCE_MOVE_AUTOCLEAN, subject, Fields, |id| json!({"resource_id": id});
+            requests::RESOURCE_MOVE_AUTOCLEAN, subject, Fields, |id| json!({"resource_id": id});
         POST "ban" ban "Keep IT off a node, by a location constraint":
             ops::RESOURCE_BAN, subject, Fields, |id| json!({"resource_id": id});
         POST "clear" clear "Lift the bans of IT":
             ops::RESOURCE_UNMOVE_UNBAN, subject, Fields, |id| json!({"resource_id": id});
         POST "restart" restart "Restart IT":
-            rest::RESOURCE_RESTART, subject, Fields, |id| json!({"resource_id": id});
+            requests::RESOURCE_RESTART, subject, Fields, |id| json!({"resource_id": id});
         POST "cleanup" cleanup "Forget the failures of IT":
-            rest::RESOURCE_CLEANUP, subject, Fields, |id| json!({"resource": id});
+            requests::RESOURCE_CLEANUP, subject, Fields, |id| json!({"resource": id});
         POST "diagnose" diagnose "Look at IT as its client does, and name the most likely cause of a failure":
-            rest::RESOURCE_DIAGNOSE, subject, None, |id| json!({"resource": id});
+            requests::RESOURCE_DIAGNOSE, subject, None, |id| json!({"resource": id});
         POST "logs" logs "Show the end of the journal and of the log files of IT":
-            rest::RESOURCE_LOGS, subject, Fields, |id| json!({"resource": id});
+            requests::RESOURCE_LOGS, subject, Fields, |id| json!({"resource": id});
         POST "enable" enable "Let IT run":
             ops::RESOURCE_ENABLE, subject, None, |id| json!({"resource_or_tag_ids": [id]});
         POST "disable" disable "Keep IT stopped":
@@ -255,9 +255,9 @@ fn mode_routes() -> Vec<Route> {
     let node = Subject::Object(Kind::Node);
     let recorded = command_routes! {
         POST "/v1/nodes/{id}/standby" standby_node "Move all resources off the node":
-            rest::NODE_STANDBY, node, Fields, |id| json!({"nodes": [id], "all": false});
+            requests::NODE_STANDBY, node, Fields, |id| json!({"nodes": [id], "all": false});
         POST "/v1/nodes/{id}/maintenance" maintenance_node "Stop managing the node's resources":
-            rest::NODE_MAINTENANCE, node, Fields, |id| json!({"nodes": [id], "all": false});
+            requests::NODE_MAINTENANCE, node, Fields, |id| json!({"nodes": [id], "all": false});
     };
     let plain = |command, path_fields| Some(Run { command, subject: node, path_fields, body: Body::None });
     let plain = [
@@ -325,9 +325,9 @@ fn other_routes() -> Vec<Route> {
         POST "/v1/login" login "Log in with a password, for a token that is valid on this node":
             Action::Login, public();
         GET "/v1/volumes" list_volumes "List the mirrored volumes, with the state of each copy":
-            serve!(lists::volumes, JSON, Vec<rest::volume::Volume>), with(query::MEASURE);
+            serve!(lists::volumes, JSON, Vec<requests::volume::Volume>), with(query::MEASURE);
         GET "/v1/volumes/{id}" get_volume "Show the volume":
-            serve!(lists::volumes, JSON, rest::volume::Volume), with(query::MEASURE);
+            serve!(lists::volumes, JSON, requests::volume::Volume), with(query::MEASURE);
         GET "/v1/tokens" list_tokens "List the tokens":
             serve!(lists::tokens, JSON, Vec<ApiToken>);
         GET "/v1/tokens/{id}" get_token "Show the token":

@@ -15,7 +15,7 @@ use rhapsody_api::core::Quorum;
 use rhapsody_api::messages;
 use rhapsody_cib::{Cib, acl, secrets};
 use rhapsody_engine::{Coalesced, EngineError, VersionKey};
-use rhapsody_rest::state::Members;
+use rhapsody_requests::state::Members;
 use rhapsody_status::Status;
 use std::collections::{BTreeSet, HashMap};
 use std::sync::atomic::{AtomicI64, Ordering};

@@ -12,7 +12,7 @@ use rhapsody_procedures::files::{Command, Ledger, Nodes, Plan};
 use rhapsody_procedures::runner::{Cluster, Files, Process, Survey};
 use rhapsody_procedures::{self as procedures, Claim, Done};
 use rhapsody_protocol::{FenceAction, Request};
-use rhapsody_rest::rolling::{NodeDrain, RebootRequest, Rehearse};
+use rhapsody_requests::rolling::{NodeDrain, RebootRequest, Rehearse};
 use std::sync::Arc;
 use std::time::Duration;
 

@@ -13,7 +13,7 @@ use rhapsody_procedures::copy::{
     self, Content, Contents, Copies, Failure, Found, Index, Listing, Notes, Reply, Step, Version, Work,
 };
 use rhapsody_procedures::runner::Pending;
-use rhapsody_rest::copy::CopyFiles;
+use rhapsody_requests::copy::CopyFiles;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

@@ -1,7 +1,7 @@
 //! Reads a join token, which mail may have spread over several lines.
 
 use crate::failure::Failure;
-use rhapsody_rest::join::token::{INPUT_BYTES_MAX, Token};
+use rhapsody_requests::join::token::{INPUT_BYTES_MAX, Token};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::termios::{LocalModes, OptionalActions, SpecialCodeIndex, tcgetattr, tcsetattr};
 use std::io::{self, BufRead, IsTerminal, Stdin};

@@ -3,8 +3,8 @@
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::{Done, grammar};
-use rhapsody_rest as rest;
-use rhapsody_rest::daemons::EnableSbd;
+use rhapsody_requests as requests;
+use rhapsody_requests::daemons::EnableSbd;
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     let request = EnableSbd {
@@ -12,7 +12,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         force_flags: context.force_flags(),
         ..parse(words)?
     };
-    context.run(rest::SBD_ENABLE_SBD, &request)
+    context.run(requests::SBD_ENABLE_SBD, &request)
 }
 
 /// Parses `watchdog=PATH[@NODE]`, `device=PATH[@NODE]` and sbd's options, in any order.

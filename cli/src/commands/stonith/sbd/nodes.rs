@@ -5,10 +5,10 @@ use crate::Done;
 use crate::commands::no_arguments;
 use crate::context::Context;
 use crate::failure::Failure;
-use rhapsody_rest as rest;
-use rhapsody_rest::Nothing;
-use rhapsody_rest::daemons::{sbd_devices, sbd_settings};
-use rhapsody_rest::fencing::{DisableSbd, SbdState};
+use rhapsody_requests as requests;
+use rhapsody_requests::Nothing;
+use rhapsody_requests::daemons::{sbd_devices, sbd_settings};
+use rhapsody_requests::fencing::{DisableSbd, SbdState};
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::io;
@@ -22,7 +22,7 @@ type SettingsByNode = BTreeMap<String, BTreeMap<String, String>>;
 /// Prints sbd's configuration. Nodes for which pcsd returns no file are left out.
 pub fn config(context: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
-    let files = context.run(rest::SBD_CONFIG, &Nothing {})?;
+    let files = context.run(requests::SBD_CONFIG, &Nothing {})?;
     let nodes: SettingsByNode =
         files.into_iter().filter_map(|(node, text)| Some((node, sbd_settings(&text?)))).collect();
     if context.wants_json() {
@@ -72,7 +72,7 @@ fn device_lines(nodes: &SettingsByNode) -> Vec<String> {
 /// Prints the state of the service on each node, and the contents of this node's disks.
 pub fn status(context: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
-    let mut states = context.run(rest::SBD_STATUS, &Nothing {})?;
+    let mut states = context.run(requests::SBD_STATUS, &Nothing {})?;
     states.sort_keys();
     if context.wants_json() {
         return context.json(&states);
@@ -82,7 +82,7 @@ pub fn status(context: &mut Context, words: &[String]) -> Done {
         let columns = [*installed, *enabled, *running].map(state_column);
         context.line(format!("{node}: {}", columns.join(" | ")));
     }
-    let Some(config) = context.run(rest::SBD_LOCAL_CONFIG, &Nothing {})? else { return Ok(()) };
+    let Some(config) = context.run(requests::SBD_LOCAL_CONFIG, &Nothing {})? else { return Ok(()) };
     for device in sbd_devices(&sbd_settings(&config)) {
         if context.remote.is_some() {
             eprintln!("Warning: the contents of '{device}' are shown only on a node");
@@ -117,13 +117,13 @@ pub fn disable(context: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
     eprintln!("Disabling SBD service...");
     let request = DisableSbd { force_flags: context.force_flags(), ..DisableSbd::default() };
-    context.run(rest::SBD_DISABLE_SBD, &request)
+    context.run(requests::SBD_DISABLE_SBD, &request)
 }
 
 /// Prints this node's settings as JSON, for scripts written for older versions of pcs.
 pub fn local_config(context: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
-    match context.run(rest::SBD_LOCAL_CONFIG, &Nothing {})? {
+    match context.run(requests::SBD_LOCAL_CONFIG, &Nothing {})? {
         Some(text) => {
             context.line(json!(sbd_settings(&text)).to_string());
             Ok(())

@@ -5,7 +5,7 @@ use crate::dialogs::form::Form;
 use crate::{Context, Error};
 use rhapsody_ops::cluster::cib_push;
 use rhapsody_ops::{property, table as ops};
-use rhapsody_rest::files::CheckpointOf;
+use rhapsody_requests::files::CheckpointOf;
 
 /// Builds the form of the action `name`. Returns `None` if the cluster has no such action.
 pub fn form(name: &str) -> Option<Form> {
@@ -29,7 +29,7 @@ fn property_form(verb: &'static str, name: &str, value: &str) -> Form {
 /// Builds the form that restores the configuration from the checkpoint whose number is `id`.
 pub fn restore_form(context: &Context, id: &str) -> Result<Form, Error> {
     let number = id.parse().map_err(|_| Error::not_found("checkpoint", id))?;
-    let cib = context.query(rhapsody_rest::CONFIG_CHECKPOINT, &CheckpointOf { number })?;
+    let cib = context.query(rhapsody_requests::CONFIG_CHECKPOINT, &CheckpointOf { number })?;
     let request = cib_push::Request { cib, scope: Some("configuration".to_owned()), ..Default::default() };
     Ok(action_form("Restore", &format!("checkpoint {id}"), ops::CLUSTER_CIB_PUSH, &request)
         .note("Every later change to the configuration is undone.")

@@ -3,8 +3,8 @@
 use crate::Input;
 use crate::dialogs::field::Field;
 use crate::dialogs::form::Form;
-use rhapsody_rest::JOIN_TOKEN_CREATE;
-use rhapsody_rest::join::CreateJoinToken;
+use rhapsody_requests::JOIN_TOKEN_CREATE;
+use rhapsody_requests::join::CreateJoinToken;
 
 pub fn token_form(input: &Input) -> Form {
     let name_field =

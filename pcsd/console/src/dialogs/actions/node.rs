@@ -6,10 +6,10 @@ use crate::dialogs::field::Field;
 use crate::dialogs::form::{Form, force_flags};
 use rhapsody_ops::node::standby::{MaintenanceList, StandbyList};
 use rhapsody_ops::table as ops;
-use rhapsody_rest as rest;
-use rhapsody_rest::cluster::Where;
-use rhapsody_rest::fencing::{Confirm, Fence};
-use rhapsody_rest::rolling::{NodeDrain, NodeReturn};
+use rhapsody_requests as requests;
+use rhapsody_requests::cluster::Where;
+use rhapsody_requests::fencing::{Confirm, Fence};
+use rhapsody_requests::rolling::{NodeDrain, NodeReturn};
 
 /// Builds the form of the action `name` on `node`. Returns `None` if nodes have no such action.
 pub fn form(name: &str, node: &str, input: &Input) -> Option<Form> {
@@ -57,7 +57,7 @@ fn drain(node: &str, input: &Input) -> Form {
     request.reason = input.non_empty("reason").map(str::to_owned);
     request.force_flags = force_flags(input);
     let fields = vec![Field::new("reason", "Reason", "The status shows it until the node has returned.")];
-    let form = action_form("Drain", node, rest::NODE_DRAIN, &request)
+    let form = action_form("Drain", node, requests::NODE_DRAIN, &request)
         .note("The drain is undone if a service does not start elsewhere.")
         .forceable();
     Form { fields, ..form }
@@ -66,33 +66,33 @@ fn drain(node: &str, input: &Input) -> Form {
 fn return_from_drain(node: &str) -> Form {
     let mut request = NodeReturn::default();
     request.node = Some(node.to_owned());
-    action_form("Return", node, rest::NODE_RETURN, &request)
+    action_form("Return", node, requests::NODE_RETURN, &request)
         .note("This ends the standby, and waits until the node's replicas have caught up.")
 }
 
 fn fence(node: &str) -> Form {
-    action_form("Fence", node, rest::STONITH_FENCE, &Fence { node: node.to_owned(), action: None })
+    action_form("Fence", node, requests::STONITH_FENCE, &Fence { node: node.to_owned(), action: None })
         .note("The node is cut off at once. Its resources are not stopped first.")
         .destructive()
 }
 
 fn confirm_off(node: &str) -> Form {
     let request = Confirm { node: node.to_owned(), ..Default::default() };
-    Form::new(format!("Confirm that {node} is off"), "Confirm", rest::STONITH_CONFIRM, &request)
+    Form::new(format!("Confirm that {node} is off"), "Confirm", requests::STONITH_CONFIRM, &request)
         .note("Its resources will start elsewhere. If the node still runs, this can corrupt shared data.")
         .destructive()
 }
 
 fn start(node: &str) -> Form {
     let request = Where { nodes: vec![node.to_owned()], ..Default::default() };
-    action_form("Start", node, rest::CLUSTER_START, &request)
+    action_form("Start", node, requests::CLUSTER_START, &request)
         .note("The node joins the cluster, and resources may move to it. Its machine must be on.")
 }
 
 fn stop(node: &str, input: &Input) -> Form {
     let request =
         Where { nodes: vec![node.to_owned()], force_flags: force_flags(input), ..Default::default() };
-    action_form("Stop", node, rest::CLUSTER_STOP, &request)
+    action_form("Stop", node, requests::CLUSTER_STOP, &request)
         .note("Its resources stop or move, and the node leaves the cluster. Its machine stays on.")
         .forceable()
         .destructive()

@@ -7,8 +7,8 @@ use crate::state::is_promoted;
 use crate::{Context, Error, Input};
 use rhapsody_ops::resource::{moving, switch, unclone};
 use rhapsody_ops::{cib_elements, table as ops};
-use rhapsody_rest as rest;
-use rhapsody_rest::resource::{Cleanup, Move, Restart};
+use rhapsody_requests as requests;
+use rhapsody_requests::resource::{Cleanup, Move, Restart};
 use rhapsody_status::{Resource, Status};
 
 /// Builds the form of the action `name` on the resource `id`. Returns `None` if resources have no such action.
@@ -23,9 +23,12 @@ pub fn form(name: &str, id: &str, input: &Input) -> Option<Form> {
         "manage" => action_form("Manage", id, ops::RESOURCE_MANAGE, &manage_request),
         "unmanage" => action_form("Unmanage", id, ops::RESOURCE_UNMANAGE, &manage_request)
             .note("The cluster will not start, stop or recover it."),
-        "restart" => {
-            action_form("Restart", id, rest::RESOURCE_RESTART, &Restart { resource_id, ..Default::default() })
-        }
+        "restart" => action_form(
+            "Restart",
+            id,
+            requests::RESOURCE_RESTART,
+            &Restart { resource_id, ..Default::default() },
+        ),
         "cleanup" => cleanup_form(input.non_empty("id"), input.non_empty("node")),
         "ungroup" => {
             let request = unclone::UngroupRequest { group_id: resource_id, resource_ids: Vec::new() };
@@ -53,7 +56,7 @@ fn cleanup_form(resource: Option<&str>, node: Option<&str>) -> Form {
         node: node.map(str::to_owned),
         ..Default::default()
     };
-    action_form("Clean up", &scope, rest::RESOURCE_CLEANUP, &request)
+    action_form("Clean up", &scope, requests::RESOURCE_CLEANUP, &request)
         .note("The cluster forgets the failures and checks the state again.")
 }
 
@@ -87,7 +90,7 @@ pub fn move_form(context: &Context, id: &str, input: &Input) -> Result<Form, Err
             force_flags: force_flags(input),
             ..Default::default()
         };
-        action_form("Move", id, rest::RESOURCE_MOVE_AUTOCLEAN, &request).forceable()
+        action_form("Move", id, requests::RESOURCE_MOVE_AUTOCLEAN, &request).forceable()
     };
     Ok(Form { fields, ..form })
 }

@@ -4,8 +4,8 @@ use super::action_form;
 use crate::Input;
 use crate::dialogs::field::Field;
 use crate::dialogs::form::Form;
-use rhapsody_rest::tokens::{NewToken, Revoke, Scope};
-use rhapsody_rest::{API_TOKEN_CREATE, TOKEN_REVOKE};
+use rhapsody_requests::tokens::{NewToken, Revoke, Scope};
+use rhapsody_requests::{API_TOKEN_CREATE, TOKEN_REVOKE};
 
 pub fn create_form(input: &Input) -> Form {
     let name_field = Field::new("name", "Name", "The log shows it as the user token:NAME.").required();

@@ -14,8 +14,8 @@ use rhapsody_ops::cluster::nodes;
 use rhapsody_ops::conf::CLUSTER_NODE_ADD;
 use rhapsody_procedures::files::{Ledger, Plan};
 use rhapsody_readiness::Site;
-use rhapsody_rest::cluster::{AddNodes, NewNode};
-use rhapsody_rest::declared;
+use rhapsody_requests::cluster::{AddNodes, NewNode};
+use rhapsody_requests::declared;
 use serde_json::json;
 use std::collections::BTreeMap;
 

@@ -11,8 +11,8 @@ use rhapsody_ops::cluster::{node_forget, nodes};
 use rhapsody_ops::conf::CLUSTER_NODE_REMOVE;
 use rhapsody_ops::table;
 use rhapsody_procedures::files::{Nodes, Plan};
-use rhapsody_rest::cluster::ClearNode;
-use rhapsody_rest::declared;
+use rhapsody_requests::cluster::ClearNode;
+use rhapsody_requests::declared;
 use rhapsody_status::Status;
 
 /// Stops the nodes, removes them from corosync.conf and the CIB, and then erases them.

@@ -9,7 +9,7 @@ use crate::diagnosis::spares::files::{self, is_below};
 use crate::diagnosis::spares::processes;
 use procfs_core::FromBufRead;
 use procfs_core::process::{MountInfo, MountInfos};
-use rhapsody_rest::volume::VolumeSpace;
+use rhapsody_requests::volume::VolumeSpace;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::path::Path;

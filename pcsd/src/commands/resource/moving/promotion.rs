@@ -8,7 +8,7 @@ use rhapsody_api::{Message, messages};
 use rhapsody_cib::Cib;
 use rhapsody_engine::node_state;
 use rhapsody_procedures::{Instance, View};
-use rhapsody_rest::resource::Move;
+use rhapsody_requests::resource::Move;
 use std::collections::BTreeSet;
 
 /// The refusal of a move of `id`, if the agent has found none of the replicas that `is_target` selects fit for

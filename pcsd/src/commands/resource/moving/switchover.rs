@@ -12,7 +12,7 @@ use crate::commands::{Ctx, Done};
 use rhapsody_cib::{Cib, nvpair};
 use rhapsody_host::unix_seconds;
 use rhapsody_procedures::{Instance, View};
-use rhapsody_rest::resource::Move;
+use rhapsody_requests::resource::Move;
 use rhapsody_status::effects;
 use std::collections::BTreeSet;
 use std::time::Duration;

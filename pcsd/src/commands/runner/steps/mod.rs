@@ -16,7 +16,7 @@ use conf::WriteMode;
 use rhapsody_api::{Message, Report, messages};
 use rhapsody_conf::Conf;
 use rhapsody_procedures::files::{Action, Order, Outcome};
-use rhapsody_rest::daemons::ServiceAction;
+use rhapsody_requests::daemons::ServiceAction;
 use serde_json::json;
 
 /// A step's result on each node so far.

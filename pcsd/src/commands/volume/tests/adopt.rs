@@ -6,7 +6,7 @@ use crate::drbd::tests::{AFTER_SPLIT, BEFORE_SPLIT};
 use rhapsody_cib::Cib;
 use rhapsody_ops::volume;
 use rhapsody_procedures::volume::{Disk, Facts, Signature, Stage};
-use rhapsody_rest::volume::VolumeSpace;
+use rhapsody_requests::volume::VolumeSpace;
 
 const NEW: &str = "0000000000000004:0000000000000000:0000000000000000:0000000000000000:0:0:0:0:0:0:0";
 const UNRELATED: &str = "1111111111111110:0000000000000000:2222222222222220:0000000000000004:1:1:0:0:0:0:0";

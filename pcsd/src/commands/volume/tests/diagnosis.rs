@@ -7,7 +7,7 @@ use crate::drbd::tests::{AFTER_SPLIT, BEFORE_SPLIT, DUMP_8};
 use rhapsody_api::conditions::Kind;
 use rhapsody_ops::volume;
 use rhapsody_procedures::volume::Reply;
-use rhapsody_rest::volume::VolumeState;
+use rhapsody_requests::volume::VolumeState;
 
 type Edit<T> = fn(&mut T);
 

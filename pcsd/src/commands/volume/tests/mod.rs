@@ -6,7 +6,7 @@ mod promote;
 use super::meeting::meet;
 use rhapsody_cib::Cib;
 use rhapsody_procedures::volume::{Handlers, Record, validate_creation, with_disk};
-use rhapsody_rest::volume::{CreateVolume, PlannedDisk};
+use rhapsody_requests::volume::{CreateVolume, PlannedDisk};
 use serde_json::json;
 use std::net::{SocketAddr, TcpListener};
 use std::time::Duration;

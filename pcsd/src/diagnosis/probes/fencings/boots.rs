@@ -4,8 +4,8 @@ use crate::commands::Ctx;
 use crate::commands::fence_test::probe::boot_id;
 use crate::peers;
 use rhapsody_host::{Paths, Process};
-use rhapsody_rest::readiness::NodeFencings;
-use rhapsody_rest::{CLUSTER_CHECK_FENCINGS, Nothing};
+use rhapsody_requests::readiness::NodeFencings;
+use rhapsody_requests::{CLUSTER_CHECK_FENCINGS, Nothing};
 use std::time::{Duration, Instant};
 
 /// The unit of the times in `/proc`.

@@ -21,8 +21,8 @@ use rhapsody_host::Paths;
 use rhapsody_procedures::View;
 use rhapsody_procedures::runner::Cluster as _;
 use rhapsody_readiness::tested::FencingRecord;
-use rhapsody_rest::readiness::NodeFencings;
-use rhapsody_rest::{CLUSTER_CHECK_FENCINGS, Nothing};
+use rhapsody_requests::readiness::NodeFencings;
+use rhapsody_requests::{CLUSTER_CHECK_FENCINGS, Nothing};
 use std::path::PathBuf;
 use std::sync::Arc;
 

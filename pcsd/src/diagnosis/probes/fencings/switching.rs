@@ -14,7 +14,7 @@ use rhapsody_host::unix_seconds;
 use rhapsody_procedures::View;
 use rhapsody_procedures::runner::Cluster as _;
 use rhapsody_readiness::tested::{DeviceTest, FencingRecord, Switching, devices_digest, usable_levels};
-use rhapsody_rest::journal::Log;
+use rhapsody_requests::journal::Log;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use tokio::sync::oneshot;

@@ -51,7 +51,7 @@ async fn describe(call: &Call, operations: Operations) -> Result<(Value, Status)
     let app = &call.app;
     let mut node = services(app);
     let is_running = app.engine().is_running();
-    let _permit = app.request_limits.acquire(&call.user, &rhapsody_rest::declared::STATUS).await;
+    let _permit = app.request_limits.acquire(&call.user, &rhapsody_requests::declared::STATUS).await;
     let cib = cib::current(&context(call)).await.unwrap_or_else(|_| Cib::empty());
     let built = tokio::task::spawn_blocking(move || {
         let status = Status::new(&cib, rhapsody_host::unix_seconds() as i64);

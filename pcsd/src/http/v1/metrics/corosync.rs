@@ -4,7 +4,7 @@ use super::scrape::{Scrape, seconds};
 use crate::diagnosis::warnings::link_quality::LinkQuality;
 use rhapsody_api::core::Quorum;
 use rhapsody_engine::LinkState;
-use rhapsody_rest::state::Members;
+use rhapsody_requests::state::Members;
 
 pub fn add_quorum(scrape: &mut Scrape, quorum: &Quorum) {
     scrape.gauge("ha_cluster_corosync_quorate", "Whether this node has quorum", quorum.quorate);

@@ -1,7 +1,7 @@
 //! The mirrored volumes and their copies, as they were last read.
 
 use super::scrape::Scrape;
-use rhapsody_rest::volume::{Volume, VolumeState};
+use rhapsody_requests::volume::{Volume, VolumeState};
 
 pub fn add(scrape: &mut Scrape, volumes: &[Volume]) {
     let lacking =
