@@ -3,9 +3,9 @@
 use crate::agents_cache::CachedAgents;
 use crate::live::{Remote, error_of};
 use rhapsody_agents_catalog::{AgentName, AgentUnavailable, Agents, Described, Metadata, Validation};
-use rhapsody_api::{Message, messages};
 use rhapsody_ops::agents::DescribeRequest;
 use rhapsody_ops::{Call, table};
+use rhapsody_reports::{Message, messages};
 use rhapsody_requests::AGENT_VALIDATE;
 use rhapsody_requests::workstation::ValidateOptions;
 use serde::Serialize;

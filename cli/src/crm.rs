@@ -157,7 +157,8 @@ impl rhapsody_crm::Host for LocalHost {
             return Vec::new();
         }
         self.is_reviewed.set(true);
-        let describe = |objection: rhapsody_api::Message| match rhapsody_ops::guards::is_harm(&objection) {
+        let describe = |objection: rhapsody_reports::Message| match rhapsody_ops::guards::is_harm(&objection)
+        {
             true => format!("{}, use {OVERRIDE} to override", objection.message),
             false => objection.message,
         };

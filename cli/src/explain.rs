@@ -3,7 +3,7 @@
 //! The texts are in `explain/*.txt`, as blocks of four lines that begin with the code. A test scans the workspace's
 //! source, and fails if a code is used but not explained, or explained but not used.
 
-use rhapsody_api::conditions::Kind;
+use rhapsody_reports::conditions::Kind;
 
 /// The text that `rhapsody explain` prints for one report code.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -176,7 +176,7 @@ mod tests {
     fn used_codes() -> BTreeSet<String> {
         let upper_case_literal = regex::Regex::new(r#""([A-Z][A-Z0-9]+(?:_[A-Z0-9]+)+)""#).unwrap();
         let mut codes: BTreeSet<String> =
-            rhapsody_api::code::ALL.iter().map(|(code, _)| (*code).to_owned()).collect();
+            rhapsody_reports::code::ALL.iter().map(|(code, _)| (*code).to_owned()).collect();
         for source in workspace_sources() {
             let literals = upper_case_literal.captures_iter(&source).map(|captures| captures[1].to_owned());
             codes.extend(literals.filter(|literal| is_report_code(literal)));
@@ -199,8 +199,10 @@ mod tests {
 
     #[test]
     fn each_code_of_a_condition_is_explained() {
-        let kinds =
-            rhapsody_api::conditions::ROWS.iter().map(|row| row.kind).filter(|kind| *kind != Kind::Unknown);
+        let kinds = rhapsody_reports::conditions::ROWS
+            .iter()
+            .map(|row| row.kind)
+            .filter(|kind| *kind != Kind::Unknown);
         let codes = kinds.flat_map(|kind| [kind.row().status_code, kind.check_code()]);
         let missing: Vec<&str> =
             codes.filter(|code| !code.is_empty() && find(&code.replace("ITEM", "stop")).is_none()).collect();

@@ -7,7 +7,7 @@ use crate::live::Remote;
 use crate::options::Options;
 use crate::target_file::FileTarget;
 use crate::target_live::LiveTarget;
-use rhapsody_api::Report;
+use rhapsody_reports::Report;
 use serde_json::Value;
 
 /// The outcome of an operation.

@@ -2,10 +2,10 @@
 
 use crate::acl_filter;
 use crate::commands::{Ctx, Done, cib};
-use rhapsody_api::core::{Event, EventData};
-use rhapsody_api::messages;
 use rhapsody_cib::secrets;
 use rhapsody_ops::cib_diff::masked;
+use rhapsody_reports::core::{Event, EventData};
+use rhapsody_reports::messages;
 use serde_json::Value;
 use std::collections::BTreeSet;
 

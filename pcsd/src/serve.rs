@@ -143,7 +143,7 @@ async fn respond_by_router(app: Arc<App>, peer: Peer, mut request: Request<Incom
     request.extensions_mut().insert(peer);
     match AssertUnwindSafe(crate::http::router::get(&app).oneshot(request)).catch_unwind().await {
         Ok(Ok(response)) => response,
-        _ => Problem::from(rhapsody_api::messages::internal_error()).into_response(),
+        _ => Problem::from(rhapsody_reports::messages::internal_error()).into_response(),
     }
 }
 

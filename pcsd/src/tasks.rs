@@ -4,7 +4,7 @@
 use crate::app::App;
 use crate::auth::User;
 use crate::commands::{self, Sink};
-use rhapsody_api::task::{Command, TaskFinish, TaskResult, TaskState};
+use rhapsody_reports::task::{Command, TaskFinish, TaskResult, TaskState};
 use serde_json::Value;
 use std::collections::HashMap;
 use std::pin::Pin;

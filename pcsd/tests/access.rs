@@ -79,7 +79,7 @@ async fn passwords_are_hidden_without_write_permission() {
         ["NOT_AUTHORIZED"]
     );
     assert_eq!(pcsd.run_command(&ann, "rhapsody.core.request", change).await["task_finish_type"], "SUCCESS");
-    let note = rhapsody_api::core::Request::Note {
+    let note = rhapsody_reports::core::Request::Note {
         user: "ann".into(),
         text: "'resource cleanup' from 127.0.0.1".into(),
     };

@@ -4,7 +4,7 @@
 use crate::common::*;
 use crate::fake_core::{CIB, FakeCore};
 use crate::together::cluster;
-use rhapsody_api::core::Request;
+use rhapsody_reports::core::Request;
 use serde_json::json;
 
 async fn status(pcsd: &Pcsd, token: &str, full: bool) -> String {

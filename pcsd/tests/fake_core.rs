@@ -1,7 +1,7 @@
 //! A fake core: its socket protocol over a CIB in memory, with the behaviour that pcsd relies on.
 
-use rhapsody_api::core::*;
 use rhapsody_cib::Cib;
+use rhapsody_reports::core::*;
 use std::io::{Read, Write};
 use std::net::Shutdown;
 use std::os::unix::net::{UnixListener, UnixStream};

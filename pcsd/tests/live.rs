@@ -2,7 +2,7 @@
 
 use crate::common::*;
 use crate::fake_core::FakeCore;
-use rhapsody_api::core::Request;
+use rhapsody_reports::core::Request;
 use serde_json::json;
 
 async fn with_core() -> (Pcsd, FakeCore, String) {

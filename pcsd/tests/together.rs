@@ -2,7 +2,7 @@
 
 use crate::common::*;
 use crate::fake_core::FakeCore;
-use rhapsody_api::core::CoreError;
+use rhapsody_reports::core::CoreError;
 use serde_json::{Value, json};
 
 const CONF: &str = "etc/corosync/corosync.conf";

@@ -1,6 +1,6 @@
 //! Rules about the source tree: no test is left out of every run, and the oldest Rust that we name can build it.
 
-use rhapsody_api::conditions::{Kind, ROWS};
+use rhapsody_reports::conditions::{Kind, ROWS};
 use rhapsody_tests::tree;
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -153,7 +153,7 @@ fn outside_conditions() -> Vec<(PathBuf, String)> {
     let files = ["cli", "pcsd", "cluster-core"].into_iter().flat_map(|top| rust_files(tree().join(top)));
     let is_left_out = |path: &Path| {
         let path = path.to_str().unwrap();
-        ["/api/src/conditions/", "/tests/", "tests.rs", "/sim/"].iter().any(|part| path.contains(part))
+        ["/reports/src/conditions/", "/tests/", "tests.rs", "/sim/"].iter().any(|part| path.contains(part))
     };
     let source = |path: PathBuf| {
         let text = read(&path).split("#[cfg(test)]\nmod tests {").next().unwrap().to_owned();

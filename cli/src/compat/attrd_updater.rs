@@ -6,8 +6,8 @@ use super::live_attributes;
 use super::store::Store;
 use super::store::guards::Override;
 use super::xml::{add, print_success};
-use rhapsody_api::core::{AttributeValue, PRIVATE};
 use rhapsody_cib::{Document, duration};
+use rhapsody_reports::core::{AttributeValue, PRIVATE};
 
 /// As in the original tool, `--section`, `--lifetime` and `--quiet` have no effect.
 const OPTIONS: &[Opt] = &[

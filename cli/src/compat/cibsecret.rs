@@ -3,8 +3,8 @@
 use super::exit::{Exit, Outcome, Problem};
 use crate::live::Live;
 use crate::output::reports;
-use rhapsody_api::task::TaskFinish;
 use rhapsody_host::Paths;
+use rhapsody_reports::task::TaskFinish;
 use rhapsody_requests::secrets::{DeleteSecret, SecretName, SetSecret};
 use rhapsody_requests::{self as requests, Call, Nothing};
 use rhapsody_text::input::{self, Kind};

@@ -4,8 +4,8 @@ use super::args::{Arg, Args, NO_LETTER, Opt};
 use super::attributes::{self, Location};
 use super::exit::{Exit, Outcome, Problem};
 use super::store::Store;
-use rhapsody_api::core::Request;
 use rhapsody_cib::{Cib, Score, duration};
+use rhapsody_reports::core::Request;
 
 const OPTIONS: &[Opt] = &[
     ('G', "query", Arg::No),

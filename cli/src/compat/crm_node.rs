@@ -5,7 +5,7 @@ use super::exit::{Exit, Outcome, Problem};
 use super::printer::Printer;
 use super::store::{Store, unexpected};
 use super::xml::{self, add};
-use rhapsody_api::core::{Member, Request, Response};
+use rhapsody_reports::core::{Member, Request, Response};
 
 const OPTIONS: &[Opt] = &[
     (NO_LETTER, "output-as", Arg::Yes),

@@ -4,10 +4,10 @@ use super::args::{Arg, Args, NO_LETTER, Opt};
 use super::exit::{Exit, Outcome, Problem};
 use super::store::Store;
 use super::xml::{add, print_xml_result};
-use rhapsody_api::core::{CoreError, Request};
 use rhapsody_cib::Cib;
 use rhapsody_client::ClientError;
 use rhapsody_engine::session::Session;
+use rhapsody_reports::core::{CoreError, Request};
 use rhapsody_status::{Node, NodeKind, Status};
 
 const TOOL: &str = "crmadmin";

@@ -1,7 +1,7 @@
 //! Exit codes of Pacemaker's tools, and errors that carry one.
 
-use rhapsody_api::core::CoreError;
 use rhapsody_client::ClientError;
+use rhapsody_reports::core::CoreError;
 use std::fmt::Display;
 
 /// The exit codes that the tools return. `crm_error --exit --list` describes all of Pacemaker's.

@@ -2,8 +2,8 @@
 
 use super::exit::Problem;
 use super::store::{Store, unexpected};
-use rhapsody_api::core::{AttributeValue, Request, Response};
 use rhapsody_cib::Score;
+use rhapsody_reports::core::{AttributeValue, Request, Response};
 
 /// Returns the attribute's value on one node, or on all nodes.
 pub fn read(store: &mut Store, name: &str, node: Option<&str>) -> Result<Vec<AttributeValue>, Problem> {

@@ -4,7 +4,7 @@ use super::args::{Arg, Args, Opt};
 use super::exit::{Exit, Outcome, Problem};
 use super::store::Store;
 use crate::commands::confirm;
-use rhapsody_api::core::Request;
+use rhapsody_reports::core::Request;
 
 const OPTIONS: &[Opt] = &[('c', "client", Arg::Yes), ('?', "help", Arg::No)];
 

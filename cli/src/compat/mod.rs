@@ -45,8 +45,8 @@ mod wrappers;
 mod xml;
 
 use exit::{Exit, Outcome, Problem};
-use rhapsody_api::core::Request;
 use rhapsody_client::Client;
+use rhapsody_reports::core::Request;
 use std::path::Path;
 
 /// The Pacemaker release that the tools report as their version.

@@ -1,7 +1,7 @@
 //! Converts changes of the tickets in a CIB's status section into requests for the core.
 
-use rhapsody_api::core::Request;
 use rhapsody_cib::{Cib, Element};
+use rhapsody_reports::core::Request;
 use std::collections::BTreeMap;
 
 type Attributes = BTreeMap<String, String>;

@@ -1,9 +1,9 @@
 //! Converts edits of transient node attributes in the status section into requests. crmsh makes such edits for
 //! `standby NODE reboot`.
 
-use rhapsody_api::core::Request;
 use rhapsody_cib::{Cib, Element};
 use rhapsody_engine::node_state;
+use rhapsody_reports::core::Request;
 use std::collections::BTreeMap;
 
 const SECTION: &str = "transient_attributes";

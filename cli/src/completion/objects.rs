@@ -3,10 +3,10 @@
 use super::line::Line;
 use super::{REMOTE_TIMEOUT, TIMEOUT};
 use crate::live::{Live, Remote, Selection};
-use rhapsody_api::core::{Request, Response};
-use rhapsody_api::task::TaskResult;
 use rhapsody_cib::Cib;
 use rhapsody_engine::session::Session;
+use rhapsody_reports::core::{Request, Response};
+use rhapsody_reports::task::TaskResult;
 use rhapsody_requests::names::{Names, NamesOf};
 use rhapsody_requests::{self as requests, Call};
 use serde::Serialize;

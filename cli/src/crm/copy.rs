@@ -2,7 +2,7 @@
 
 use super::pcsd;
 use crate::live::Live;
-use rhapsody_api::task::TaskFinish;
+use rhapsody_reports::task::TaskFinish;
 use rhapsody_requests::copy::CopyFiles;
 use rhapsody_requests::{CLUSTER_COPY, CLUSTER_COPY_PLAN};
 use std::time::Duration;

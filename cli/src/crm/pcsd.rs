@@ -2,10 +2,10 @@
 
 use crate::live::known_hosts::{Destination, Host};
 use crate::live::{Live, PORT};
-use rhapsody_api::report::Level;
-use rhapsody_api::task::{TaskFinish, TaskResult};
 use rhapsody_host::Paths;
 use rhapsody_ops::Call;
+use rhapsody_reports::report::Level;
+use rhapsody_reports::task::{TaskFinish, TaskResult};
 use rhapsody_requests as requests;
 use rhapsody_requests::hosts::{AcceptToken, Change};
 use rustls::pki_types::CertificateDer;

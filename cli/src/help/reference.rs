@@ -4,7 +4,7 @@ use super::text::example_lines;
 use super::{Topic, about, global_options, programs, self_parsing_commands, topics};
 use crate::commands::NOUNS;
 use crate::explain::{self, Explanation};
-use rhapsody_api::conditions::{Kind, ROWS, Trait};
+use rhapsody_reports::conditions::{Kind, ROWS, Trait};
 use std::fmt::Write;
 
 const EXAMPLE_WIDTH: usize = 100;

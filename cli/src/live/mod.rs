@@ -28,10 +28,10 @@ pub use remote::Remote;
 pub use selection::Selection;
 
 use environment::Accepted;
-use rhapsody_api::task::{Command, CommandOptions, TaskResult};
-use rhapsody_api::{Message, Report};
 use rhapsody_host::{Paths, release};
 use rhapsody_ops::Call;
+use rhapsody_reports::task::{Command, CommandOptions, TaskResult};
+use rhapsody_reports::{Message, Report};
 use serde::Serialize;
 use serde_json::Value;
 use std::path::PathBuf;

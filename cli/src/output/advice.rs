@@ -3,9 +3,9 @@
 use crate::commands::Acts;
 use crate::context::Context;
 use crate::live::Remote;
-use rhapsody_api::conditions::released::parse_advice;
-use rhapsody_api::conditions::{Command, Condition};
-use rhapsody_api::{Report, messages};
+use rhapsody_reports::conditions::released::parse_advice;
+use rhapsody_reports::conditions::{Command, Condition};
+use rhapsody_reports::{Report, messages};
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -67,7 +67,7 @@ pub fn adapt_report(context: &Context, report: &mut Report) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rhapsody_api::conditions::Advice;
+    use rhapsody_reports::conditions::Advice;
 
     fn adapted(mut advice: Advice, option: Option<&str>) -> String {
         advice.commands.iter_mut().for_each(|command| adapt(command, option, "n2"));

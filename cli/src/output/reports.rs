@@ -1,11 +1,11 @@
 //! Reports on stderr, one line each.
 
 use crate::version::is_called_pcs;
-use rhapsody_api::report::Level;
-use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
 use rhapsody_engine::link_addresses::ServiceAddresses;
 use rhapsody_ops::guards;
+use rhapsody_reports::report::Level;
+use rhapsody_reports::{Report, messages};
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::io::IsTerminal;

@@ -3,7 +3,7 @@
 //! With `force`, the errors that pcs lets users override become warnings.
 
 use crate::metadata::{Metadata, Parameter};
-use rhapsody_api::{Report, messages};
+use rhapsody_reports::{Report, messages};
 
 /// The context of a check.
 #[derive(Debug, Clone, Copy)]

@@ -1,6 +1,6 @@
 //! Names of agents: `ocf:heartbeat:IPaddr2`, `systemd:httpd`, `stonith:fence_ipmilan`.
 
-use rhapsody_api::{Message, messages};
+use rhapsody_reports::{Message, messages};
 use std::fmt;
 
 /// Standards that pcs and Pacemaker know.

@@ -1,10 +1,10 @@
 //! The interface between the console and the server that hosts it.
 
 use crate::http_status;
-use rhapsody_api::core::Quorum;
-use rhapsody_api::{Message, Report, messages};
 use rhapsody_cib::Cib;
 use rhapsody_ops::Call;
+use rhapsody_reports::core::Quorum;
+use rhapsody_reports::{Message, Report, messages};
 use rhapsody_requests::state::Members;
 use rhapsody_status::Status;
 use serde::Serialize;
@@ -27,7 +27,7 @@ pub trait Backend {
     }
 
     /// The conditions behind the warnings of the status.
-    fn conditions(&self) -> Vec<rhapsody_api::conditions::Condition> {
+    fn conditions(&self) -> Vec<rhapsody_reports::conditions::Condition> {
         Vec::new()
     }
 

@@ -5,10 +5,10 @@ use crate::state::Tone;
 use crate::widgets::{button, node_url, resource_url};
 use crate::{Cluster, Context};
 use maud::{Html, html};
-use rhapsody_api::conditions::{self, Command, Condition};
-use rhapsody_api::problems::Problem;
 use rhapsody_ops::objects::Kind;
 use rhapsody_readiness::problems::{Urgency, failure_result};
+use rhapsody_reports::conditions::{self, Command, Condition};
+use rhapsody_reports::problems::Problem;
 use rhapsody_requests::hosts::Known;
 use rhapsody_status::Failure;
 

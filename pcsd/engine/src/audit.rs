@@ -3,8 +3,8 @@
 //! It is a file of its own, because the journal exists only on the embedded engine and only while the cluster runs.
 //! pcsd and root's low-level tools append to it. Its lines are events, which [`merge`] puts among those of the journal.
 
-use rhapsody_api::core::{ConfigVersion, Event, EventData, FenceAction, Request};
 use rhapsody_host::Paths;
+use rhapsody_reports::core::{ConfigVersion, Event, EventData, FenceAction, Request};
 use rustix::fs::{FlockOperation, flock};
 use serde_json::Value;
 use std::collections::HashMap;

@@ -1,8 +1,8 @@
 //! The errors of engine calls, and their messages for users.
 
 use crate::{EngineKind, Feature};
-use rhapsody_api::core::CoreError;
-use rhapsody_api::{Message, messages};
+use rhapsody_reports::core::CoreError;
+use rhapsody_reports::{Message, messages};
 use std::fmt;
 use std::time::Duration;
 

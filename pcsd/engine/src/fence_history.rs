@@ -1,8 +1,8 @@
 //! The part of the fencing history that is the same for both engines.
 
-use rhapsody_api::core::FenceEvent;
 use rhapsody_host::Paths;
 use rhapsody_host::fence_marks::FenceMarks;
+use rhapsody_reports::core::FenceEvent;
 
 /// Removes the completed fencing operations that an administrator has hidden on this node.
 pub(crate) fn without_hidden(paths: &Paths, mut events: Vec<FenceEvent>) -> Vec<FenceEvent> {

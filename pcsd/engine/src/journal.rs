@@ -4,7 +4,7 @@
 //! before it is parsed. A binary search would miss events after the clock was set back.
 
 use crate::files::{modified, names_in};
-use rhapsody_api::core::Event;
+use rhapsody_reports::core::Event;
 use std::cmp::Reverse;
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read};

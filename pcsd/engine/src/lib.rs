@@ -36,14 +36,14 @@ pub mod unit_files;
 pub use capabilities::{Capabilities, Feature};
 pub use coalesce::Coalesced;
 pub use error::EngineError;
-pub use rhapsody_api::engine::EngineKind;
+pub use rhapsody_reports::engine::EngineKind;
 pub use selection::{Engines, detect, read_engine_record};
 pub use timeout::with_request_timeout;
 pub use types::*;
 
-use rhapsody_api::core::{AttributeValue, ConfigVersion, Event, FenceAction, FenceEvent, Quorum};
-use rhapsody_api::engine::{Checkpoint, Members};
 use rhapsody_cib::Cib;
+use rhapsody_reports::core::{AttributeValue, ConfigVersion, Event, FenceAction, FenceEvent, Quorum};
+use rhapsody_reports::engine::{Checkpoint, Members};
 use rhapsody_status::Warning;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;

@@ -2,9 +2,9 @@
 //! ([`ServiceAddresses`]), nor a name that resolves to a loopback address ([`names_on_loopback`]).
 
 use crate::{corosync_conf, resources};
-use rhapsody_api::{Message, messages};
 use rhapsody_cib::{Cib, Element, nvpair};
 use rhapsody_host::Paths;
+use rhapsody_reports::{Message, messages};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, ToSocketAddrs};
 use std::sync::mpsc;

@@ -25,8 +25,8 @@ pub use checks::{Findings, check, unsupported_resources};
 pub use simulation::{planned_actions, shutting_down, without_failures};
 
 use crate::Capabilities;
-use rhapsody_api::{Message, messages};
 use rhapsody_cib::{Cib, Element, boolean, nvpair};
+use rhapsody_reports::{Message, messages};
 use rhapsody_status::{Status, Ticket};
 
 /// The name of the cluster property that stops resource management during the switch.

@@ -1,7 +1,7 @@
 //! Runs requests of the core's protocol on any engine, for the low-level tools and `rhapsody.core.request`.
 
 use crate::{AttributeUpdate, Change, Engine, EngineError, Members, Result, Scope};
-use rhapsody_api::core::{CoreError, Request, Response};
+use rhapsody_reports::core::{CoreError, Request, Response};
 use std::time::Duration;
 
 /// `Request::Reload` carries no timeout of its own.

@@ -3,7 +3,7 @@
 //! The core accepts no reload while the members agree on a new view, as they do just after a node has left. The request
 //! is repeated instead of queued in the core, so that the file is checked against the links and members of the new view.
 
-use rhapsody_api::core::CoreError;
+use rhapsody_reports::core::CoreError;
 use std::time::{Duration, Instant};
 
 const INTERVAL: Duration = Duration::from_millis(100);

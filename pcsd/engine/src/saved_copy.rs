@@ -4,10 +4,10 @@
 //! differs between that checkpoint and the present is a later change, unless an earlier push of this file has made it.
 
 use crate::Storage;
-use rhapsody_api::{Report, messages};
 use rhapsody_cib::undone::{self, Digests, Settings};
 use rhapsody_cib::{Cib, data_state, digest};
 use rhapsody_host::{Paths, files};
+use rhapsody_reports::{Report, messages};
 use std::io;
 use std::path::{Path, PathBuf};
 

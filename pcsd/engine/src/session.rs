@@ -5,9 +5,9 @@ use crate::reload_retries::ReloadRetries;
 use crate::{
     Engine, EngineError, EngineKind, Pending, Subscription, protocol, selection, with_request_timeout,
 };
-use rhapsody_api::core::{CoreError, Event, Request, Response};
 use rhapsody_client::{Client, ClientError};
 use rhapsody_host::Paths;
+use rhapsody_reports::core::{CoreError, Event, Request, Response};
 use std::io;
 use std::time::Duration;
 use tokio::runtime::Runtime;
@@ -147,8 +147,8 @@ impl BlockingEngine {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rhapsody_api::core::{Hello, PROTOCOL, RequestFrame, ResponseFrame};
     use rhapsody_client::frame;
+    use rhapsody_reports::core::{Hello, PROTOCOL, RequestFrame, ResponseFrame};
     use std::os::unix::net::UnixListener;
 
     #[test]

@@ -1,7 +1,7 @@
 //! Arguments and results of the engine's methods.
 
-use rhapsody_api::core::{ConfigVersion, Event};
-use rhapsody_api::engine::Members;
+use rhapsody_reports::core::{ConfigVersion, Event};
+use rhapsody_reports::engine::Members;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -55,7 +55,7 @@ pub struct AttributeUpdate {
     pub name: String,
     /// `None` deletes the attribute.
     pub value: Option<String>,
-    /// The delay before the value is written to the CIB. [`rhapsody_api::core::PRIVATE`] keeps it out of the CIB.
+    /// The delay before the value is written to the CIB. [`rhapsody_reports::core::PRIVATE`] keeps it out of the CIB.
     pub dampen_ms: Option<u64>,
 }
 

@@ -8,8 +8,8 @@
 use crate::guards::{self, Consent, Refusals};
 use crate::work::{Env, Work};
 use crate::{Outcome, execute, outcome, table};
-use rhapsody_api::Report;
 use rhapsody_cib::{Cib, secrets};
+use rhapsody_reports::Report;
 use serde_json::Value;
 use std::cell::LazyCell;
 use std::collections::HashSet;

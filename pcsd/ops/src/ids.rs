@@ -1,8 +1,8 @@
 //! Checks of the ids in a request.
 
 use crate::work::Work;
-use rhapsody_api::{Message, messages};
 pub use rhapsody_cib::ids::{find, free, free_among, sanitized, sanitized_part, taken};
+use rhapsody_reports::{Message, messages};
 use rhapsody_xml::Element;
 
 /// The error for a malformed id. `description` names the id in the message, such as `resource name`.

@@ -2,7 +2,7 @@
 
 use crate::reports::Reports;
 use crate::work::Stop;
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};

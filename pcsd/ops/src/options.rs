@@ -3,9 +3,9 @@
 use crate::reports::Reports;
 use crate::values;
 use indexmap::IndexMap;
-use rhapsody_api::messages::Allowed;
-use rhapsody_api::{Message, messages};
 use rhapsody_conf::Section;
+use rhapsody_reports::messages::Allowed;
+use rhapsody_reports::{Message, messages};
 
 /// Names with their values, in the order in which they were given.
 pub type Options = IndexMap<String, String>;

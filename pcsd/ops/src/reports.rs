@@ -1,7 +1,7 @@
 //! The list of reports that an operation collects.
 
 use crate::work::Stop;
-use rhapsody_api::{Message, Report};
+use rhapsody_reports::{Message, Report};
 
 /// The reports of one operation, in the order in which they were added.
 #[derive(Debug, Default)]

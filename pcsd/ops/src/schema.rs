@@ -1,8 +1,8 @@
 //! Upgrades the CIB's schema when a setting needs a newer one, and checks a change against the schema.
 
 use crate::work::Work;
-use rhapsody_api::{Report, messages};
 use rhapsody_cib::{Cib, NEWEST_SCHEMA, VALIDATE_WITH};
+use rhapsody_reports::{Report, messages};
 
 /// The most schema violations that one report lists.
 const PROBLEMS_SHOWN_MAX: usize = 10;

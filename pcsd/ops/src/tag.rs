@@ -3,7 +3,7 @@
 use crate::resource::{references, tree};
 use crate::sections;
 use crate::work::{Stop, Work};
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -4,8 +4,8 @@ use crate::guards::{Harm, Refusals};
 use crate::reports::Reports;
 pub use crate::request::{ForceFlags, Nothing};
 use rhapsody_agents_catalog::Agents;
-use rhapsody_api::{Message, Report, messages};
 use rhapsody_cib::{Cib, Version};
+use rhapsody_reports::{Message, Report, messages};
 
 /// The most `validate-all` runs that a batch makes without `--agent-validation`. Each starts a program and can only
 /// warn, so thousands of them would cost minutes for little.

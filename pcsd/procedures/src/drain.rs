@@ -15,8 +15,8 @@ use crate::follow::Pace;
 use crate::gate::{self, Change, Kind, Known, Refusal, Step};
 use crate::records::{self, DRAIN, Drain, Reason, SET_BY_DRAIN, STANDBY_REASON};
 use crate::{Claim, Ctx, Done, Stop, View, preferences, timeout, validate_reason, validate_watch};
-use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
+use rhapsody_reports::{Report, messages};
 use rhapsody_requests::rolling::NodeDrain;
 use std::sync::Arc;
 

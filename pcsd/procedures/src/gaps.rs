@@ -9,9 +9,9 @@ mod recorder;
 pub use recorder::Recorder;
 
 use crate::{View, records};
-use rhapsody_api::conditions::{Condition, Kind};
 use rhapsody_cib::{Cib, Element, nvpair};
 use rhapsody_readiness::acknowledged;
+use rhapsody_reports::conditions::{Condition, Kind};
 use rhapsody_scheduler::Input;
 use std::collections::BTreeSet;
 

@@ -4,7 +4,7 @@
 //! would start a second copy of whatever the old machine still runs. The old one must therefore be down for certain.
 
 use crate::{Ctx, Done, View};
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 use rhapsody_scheduler::config::Task;
 use rhapsody_scheduler::observe::{rc, records_of};
 use std::time::Duration;

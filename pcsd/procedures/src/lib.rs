@@ -56,8 +56,8 @@ pub use view::Failure;
 pub use view::{Instance, View};
 pub use watch::{TICK, Watch};
 
-use rhapsody_api::messages;
 use rhapsody_cib::Cib;
+use rhapsody_reports::messages;
 use rhapsody_requests::rolling::{TIMEOUT_S, WATCH_MAX_S};
 use std::time::Duration;
 

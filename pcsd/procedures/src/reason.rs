@@ -2,8 +2,8 @@
 
 use crate::records::Reason;
 use crate::{Ctx, Done};
-use rhapsody_api::messages;
 use rhapsody_cib::time::input;
+use rhapsody_reports::messages;
 
 const REASON_CHARS_MAX: usize = 200;
 /// An end time may be at most this far in the future.

@@ -8,9 +8,9 @@ use crate::preferences::{self, OF_DRAIN, Preference, Terms};
 use crate::records::{self, DRAIN, Drain, Instances, SET_BY_DRAIN, STANDBY_REASON};
 use crate::view::{Instance, Placement, View};
 use crate::{Ctx, Done, Stop, update_cib};
-use rhapsody_api::{Report, messages};
 use rhapsody_cib::{Cib, Role, duration, ids, nvpair};
 use rhapsody_readiness::{Site, outlook};
+use rhapsody_reports::{Report, messages};
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 

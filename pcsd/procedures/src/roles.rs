@@ -4,7 +4,7 @@
 //! as moved unless the other instances are evidently as they were.
 
 use crate::view::{Instance, View};
-use rhapsody_api::core::CRASHED;
+use rhapsody_reports::core::CRASHED;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 

@@ -316,7 +316,7 @@ fn a_rehearsal_promotes_no_replica_without_a_score() {
 #[test]
 fn a_rehearsal_promotes_no_lagging_replica_even_if_the_lag_is_acknowledged() {
     let view = cluster(&format!("{DB}{WEB}"), WEB_WITH_DB);
-    let mut finding = rhapsody_api::conditions::Kind::ReplicaBehind.says("it lags").of("db").on("n2");
+    let mut finding = rhapsody_reports::conditions::Kind::ReplicaBehind.says("it lags").of("db").on("n2");
     finding.acknowledged = Some("known".to_owned());
     let planned = plan::single_move(&view, &site(), &[finding], "db-clone", "n2", UNFORCED).unwrap();
     assert_eq!(planned.report.reason.as_deref(), Some("it lags"));

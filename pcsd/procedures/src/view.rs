@@ -2,8 +2,8 @@
 
 use crate::consent::Consent;
 use crate::{Ctx, Done, comma_list};
-use rhapsody_api::messages;
 use rhapsody_cib::{Cib, Role, Score};
+use rhapsody_reports::messages;
 use rhapsody_scheduler::config::{Operation, Origin, ResourceIdx, Task};
 use rhapsody_scheduler::observe::{NodeState, Verdict};
 use rhapsody_scheduler::{Cluster, unpack};

@@ -1,9 +1,9 @@
 //! Reads acknowledgements of findings and losses. They are stored as cluster properties, so that all nodes and both
 //! engines keep them.
 
-use rhapsody_api::conditions::Condition;
-use rhapsody_api::readiness::{ACKNOWLEDGED_PREFIX, Readiness};
 use rhapsody_cib::Cib;
+use rhapsody_reports::conditions::Condition;
+use rhapsody_reports::readiness::{ACKNOWLEDGED_PREFIX, Readiness};
 use std::collections::BTreeMap;
 
 /// The name of the property for a finding's id, a service, or `SERVICE@FAILURE`.

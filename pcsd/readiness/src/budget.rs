@@ -9,7 +9,7 @@ use crate::consequences::Consequences;
 use crate::fault::{self, Fault};
 use crate::prediction::Predictor;
 use crate::text;
-use rhapsody_api::conditions::{Advice, Condition, Kind};
+use rhapsody_reports::conditions::{Advice, Condition, Kind};
 use std::collections::BTreeMap;
 use std::slice;
 

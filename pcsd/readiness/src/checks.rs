@@ -1,8 +1,8 @@
 //! The state of health checks, and the findings about it. A check that fails open stays started, so only its node
 //! attribute tells that it fails.
 
-use rhapsody_api::conditions::{Advice, Condition, Kind};
 use rhapsody_cib::{Cib, Element, boolean, nvpair, time};
+use rhapsody_reports::conditions::{Advice, Condition, Kind};
 use rhapsody_story::notice::Notice;
 
 /// The `op-status` of an operation that has not finished.

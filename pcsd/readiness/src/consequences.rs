@@ -7,10 +7,10 @@ use crate::fencing::Attempt;
 use crate::services::{Names, ResourceOnNode, Service};
 use crate::state::{Broken, Events, State};
 use crate::{causes, fail_open, injection, leaders, proofs, settle, text};
-use rhapsody_api::conditions::released::{NOT_RUN, TOO_SHORT};
-use rhapsody_api::conditions::{Condition, Kind};
-use rhapsody_api::readiness::{PredictedFailure, Recovery};
 use rhapsody_cib::Cib;
+use rhapsody_reports::conditions::released::{NOT_RUN, TOO_SHORT};
+use rhapsody_reports::conditions::{Condition, Kind};
+use rhapsody_reports::readiness::{PredictedFailure, Recovery};
 use rhapsody_scheduler::{Cluster, unpack};
 use std::collections::BTreeMap;
 

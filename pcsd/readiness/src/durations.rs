@@ -2,8 +2,8 @@
 
 use crate::checks;
 use crate::probes::{GENERIC_ERROR, Obstacle};
-use rhapsody_api::conditions::{Advice, Condition, Kind};
 use rhapsody_cib::Cib;
+use rhapsody_reports::conditions::{Advice, Condition, Kind};
 use rhapsody_scheduler::observe::{Verdict, without_instance};
 use rhapsody_scheduler::{Cluster, Input};
 use std::collections::{BTreeMap, BTreeSet};

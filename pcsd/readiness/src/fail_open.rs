@@ -6,8 +6,8 @@ use crate::checks::{self, fails_open};
 use crate::consequences::Consequences;
 use crate::services::ResourceOnNode;
 use crate::state::Broken;
-use rhapsody_api::conditions::Kind;
 use rhapsody_cib::{Cib, Element};
+use rhapsody_reports::conditions::Kind;
 
 /// How long a check's ban holds up a resource that has no other node.
 const BAN_MS: u64 = 10_000;

@@ -2,8 +2,8 @@
 
 use crate::baseline::Baseline;
 use crate::services::{Names, Service};
-use rhapsody_api::readiness::FailureKind;
 use rhapsody_cib::sbd;
+use rhapsody_reports::readiness::FailureKind;
 use rhapsody_scheduler::config::NodeKind;
 
 /// The node attribute that lists the links on which some other node is unreachable.

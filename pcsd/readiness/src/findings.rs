@@ -15,8 +15,8 @@ pub use monitors::{is_stopped_replica, replica_behind, stopped_replica};
 pub(crate) use services::{is_wanted, should_be_promoted, stopped_service};
 
 use crate::baseline::Baseline;
-use rhapsody_api::conditions::Condition;
-use rhapsody_api::readiness::Finding;
+use rhapsody_reports::conditions::Condition;
+use rhapsody_reports::readiness::Finding;
 use std::collections::BTreeSet;
 
 /// The fix for a file that differs between nodes. It does not suggest a copy, because some settings must differ.

@@ -4,8 +4,8 @@
 use crate::agents::{has_process, is_address, is_mount, may_provide_files, moving_path};
 use crate::services;
 use crate::start_order::StartOrder;
-use rhapsody_api::conditions::{Advice, Condition, Kind};
 use rhapsody_cib::{Cib, Values};
+use rhapsody_reports::conditions::{Advice, Condition, Kind};
 use rhapsody_scheduler::config::{Agent, Config, ResourceIdx};
 use rhapsody_scheduler::{Cluster, Input};
 use std::collections::{BTreeMap, BTreeSet};

@@ -10,9 +10,9 @@ use crate::injection::set_transient_attribute;
 use crate::services::{self, Names};
 use crate::state::Broken;
 use crate::text::list;
-use rhapsody_api::conditions::{Condition, Kind};
-use rhapsody_api::readiness::PredictedFailure;
 use rhapsody_cib::{Cib, Element, boolean};
+use rhapsody_reports::conditions::{Condition, Kind};
+use rhapsody_reports::readiness::PredictedFailure;
 use rhapsody_scheduler::Cluster;
 use std::collections::BTreeMap;
 

@@ -61,7 +61,7 @@ pub use outlook::conditions;
 pub use outlook::{Outlook, findings, outlook};
 pub use quorum::has_quorum;
 pub use regressions::regressions;
-pub use rhapsody_api::readiness::*;
+pub use rhapsody_reports::readiness::*;
 pub use site::{Site, Standing, Standings};
 pub use validation::paths_in;
 pub use verdict::{Verdict, assumptions, unknowns};
@@ -70,8 +70,8 @@ use baseline::Baseline;
 use budget::{Affordable, Effort, Progress};
 use consequences::Consequences;
 use prediction::Predictor;
-use rhapsody_api::conditions::Condition;
 use rhapsody_cib::Cib;
+use rhapsody_reports::conditions::Condition;
 
 /// Which single failures are predicted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

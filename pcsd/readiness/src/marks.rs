@@ -1,8 +1,8 @@
 //! The ids and phrases of findings, for programs that read a released result.
 
-use rhapsody_api::conditions::Kind;
-use rhapsody_api::conditions::released::{self, Sources};
-use rhapsody_api::readiness::{Evidence, ResourceProblem};
+use rhapsody_reports::conditions::Kind;
+use rhapsody_reports::conditions::released::{self, Sources};
+use rhapsody_reports::readiness::{Evidence, ResourceProblem};
 
 /// The code of the finding about a file that is newer than the service's process.
 pub const CHANGED_SINCE_START: &str = released::CHANGED_SINCE_START;

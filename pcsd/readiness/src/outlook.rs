@@ -2,8 +2,8 @@
 
 use crate::baseline::Baseline;
 use crate::{Finding, Recovery, Site};
-use rhapsody_api::conditions::Condition;
 use rhapsody_cib::Cib;
+use rhapsody_reports::conditions::Condition;
 
 /// The state that a cluster would reach with a given configuration.
 pub struct Outlook {

@@ -8,7 +8,7 @@ use crate::quorum::WitnessReach;
 use crate::services::{Names, ResourceOnNode};
 use crate::state::Broken;
 use crate::text::list;
-use rhapsody_api::readiness::FailureKind;
+use rhapsody_reports::readiness::FailureKind;
 
 /// Predicts failures that start from the same baseline.
 pub struct Predictor<'a> {

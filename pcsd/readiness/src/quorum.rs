@@ -2,11 +2,11 @@
 
 use crate::Site;
 use crate::services::Names;
-use rhapsody_api::conditions::{Advice, Condition, Kind};
-use rhapsody_api::readiness::WitnessState;
 use rhapsody_node::config::CorosyncConf;
 use rhapsody_node::quorum::{DeviceVote, Memory, Verdict, judge_with};
 use rhapsody_node::{Config, NodeId, Peer, QuorumConfig, format, heartbeat};
+use rhapsody_reports::conditions::{Advice, Condition, Kind};
+use rhapsody_reports::readiness::WitnessState;
 use rhapsody_scheduler::Cluster;
 use rhapsody_witness::{Settings, TieBreaker};
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,12 +1,12 @@
 //! The inputs of a check that are not in the CIB: the time, corosync.conf and the probe results.
 
 use crate::tested::{FencingRecord, LastRuns};
-use rhapsody_api::conditions::Kind;
-use rhapsody_api::conditions::released::Sources;
-use rhapsody_api::readiness::{Evidence, Finding, NodeEvidence};
 use rhapsody_conf::{Conf, Severity};
 use rhapsody_node::config::{CorosyncConf, TieBreaker};
 use rhapsody_node::{Peer, QuorumConfig};
+use rhapsody_reports::conditions::Kind;
+use rhapsody_reports::conditions::released::Sources;
+use rhapsody_reports::readiness::{Evidence, Finding, NodeEvidence};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// When a service was proved on a node, in seconds since 1970, or the reason why it is not proven there.
@@ -43,7 +43,7 @@ pub struct Site {
     pub runs: LastRuns,
     pub fencings: FencingRecord,
     /// The engine's history, with the pending operations first, and then the newest.
-    pub fence_history: Vec<rhapsody_api::core::FenceEvent>,
+    pub fence_history: Vec<rhapsody_reports::core::FenceEvent>,
     /// The node whose name or address corosync.conf gives for the witness.
     witness_node: Option<String>,
 }

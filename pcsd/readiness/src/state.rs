@@ -2,8 +2,8 @@
 
 use crate::quorum::WitnessReach;
 use crate::services::{self, Names, ResourceOnNode, Service};
-use rhapsody_api::conditions::Condition;
-use rhapsody_api::readiness::Recovery;
+use rhapsody_reports::conditions::Condition;
+use rhapsody_reports::readiness::Recovery;
 use rhapsody_scheduler::Cluster;
 use rhapsody_scheduler::config::NodeKind;
 use rhapsody_scheduler::place::Excerpt;

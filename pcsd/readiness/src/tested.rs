@@ -6,16 +6,16 @@ use crate::baseline::Baseline;
 use crate::fencing::Devices;
 use crate::text::{date, list_with_and};
 use crate::{definitions, wholes};
-use rhapsody_api::conditions::{Advice, Condition, Kind};
-use rhapsody_api::readiness::{FailureKind, Readiness};
 use rhapsody_cib::Cib;
 use rhapsody_cib::digest::md5_hex;
 use rhapsody_fencing::devices::Device;
+use rhapsody_reports::conditions::{Advice, Condition, Kind};
+use rhapsody_reports::readiness::{FailureKind, Readiness};
 use rhapsody_scheduler::Cluster;
 use std::collections::BTreeMap;
 
 pub use crate::wholes::{is_taken_over, service_names};
-pub use rhapsody_api::tested::*;
+pub use rhapsody_reports::tested::*;
 
 /// The last good run of each primitive, by node and id.
 pub type LastRuns = BTreeMap<String, BTreeMap<String, LastRun>>;

@@ -7,8 +7,8 @@ pub use {crate::findings::expiry, claims::conclusion, claims::doubts, claims::fa
 use crate::findings::stopped_service;
 use crate::problems;
 use crate::tested::{Checked, Tested};
-use rhapsody_api::conditions::{Advice, Condition, Conditions, Kind, Trait};
-use rhapsody_api::readiness::{FailureKind, LossCause, PredictedFailure, Readiness, Recovery};
+use rhapsody_reports::conditions::{Advice, Condition, Conditions, Kind, Trait};
+use rhapsody_reports::readiness::{FailureKind, LossCause, PredictedFailure, Readiness, Recovery};
 use std::collections::BTreeSet;
 
 /// A list names about this many items, and counts the rest.

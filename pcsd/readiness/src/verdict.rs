@@ -1,8 +1,8 @@
 //! The verdict of a check: ready, not proven, or not ready.
 
 use crate::tested::Checked;
-use rhapsody_api::conditions::Conditions;
-use rhapsody_api::readiness::Readiness;
+use rhapsody_reports::conditions::Conditions;
+use rhapsody_reports::readiness::Readiness;
 use std::collections::BTreeSet;
 
 /// The overall result of a check.

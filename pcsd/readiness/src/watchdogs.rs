@@ -2,8 +2,8 @@
 
 use crate::Site;
 use crate::services::Names;
-use rhapsody_api::readiness::{NodeEvidence, WatchdogState};
 use rhapsody_cib::sbd;
+use rhapsody_reports::readiness::{NodeEvidence, WatchdogState};
 use rhapsody_scheduler::Cluster;
 use rhapsody_scheduler::config::Node;
 use rhapsody_scheduler::observe::NodeState;

@@ -1,7 +1,7 @@
 //! Requests for manual fencing, fencing tests, the fencing history, sbd, and the unfencing of SCSI devices.
 
-use rhapsody_api::core::FenceAction;
 use rhapsody_ops::work::ForceFlags;
+use rhapsody_reports::core::FenceAction;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;

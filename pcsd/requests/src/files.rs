@@ -6,7 +6,7 @@ use rhapsody_ops::work::ForceFlags;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-pub use rhapsody_api::engine::Checkpoint;
+pub use rhapsody_reports::engine::Checkpoint;
 
 /// The request of `rhapsody.cluster.sync`, which copies this node's corosync.conf to all nodes.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]

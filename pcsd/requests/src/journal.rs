@@ -1,7 +1,7 @@
 //! Requests for the cluster's history: events, the inputs of transitions, and reports.
 
 use indexmap::IndexMap;
-use rhapsody_api::core::Event;
+use rhapsody_reports::core::Event;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;

@@ -1,6 +1,6 @@
 //! The dry run of a command.
 
-use rhapsody_api::Report;
+use rhapsody_reports::Report;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};

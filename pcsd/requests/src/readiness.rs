@@ -1,9 +1,9 @@
 //! The requests and responses of `cluster check`.
 
-use rhapsody_api::problems::Problem;
-pub use rhapsody_api::readiness::{Evidence, NodeEvidence, Readiness};
-use rhapsody_api::tested::{Checked, FencingRecord, Tested};
 use rhapsody_ops::Call;
+use rhapsody_reports::problems::Problem;
+pub use rhapsody_reports::readiness::{Evidence, NodeEvidence, Readiness};
+use rhapsody_reports::tested::{Checked, FencingRecord, Tested};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -3,13 +3,13 @@
 //!
 //! The names of these types are part of the released interface. Each is documented with the command that uses it.
 
-use rhapsody_api::core::{Quorum, Request};
+use rhapsody_reports::core::{Quorum, Request};
 use schemars::JsonSchema;
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 
 /// The response of `rhapsody.core.members`.
-pub use rhapsody_api::engine::Members;
+pub use rhapsody_reports::engine::Members;
 
 /// The request of `rhapsody.status` and `rhapsody.dr.status`: how much of the status to return.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]

@@ -9,10 +9,10 @@ use crate::{
     readiness, resource, rolling, secrets, services, state, tokens, wait, workstation,
 };
 use indexmap::IndexMap;
-use rhapsody_api::core::{Event, FenceEvent, Response};
 use rhapsody_ops::cluster::{nodes, rename};
 use rhapsody_ops::configuration::Configuration;
 use rhapsody_ops::{Declaration, Signature, commands};
+use rhapsody_reports::core::{Event, FenceEvent, Response};
 use serde_json::Value;
 use std::collections::BTreeMap;
 

@@ -2,8 +2,8 @@
 
 pub mod newest;
 
-use rhapsody_api::core::Quorum;
 use rhapsody_host::known_hosts::Host;
+use rhapsody_reports::core::Quorum;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;

@@ -2,9 +2,9 @@
 
 use super::User;
 use crate::permissions::{Access, Permission};
-use rhapsody_api::{Message, messages};
 use rhapsody_cib::{Cib, Element, acl};
 use rhapsody_host::Paths;
+use rhapsody_reports::{Message, messages};
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, HashSet};
 

@@ -4,10 +4,10 @@
 use super::{Ctx, Done, cib};
 use crate::auth::{self, User, accounts, api_tokens, local};
 use crate::permissions::{self, Access, Permission};
-use rhapsody_api::messages;
 use rhapsody_cib::acl::{self, Who};
 use rhapsody_cib::{Cib, secrets};
 use rhapsody_ops::resource::tree;
+use rhapsody_reports::messages;
 use rhapsody_requests::Declaration;
 use rhapsody_requests::tokens::ApiToken;
 use serde_json::Value;

@@ -1,9 +1,9 @@
 //! Keeps resources away from the addresses of the nodes' links.
 
 use super::{Ctx, Done, Stop};
-use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
 use rhapsody_engine::link_addresses::ServiceAddresses;
+use rhapsody_reports::{Report, messages};
 
 /// Refuses the address resources that are in `cib` but not in `baseline`, if a link uses their address.
 pub async fn check(ctx: &Ctx, cib: &Cib, baseline: &Cib, forced: bool) -> Done {

@@ -5,7 +5,7 @@ use super::{Ctx, Done, Stop};
 use crate::booth::{self, Instance};
 use crate::cluster_files;
 use crate::peers::{self, PeerError, PeerRequest};
-use rhapsody_api::{Report, messages};
+use rhapsody_reports::{Report, messages};
 use rhapsody_requests::files::{BoothOf, BoothSync};
 use serde_json::json;
 

@@ -6,7 +6,7 @@ use super::{Ctx, Done, Stop};
 use crate::known_hosts::Host;
 use crate::peers::{self, PeerRequest};
 use crate::{cluster_files, tls};
-use rhapsody_api::{Report, messages};
+use rhapsody_reports::{Report, messages};
 use rhapsody_requests::Nothing;
 use rhapsody_requests::hosts::CertKey;
 

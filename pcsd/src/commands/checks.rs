@@ -10,12 +10,12 @@ use crate::peers::PeerError;
 use rhapsody_agents_catalog::AgentName;
 use rhapsody_agents_run::by_hand::Call;
 use rhapsody_agents_run::exec::End;
-use rhapsody_api::{Message, Report, messages};
 use rhapsody_cib::{Cib, Element, constraints};
 use rhapsody_engine::{AttributeUpdate, node_state};
 use rhapsody_ops::nvset;
 use rhapsody_ops::resource::check::{self, FAIL_OPEN, NODE_CHECK, SERVICE_CHECK};
 use rhapsody_ops::resource::tree;
+use rhapsody_reports::{Message, Report, messages};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 

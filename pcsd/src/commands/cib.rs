@@ -2,10 +2,10 @@
 
 use super::{Ctx, Done, Stop, cluster};
 use crate::acl_filter;
-use rhapsody_api::{Report, messages};
 use rhapsody_cib::{Cib, secrets};
 use rhapsody_engine::Snapshot;
 use rhapsody_ops::cluster::cib_push::SCOPES;
+use rhapsody_reports::{Report, messages};
 use rhapsody_requests::names::{KINDS_MAX, Names, NamesOf};
 use rhapsody_requests::state::CibOf;
 use rhapsody_xml::{Document, Element};

@@ -16,7 +16,7 @@ use crate::auth::User;
 use crate::cluster_files;
 use crate::peers;
 use crate::permissions::{Access, Permission};
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 use rhapsody_requests as requests;
 use rhapsody_requests::cluster::Holder;
 use std::collections::{BTreeMap, BTreeSet};

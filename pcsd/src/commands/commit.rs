@@ -5,10 +5,10 @@
 
 use super::resource::awaited::Expectation;
 use super::{Ctx, Done, cluster};
-use rhapsody_api::core::{ConfigVersion, CoreError};
-use rhapsody_api::{Report, messages};
 use rhapsody_cib::{Cib, acl};
 use rhapsody_engine::{Change, EngineError, migration, node_state};
+use rhapsody_reports::core::{ConfigVersion, CoreError};
+use rhapsody_reports::{Report, messages};
 
 /// The most attempts at a change. After its first conflict, a command holds this daemon's retry lock until its change
 /// is applied. Retries on one node therefore do not conflict with each other, and a small number is enough.

@@ -6,12 +6,12 @@ use super::{Ctx, Done, cib, cluster};
 use crate::acl_filter;
 use crate::auth::changes;
 use crate::permissions::{Access, Permission};
-use rhapsody_api::core::{ConfigVersion, CoreError, Request, Response};
-use rhapsody_api::messages;
 use rhapsody_cib::{Cib, patch::Patch};
 use rhapsody_engine::EngineError;
 use rhapsody_engine::migration::guard::Guard;
 use rhapsody_ops::cib_diff::masked;
+use rhapsody_reports::core::{ConfigVersion, CoreError, Request, Response};
+use rhapsody_reports::messages;
 use rhapsody_requests::state::Asked;
 
 /// Authorizes a tool's request, and forwards it to the engine.

@@ -3,8 +3,8 @@
 use super::{Ctx, Done, stop_unless};
 use crate::app::App;
 use crate::peers::{self, STATUS_TIMEOUT};
-use rhapsody_api::{Message, Report, messages};
 use rhapsody_host::cib_copy;
+use rhapsody_reports::{Message, Report, messages};
 use rhapsody_requests::{HOST_SUMMARY, Nothing};
 
 /// The refusal for this node, if it is stopped and has such a file.

@@ -2,9 +2,9 @@
 
 use super::{Ctx, Done, cluster};
 use crate::diagnosis::warnings::fence_loops;
-use rhapsody_api::core::FenceEvent;
-use rhapsody_api::messages;
 use rhapsody_cib::{Cib, acl, secrets};
+use rhapsody_reports::core::FenceEvent;
+use rhapsody_reports::messages;
 use rhapsody_requests::Nothing;
 use rhapsody_requests::fencing::CleanHistory;
 

@@ -11,9 +11,9 @@ use super::{
 };
 use crate::diagnosis::{probes, spares};
 use crate::status::Rendered;
-use rhapsody_api::messages;
 use rhapsody_cib::Cib;
 use rhapsody_ops::table as ops;
+use rhapsody_reports::messages;
 use rhapsody_requests::state::Shown;
 use rhapsody_requests::{Call, Declaration, declared};
 use serde::Serialize;

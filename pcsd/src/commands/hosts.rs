@@ -7,7 +7,7 @@ use crate::known_hosts::{Destination, Host, HostsFile};
 use crate::peers::{self, PeerError, PeerRequest};
 use crate::replication::{self, Kind, Occasion, documents};
 use indexmap::IndexMap;
-use rhapsody_api::{Report, messages};
+use rhapsody_reports::{Report, messages};
 use rhapsody_requests::Nothing;
 use rhapsody_requests::hosts::{Auth, AuthToken, Change, Credentials, Deauth, Known, PcsdStatus};
 use std::collections::BTreeMap;
@@ -53,7 +53,7 @@ pub async fn auth(ctx: &Ctx, params: Auth) -> Done {
 }
 
 /// Only the caller of `host auth`, who administers this host, learns of a missing account. A login never does.
-fn refused_login(ctx: &Ctx) -> rhapsody_api::Message {
+fn refused_login(ctx: &Ctx) -> rhapsody_reports::Message {
     let mut refusal = messages::incorrect_credentials();
     if let Some(advice) = crate::auth::missing_account(&ctx.app.paths) {
         refusal.message += &format!(" ({advice})");

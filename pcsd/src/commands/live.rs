@@ -11,7 +11,6 @@ use super::{Ctx, Done, Stop, cluster, conf, guards, stop_unless};
 use crate::corosync;
 use rhapsody_agents_catalog::{Agents, NoAgents};
 use rhapsody_agents_run::installed::Installed;
-use rhapsody_api::messages;
 use rhapsody_cib::Cib;
 use rhapsody_engine::node_state;
 use rhapsody_engine::saved_copy::SavedCopy;
@@ -19,6 +18,7 @@ use rhapsody_host::unix_seconds;
 use rhapsody_ops::guards::Consent;
 use rhapsody_ops::work::NodeNames;
 use rhapsody_ops::{Effect, Env, Outcome};
+use rhapsody_reports::messages;
 use rhapsody_requests::wait::Wait;
 use serde_json::Value;
 

@@ -5,7 +5,7 @@ use super::{Ctx, Done, handlers};
 use crate::auth::User;
 use crate::cluster_files;
 use crate::peers::{self, PeerError, Responses};
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 use rhapsody_requests::{Call, Declaration};
 use serde::Serialize;
 use serde::de::DeserializeOwned;

@@ -3,11 +3,11 @@
 //! A command with a dry run has a function beside its handler that returns a [`Scenario`]. The rest is done here.
 
 use super::{Ctx, Done, cib, handlers, readiness, resource, versions};
-use rhapsody_api::messages;
 use rhapsody_cib::Cib;
 use rhapsody_host::unix_seconds;
 use rhapsody_ops::cib_diff;
 use rhapsody_ops::resource::tree;
+use rhapsody_reports::messages;
 use rhapsody_requests::Effect;
 pub use rhapsody_requests::preview::Preview;
 use rhapsody_scheduler::simulate::Request;

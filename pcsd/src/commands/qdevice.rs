@@ -3,7 +3,7 @@
 use super::{Ctx, Done, services, stop_unless};
 use crate::daemons::{qdevice, qnetd};
 use base64::prelude::{BASE64_STANDARD, Engine};
-use rhapsody_api::{Report, messages};
+use rhapsody_reports::{Report, messages};
 use rhapsody_requests::Nothing;
 use rhapsody_requests::daemons::{
     ControlServer, DestroyServer, ImportCertificate, ServerStatus, ServiceAction, SetupClient, SetupServer,

@@ -12,11 +12,11 @@ use crate::daemons::{Daemon, node_certificates, qdevice, tool};
 use crate::diagnosis::probes::host::addresses_of;
 use crate::peers::PeerRequest;
 use certificates::{Certificates, enroll, install, signing_host};
-use rhapsody_api::{Report, messages};
 use rhapsody_conf::Conf;
 use rhapsody_engine::Capabilities;
 use rhapsody_ops::quorum::config::device;
 use rhapsody_procedures::files::Nodes;
+use rhapsody_reports::{Report, messages};
 use rhapsody_requests::daemons::ServiceAction;
 
 /// Installs certificates for a new device. This runs before the nodes get `after`, so that a failure leaves the votes

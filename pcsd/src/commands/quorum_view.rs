@@ -2,9 +2,9 @@
 
 use super::Ctx;
 use crate::peers::{self, PeerRequest};
-use rhapsody_api::core::Quorum;
 use rhapsody_conf::Conf;
 use rhapsody_readiness::{Site, has_quorum};
+use rhapsody_reports::core::Quorum;
 use std::num::NonZeroU32;
 use std::time::Duration;
 

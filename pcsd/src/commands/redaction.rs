@@ -1,6 +1,6 @@
 //! Keeps passwords and tokens out of the responses and errors that repeat a request.
 
-use rhapsody_api::task::Command;
+use rhapsody_reports::task::Command;
 use serde_json::Value;
 
 /// A longer string, such as a whole CIB, is cut to [`EXCERPT_CHARS`].
@@ -68,7 +68,7 @@ pub fn without_values(error: &serde_json::Error) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rhapsody_api::task::CommandOptions;
+    use rhapsody_reports::task::CommandOptions;
     use rhapsody_requests as requests;
 
     #[test]

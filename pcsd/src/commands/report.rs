@@ -4,7 +4,7 @@ use super::{Ctx, Done};
 use crate::backup::Tar;
 use crate::{cluster_files, peers, report};
 use base64::prelude::{BASE64_STANDARD, Engine};
-use rhapsody_api::{Report, messages};
+use rhapsody_reports::{Report, messages};
 use rhapsody_requests as requests;
 use rhapsody_requests::journal::{Files, Period, ReportOf};
 use std::time::Duration;

@@ -2,8 +2,8 @@
 
 use super::{Ctx, Done};
 use crate::daemons::tool;
-use rhapsody_api::messages;
 use rhapsody_engine::tool::Output;
+use rhapsody_reports::messages;
 use rhapsody_requests::fencing::{UnfenceMpath, UnfenceScsi};
 
 /// The exit status of a fence agent's `status` for a target that is fenced.

@@ -4,7 +4,7 @@ use super::hosts::unreachable_report;
 use super::{Ctx, Done};
 use crate::daemons::Daemon;
 use crate::peers::{self, PeerRequest, Responses};
-use rhapsody_api::{Message, Report, messages};
+use rhapsody_reports::{Message, Report, messages};
 use rhapsody_requests::Nothing;
 use rhapsody_requests::daemons::ServiceAction::{self, Disable, Enable, Start, Stop};
 use rhapsody_requests::daemons::ServiceState;

@@ -3,9 +3,9 @@
 use super::resource::awaited::Expectation;
 use super::versions::Versions;
 use crate::cancellation::Cancellation;
-use rhapsody_api::Report;
-use rhapsody_api::core::ConfigVersion;
 use rhapsody_cib::secrets;
+use rhapsody_reports::Report;
+use rhapsody_reports::core::ConfigVersion;
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};

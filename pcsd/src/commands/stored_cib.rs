@@ -2,8 +2,8 @@
 
 use super::{Ctx, Done};
 use crate::acl_filter;
-use rhapsody_api::messages;
 use rhapsody_cib::{Cib, nvpair};
+use rhapsody_reports::messages;
 use rhapsody_requests::Nothing;
 
 /// Removes the `cluster-name` property for `pcs cluster rename`. The cluster sets it again from corosync.conf.

@@ -1,9 +1,9 @@
 //! The options that pause or disable this node's periodic synchronization of the permissions and known hosts.
 
 use super::{Ctx, Done};
-use rhapsody_api::messages;
 use rhapsody_host::state::StateFile;
 use rhapsody_host::{Paths, files, format, unix_seconds};
+use rhapsody_reports::messages;
 use rhapsody_requests::permissions::SyncOptions;
 use serde::{Deserialize, Serialize};
 

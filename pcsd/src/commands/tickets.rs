@@ -2,10 +2,10 @@
 
 use super::{Ctx, Done, cib, cluster};
 use crate::booth;
-use rhapsody_api::conditions::{Advice, Condition, Kind};
-use rhapsody_api::messages;
 use rhapsody_engine::TicketValues;
 use rhapsody_ops::booth::DEFAULT_NAME;
+use rhapsody_reports::conditions::{Advice, Condition, Kind};
+use rhapsody_reports::messages;
 use rhapsody_requests::files::{BoothInstance, BoothTicket};
 use rhapsody_status::Ticket;
 use std::collections::BTreeSet;

@@ -2,7 +2,7 @@
 
 use super::{Ctx, Done};
 use crate::auth::pcs_users;
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 use rhapsody_requests::hosts::{AcceptToken, DropTokens};
 use std::ops::RangeInclusive;
 

@@ -1,9 +1,9 @@
 //! Keeps commands from relying on the stored configuration while the embedded core's disks lag behind.
 
 use super::Ctx;
-use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
 use rhapsody_engine::node_state;
+use rhapsody_reports::{Report, messages};
 
 /// A core sets one of these while its disk lacks agents' records, or would not take one.
 const ATTRIBUTES: [&str; 2] = ["#unstored-records", "#disk-refuses"];

@@ -1,8 +1,8 @@
 //! The configuration versions that a command requires and produces: `If-Match`, `ETag` and `changed`.
 
-use rhapsody_api::core::ConfigVersion;
-use rhapsody_api::{Message, messages};
 use rhapsody_cib::Cib;
+use rhapsody_reports::core::ConfigVersion;
+use rhapsody_reports::{Message, messages};
 
 /// A precondition on the CIB. Its error is the message for the user.
 pub type Condition = Box<dyn Fn(&Cib) -> Result<(), Message> + Send>;

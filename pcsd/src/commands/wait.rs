@@ -3,9 +3,9 @@
 use super::{Ctx, Done};
 use crate::local_node;
 use crate::peers::{self, PeerRequest};
-use rhapsody_api::core::CoreError;
-use rhapsody_api::{Report, messages};
 use rhapsody_engine::EngineError;
+use rhapsody_reports::core::CoreError;
+use rhapsody_reports::{Report, messages};
 use rhapsody_requests::wait::{Idle, Wait};
 use serde_json::Value;
 use std::time::Duration;

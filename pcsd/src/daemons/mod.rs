@@ -15,9 +15,9 @@ pub mod witness;
 
 use crate::app::App;
 use anyhow::{Result, bail};
-use rhapsody_api::Message;
 use rhapsody_engine::Feature;
 use rhapsody_host::Paths;
+use rhapsody_reports::Message;
 use rhapsody_requests::daemons::{ServiceAction, ServiceState};
 
 /// A daemon that pcsd controls besides the engine.

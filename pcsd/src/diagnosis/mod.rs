@@ -9,11 +9,11 @@ use crate::app::App;
 use crate::auth::token_sync;
 use crate::commands::{self, engine, runner};
 use crate::peers::Responses;
-use rhapsody_api::conditions::released::{parse_sentence, parse_warning};
-use rhapsody_api::conditions::{Condition, Kind};
-use rhapsody_api::tested::Checked;
 use rhapsody_cib::Cib;
 use rhapsody_engine::EngineError;
+use rhapsody_reports::conditions::released::{parse_sentence, parse_warning};
+use rhapsody_reports::conditions::{Condition, Kind};
+use rhapsody_reports::tested::Checked;
 use rhapsody_scheduler::Cluster;
 use std::collections::BTreeMap;
 

@@ -1,6 +1,6 @@
 //! The ways in which a request to another host fails.
 
-use rhapsody_api::{Message, messages};
+use rhapsody_reports::{Message, messages};
 use std::fmt;
 use std::time::Duration;
 

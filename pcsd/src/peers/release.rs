@@ -3,8 +3,8 @@
 use super::{PeerError, PeerRequest, Responses, STATUS_TIMEOUT, send_all};
 use crate::app::App;
 use crate::auth::User;
-use rhapsody_api::messages;
 use rhapsody_host::release;
+use rhapsody_reports::messages;
 use serde_json::Value;
 use std::sync::Arc;
 use std::time::Duration;

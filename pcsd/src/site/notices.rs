@@ -1,9 +1,9 @@
 //! Words the ignored settings of all nodes for `cluster check` and the status.
 
 use super::Ignored;
-use rhapsody_api::conditions::{Advice, Condition, Kind};
 use rhapsody_cib::Cib;
 use rhapsody_readiness::acknowledged;
+use rhapsody_reports::conditions::{Advice, Condition, Kind};
 use std::collections::BTreeMap;
 
 /// Each item, with the nodes that have it. They usually share their files, so one acknowledgement covers them all.

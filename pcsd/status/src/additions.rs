@@ -4,8 +4,8 @@
 //! the original would not print must have no such name. The rule reads the text, and so covers any warning.
 
 use crate::types::{Entry, Status, Warning};
-use rhapsody_api::conditions::Kind;
-use rhapsody_api::conditions::released::ignored_option_without_nodes;
+use rhapsody_reports::conditions::Kind;
+use rhapsody_reports::conditions::released::ignored_option_without_nodes;
 
 /// The sentences for the commonest warnings that have names. A warning that has no form without names is left out.
 const WITHOUT_NAMES: [(Kind, &str); 3] = [

@@ -1,8 +1,8 @@
 //! The resources that a cluster on the embedded engine has, and that only Pacemaker can run.
 
-use rhapsody_api::conditions::{Advice, Condition, Kind, quote};
 use rhapsody_cib::Cib;
 use rhapsody_cib::needs_pacemaker::{self, Need, Resource};
+use rhapsody_reports::conditions::{Advice, Condition, Kind, quote};
 use rhapsody_scheduler::Cluster;
 use rhapsody_scheduler::config::{Origin, ResourceIdx};
 

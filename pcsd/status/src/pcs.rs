@@ -3,7 +3,7 @@
 use crate::agent_stderr::AgentStderr;
 use crate::show::{Section, Sections, Show};
 use crate::types::{Node, Status};
-use rhapsody_api::conditions::Kind;
+use rhapsody_reports::conditions::Kind;
 use rhapsody_text::printable;
 use serde::{Deserialize, Serialize};
 use std::fmt::Write;

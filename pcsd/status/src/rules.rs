@@ -1,8 +1,8 @@
 //! Warnings about the time zone of rules, and about rules that an unfinished upgrade will change.
 
-use rhapsody_api::conditions::{Condition, Kind, by_value};
 use rhapsody_cib::rules::dialect::{self, Dialect, Member};
 use rhapsody_cib::{Cib, rules, time};
+use rhapsody_reports::conditions::{Condition, Kind, by_value};
 
 /// The limit of changed rules that get a warning of their own.
 const CHANGED_MAX: usize = 10;

@@ -2,12 +2,12 @@
 //! authkey or sbd disk that some node cannot use.
 
 use crate::node_state::{OnlineNode, names_where, online_nodes};
-use rhapsody_api::conditions::released::parse_sentence;
-use rhapsody_api::conditions::{Advice, Condition, Kind, by_value};
 use rhapsody_cib::{Cib, misread, sbd, unsupported};
 use rhapsody_options::{
     AUTHKEY_ATTRIBUTE, IGNORED_OPTIONS_ATTRIBUTE, WITNESS_ATTRIBUTE, WITNESS_DISK_ATTRIBUTE, corosync_option,
 };
+use rhapsody_reports::conditions::released::parse_sentence;
+use rhapsody_reports::conditions::{Advice, Condition, Kind, by_value};
 
 /// The limit of misread settings that get a warning of their own.
 const MISREAD_MAX: usize = 10;

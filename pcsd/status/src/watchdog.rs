@@ -3,8 +3,8 @@
 
 use crate::node_state::{OnlineNode, names_where, online_nodes};
 use crate::types::{Entry, Resource, Status, Warning};
-use rhapsody_api::conditions::{Advice, Condition, Kind};
 use rhapsody_cib::{Cib, sbd};
+use rhapsody_reports::conditions::{Advice, Condition, Kind};
 use rhapsody_watchdog::{ATTRIBUTE, Announcement, IGNORED_ATTRIBUTE, LOST_DISKS_ATTRIBUTE, sysconfig};
 use std::cell::LazyCell;
 

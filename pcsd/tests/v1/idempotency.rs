@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::fake_core::FakeCore;
-use rhapsody_api::core::Request;
+use rhapsody_reports::core::Request;
 
 const FENCE: &str = "POST /v1/nodes/n1/fence";
 

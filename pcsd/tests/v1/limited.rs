@@ -256,7 +256,7 @@ async fn no_indirect_request_reaches_another_resource() {
             .unwrap()
             .asked
             .iter()
-            .any(|it| matches!(it, rhapsody_api::core::Request::Cleanup { .. }))
+            .any(|it| matches!(it, rhapsody_reports::core::Request::Cleanup { .. }))
     );
 
     assert_eq!(

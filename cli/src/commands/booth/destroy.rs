@@ -5,10 +5,10 @@ use crate::Done;
 use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
-use rhapsody_api::core::Request;
 use rhapsody_client::ClientError;
 use rhapsody_engine::session::Session;
 use rhapsody_ops::booth::{FOLDER, config_path};
+use rhapsody_reports::core::Request;
 use std::path::{Path, PathBuf};
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {

@@ -1,7 +1,7 @@
 //! Shortens the reports of a setup for a person. Only routine steps are left out.
 
-use rhapsody_api::Report;
-use rhapsody_api::report::Level;
+use rhapsody_reports::Report;
+use rhapsody_reports::report::Level;
 use serde_json::Value;
 
 /// Steps of every setup, whose result a later report has.
@@ -57,7 +57,7 @@ pub fn shorten(reports: Vec<Report>) -> Vec<Report> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rhapsody_api::messages;
+    use rhapsody_reports::messages;
 
     #[test]
     fn removals_and_warnings_stay() {

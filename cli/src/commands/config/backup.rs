@@ -5,7 +5,7 @@ use crate::Done;
 use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 use rhapsody_requests as requests;
 use rhapsody_requests::files::Backup;
 use std::io::{self, IsTerminal, Write};

@@ -11,8 +11,8 @@ use crate::live::Remote;
 use crate::options::Options;
 use crate::target_file::now;
 use crate::{Done, colour};
-use rhapsody_api::core::EventData;
 use rhapsody_cib::Cib;
+use rhapsody_reports::core::EventData;
 use rhapsody_requests as requests;
 use rhapsody_requests::journal::{Log, OfNode, Search};
 use rhapsody_story::Story;
@@ -177,7 +177,7 @@ fn follow(
     context.flush()?;
     let node = journal.map_or("", |journal| journal.node.as_str());
     // The numbers begin again if the core starts after logrotate has taken all its files away.
-    let is_start = |event: &rhapsody_api::core::Event| matches!(event.data(), EventData::Started { .. });
+    let is_start = |event: &rhapsody_reports::core::Event| matches!(event.data(), EventData::Started { .. });
     let shown = journal.map_or(&[][..], |journal| &journal.events);
     let since_start = &shown[shown.iter().rposition(is_start).unwrap_or(0)..];
     let last_number = since_start.iter().map(|event| event.number).max().unwrap_or(0);
@@ -220,8 +220,8 @@ fn print_entry(context: &mut Context, entry: &Entry<'_>, format: Format) {
 }
 
 #[cfg(test)]
-fn test_event(wall_ms: u64, code: &str, fields: serde_json::Value) -> rhapsody_api::core::Event {
-    rhapsody_api::core::Event {
+fn test_event(wall_ms: u64, code: &str, fields: serde_json::Value) -> rhapsody_reports::core::Event {
+    rhapsody_reports::core::Event {
         number: 1,
         wall_ms,
         mono_ms: 0,

@@ -1,9 +1,9 @@
 //! The new events of one node, for `--follow`.
 
 use crate::live::{Live, Remote, error_of};
-use rhapsody_api::core::Event;
 use rhapsody_client::ClientError;
 use rhapsody_engine::session::Session;
+use rhapsody_reports::core::Event;
 use rhapsody_requests::EVENTS;
 use rhapsody_requests::journal::Events;
 use std::time::Duration;

@@ -5,7 +5,7 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::reports;
 use crate::{Done, dry_run};
-use rhapsody_api::Report;
+use rhapsody_reports::Report;
 use rhapsody_requests as requests;
 use rhapsody_requests::rolling::{NodeDrain, NodeReturn, TIMEOUT_S, WATCH_MAX_S};
 use std::io::IsTerminal;

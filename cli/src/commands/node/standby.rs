@@ -47,7 +47,7 @@ fn warn_of_copies(context: &mut Context, words: &[String]) -> Done {
     let params = serde_json::from_value(requests::NODE_STANDBY.params(&nodes)).unwrap_or_default();
     let request = requests::preview::Request { command: requests::NODE_STANDBY.name.to_owned(), params };
     let mut reports = context.run_raw(requests::PREVIEW, &request)?.reports;
-    reports.retain(|report| report.message.code == rhapsody_api::messages::only_good_copy("").code);
+    reports.retain(|report| report.message.code == rhapsody_reports::messages::only_good_copy("").code);
     crate::output::reports::print(&reports, false);
     Ok(())
 }

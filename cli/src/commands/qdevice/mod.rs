@@ -4,7 +4,7 @@ use super::{Acts, Noun, Verb, no_arguments, usage};
 use crate::Done;
 use crate::context::Context;
 use crate::failure::Failure;
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 use rhapsody_requests as requests;
 use rhapsody_requests::Nothing;
 use rhapsody_requests::daemons::ServiceAction::{self, Disable, Enable, Kill, Start, Stop};

@@ -5,10 +5,10 @@ use crate::Done;
 use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
-use rhapsody_api::messages::{plural, quoted};
 use rhapsody_ops::cib_elements::Request;
 use rhapsody_ops::dto::resources::Resources;
 use rhapsody_ops::table;
+use rhapsody_reports::messages::{plural, quoted};
 use std::collections::BTreeSet;
 
 /// Removes the resources, which must all be of the given kind.

@@ -5,8 +5,8 @@ use crate::Done;
 use crate::commands::refuse_options;
 use crate::context::Context;
 use crate::failure::Failure;
-use rhapsody_api::conditions::{Condition, Kind, Trait};
 use rhapsody_readiness::problems;
+use rhapsody_reports::conditions::{Condition, Kind, Trait};
 use rhapsody_requests::{HOST_SUMMARY, Nothing};
 use serde_json::{Value, json};
 

@@ -3,7 +3,7 @@
 use crate::Done;
 use crate::commands::no_arguments;
 use crate::context::Context;
-use rhapsody_api::core::{Event, EventData, Topic};
+use rhapsody_reports::core::{Event, EventData, Topic};
 use rhapsody_requests as requests;
 use rhapsody_requests::journal::{EVENTS_MAX, Log, Period};
 use rhapsody_story::failover::{Failover, FailoverCause, Tracker};

@@ -7,10 +7,10 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::target_conf;
 use crate::version::is_called_pcs;
-use rhapsody_api::conditions::Kind;
 use rhapsody_cib::{Cib, Element};
 use rhapsody_ops::nvset;
 use rhapsody_ops::resource::tree;
+use rhapsody_reports::conditions::Kind;
 use rhapsody_status::{AgentStderr, PcsOptions, Status, Surroundings, Warning};
 
 pub fn status(context: &mut Context, options: PcsOptions) -> Result<Fetched, Failure> {

@@ -9,7 +9,7 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::{advice, json};
 use crate::version::is_called_pcs;
-use rhapsody_api::conditions::Condition;
+use rhapsody_reports::conditions::Condition;
 use rhapsody_requests as requests;
 use rhapsody_requests::Nothing;
 use rhapsody_requests::state::{Plaintext, Shown, StatusOf};

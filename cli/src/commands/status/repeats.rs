@@ -6,8 +6,8 @@
 use super::full::Fetched;
 use crate::context::Context;
 use crate::output::advice;
-use rhapsody_api::conditions::{Condition, Kind};
 use rhapsody_readiness::problems;
+use rhapsody_reports::conditions::{Condition, Kind};
 use rhapsody_text::printable;
 use serde_json::Value;
 

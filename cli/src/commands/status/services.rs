@@ -6,9 +6,9 @@ use crate::commands::{self, missing, usage};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::{Done, colour, misspelt, suggest};
-use rhapsody_api::conditions::Condition;
 use rhapsody_cib::Cib;
 use rhapsody_readiness::problems;
+use rhapsody_reports::conditions::Condition;
 use rhapsody_status::Status;
 use rhapsody_status::overview::Overview;
 

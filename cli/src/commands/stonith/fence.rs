@@ -5,7 +5,7 @@ use crate::commands::confirm;
 use crate::context::Context;
 use crate::dry_run::run_or_preview;
 use crate::failure::Failure;
-use rhapsody_api::core::FenceAction;
+use rhapsody_reports::core::FenceAction;
 use rhapsody_requests as requests;
 use rhapsody_requests::fencing::{Confirm, Fence};
 

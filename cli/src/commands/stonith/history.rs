@@ -4,7 +4,7 @@ use crate::Done;
 use crate::commands::{no_arguments, usage};
 use crate::context::Context;
 use crate::failure::Failure;
-use rhapsody_api::core::{FenceEvent, FenceState};
+use rhapsody_reports::core::{FenceEvent, FenceState};
 use rhapsody_requests as requests;
 use rhapsody_requests::Nothing;
 use rhapsody_requests::fencing::CleanHistory;

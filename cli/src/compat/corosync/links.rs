@@ -1,6 +1,6 @@
 //! The links of a member, by their numbers in corosync.conf.
 
-use rhapsody_api::core::Member;
+use rhapsody_reports::core::Member;
 use std::collections::BTreeMap;
 
 /// One link of a member, as this node sees it.

@@ -5,7 +5,7 @@ use crate::compat::args::{Arg, Args, Opt};
 use crate::compat::exit::{Exit, Outcome, Problem};
 use crate::compat::now;
 use crate::compat::store::{Store, unexpected};
-use rhapsody_api::core::{Quorum, Request, Response};
+use rhapsody_reports::core::{Quorum, Request, Response};
 use rhapsody_status::{membership_device_text, membership_text, quorumtool_device_text, quorumtool_text};
 
 const OPTIONS: &[Opt] = &[

@@ -8,7 +8,7 @@ mod watch;
 use super::exit::{Exit, Outcome, Problem};
 use super::store::{Store, parse_cib};
 use options::{Action, Config, Format, HELP};
-use rhapsody_api::core::FenceEvent;
+use rhapsody_reports::core::FenceEvent;
 use rhapsody_status::{Section, Sections, Status};
 
 pub fn run(words: &[String]) -> Outcome {

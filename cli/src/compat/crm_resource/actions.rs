@@ -10,8 +10,8 @@ use crate::compat::store::Store;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::options::Options;
-use rhapsody_api::core::{REPORT_FAILURE, Request};
 use rhapsody_cib::{Cib, duration};
+use rhapsody_reports::core::{REPORT_FAILURE, Request};
 use rhapsody_status::Status;
 
 /// The timeout of `--wait` without `--timeout`: one day.

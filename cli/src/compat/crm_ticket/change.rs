@@ -6,8 +6,8 @@ use crate::compat::exit::{Exit, Outcome, Problem};
 use crate::compat::store::Store;
 use crate::compat::tickets::{Changes, states};
 use crate::compat::{now, xml};
-use rhapsody_api::core::Request;
 use rhapsody_cib::Cib;
+use rhapsody_reports::core::Request;
 
 /// Returns the changes of the ticket's attributes that the options request. In any order, `--set-attr` overrides
 /// options such as `--grant`, and `--delete-attr` overrides all others.

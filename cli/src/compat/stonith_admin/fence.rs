@@ -5,7 +5,7 @@ use crate::compat::args::Args;
 use crate::compat::exit::Problem;
 use crate::compat::now;
 use crate::compat::store::Store;
-use rhapsody_api::core::{FenceAction, FenceEvent, FenceState, Request};
+use rhapsody_reports::core::{FenceAction, FenceEvent, FenceState, Request};
 use std::time::Duration;
 
 /// Requests the action after `--delay`, unless it has already succeeded within the last `--tolerance` seconds.

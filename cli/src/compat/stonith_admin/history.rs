@@ -5,8 +5,8 @@ use crate::compat::args::Args;
 use crate::compat::exit::{Exit, Outcome, Problem};
 use crate::compat::store::Store;
 use crate::compat::xml::{self, add, print_xml_result};
-use rhapsody_api::core::{FenceEvent, FenceState, Request};
 use rhapsody_cib::time::format_local;
+use rhapsody_reports::core::{FenceEvent, FenceState, Request};
 use rhapsody_status::words::iso_date;
 use rhapsody_status::{FenceWords, fence_event_xml, fencings_found, newest_fencings};
 

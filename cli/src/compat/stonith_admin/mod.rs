@@ -10,7 +10,7 @@ use super::exit::{Exit, Outcome, Problem};
 use super::store::Store;
 use super::xml::{self, add, add_text, print_xml_result};
 use devices::Device;
-use rhapsody_api::core::{FenceAction, Request};
+use rhapsody_reports::core::{FenceAction, Request};
 
 /// `--broadcast` has no effect, because all nodes have the same history.
 const OPTIONS: &[Opt] = &[

@@ -1,11 +1,11 @@
 //! The audit records of the requests that root's tools send directly to the engine. pcsd writes those of other users.
 
 use super::{acl_user, is_called_by_agent};
-use rhapsody_api::core::{Request, Response};
 use rhapsody_client::ClientError;
 use rhapsody_engine::audit::{Record, words_of};
 use rhapsody_engine::session::Session;
 use rhapsody_host::{ExitWatch, Paths, home};
+use rhapsody_reports::core::{Request, Response};
 use std::io::Write;
 use std::os::unix::process::CommandExt;
 use std::path::Path;

@@ -6,11 +6,11 @@ use super::{
 };
 use crate::compat::exit::{Exit, Problem};
 use crate::compat::{tickets, transient};
-use rhapsody_api::core::{ConfigVersion, CoreError, Request};
-use rhapsody_api::messages;
 use rhapsody_cib::acl::{self, Who};
 use rhapsody_cib::{Cib, patch, secrets};
 use rhapsody_client::ClientError;
+use rhapsody_reports::core::{ConfigVersion, CoreError, Request};
+use rhapsody_reports::messages;
 use std::path::Path;
 
 /// The number of attempts for a change that conflicts with a newer configuration.

@@ -4,8 +4,6 @@ use crate::compat::exit::{Exit, Problem};
 use crate::compat::now;
 use crate::live::Live;
 use crate::output::reports;
-use rhapsody_api::core::Request;
-use rhapsody_api::{Message, Report};
 use rhapsody_cib::{Cib, misread};
 use rhapsody_engine::link_addresses::ServiceAddresses;
 use rhapsody_engine::{Capabilities, migration};
@@ -13,6 +11,8 @@ use rhapsody_host::Paths;
 use rhapsody_ops::cluster::cib_push;
 use rhapsody_ops::guards::{self, Change};
 use rhapsody_ops::table;
+use rhapsody_reports::core::Request;
+use rhapsody_reports::{Message, Report};
 use std::cell::Cell;
 use std::time::Duration;
 

@@ -3,7 +3,7 @@
 use super::errors::Errors;
 use super::field::Field;
 use crate::Input;
-use rhapsody_api::Report;
+use rhapsody_reports::Report;
 use serde_json::Value;
 
 /// The keys of a report's payload that name options.

@@ -6,9 +6,9 @@ use super::field::Field;
 use super::{FORCE_FIELD, baseline};
 use crate::Input;
 use maud::Html;
-use rhapsody_api::Report;
 use rhapsody_ops::Call;
 use rhapsody_ops::work::ForceFlags;
+use rhapsody_reports::Report;
 use serde::Serialize;
 use serde_json::Value;
 

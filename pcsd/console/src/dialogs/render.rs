@@ -7,9 +7,9 @@ use super::{CONFIRM_FIELD, FORCE_FIELD, STEP_FIELD, VERSION_FIELD, baseline};
 use crate::state::Tone;
 use crate::{Error, Input, Outcome, widgets};
 use maud::{Html, html};
-use rhapsody_api::Report;
-use rhapsody_api::report::Level;
 use rhapsody_cib::secrets;
+use rhapsody_reports::Report;
+use rhapsody_reports::report::Level;
 use std::collections::BTreeSet;
 
 /// The fields that each step sets for itself, so they are never passed on. The script adds `csrf`.

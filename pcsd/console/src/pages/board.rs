@@ -5,7 +5,7 @@ use crate::state::{State, Tone, is_promoted, label};
 use crate::widgets::{base_id, node_link, resource_url, time};
 use crate::{Cluster, Context};
 use maud::{Html, html};
-use rhapsody_api::core::FenceState;
+use rhapsody_reports::core::FenceState;
 use rhapsody_status::{Entry, Node, Resource};
 use std::collections::{BTreeMap, HashMap};
 

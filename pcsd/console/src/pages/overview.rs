@@ -6,8 +6,8 @@ use crate::state::Tone;
 use crate::widgets::{button, commas, count, filter, resource_link};
 use crate::{Cluster, Context, Error, readiness};
 use maud::{Html, html};
-use rhapsody_api::conditions::{Condition, Kind};
 use rhapsody_readiness::problems::of_status;
+use rhapsody_reports::conditions::{Condition, Kind};
 
 /// Further problems are folded, so that the nodes stay in view.
 const PROBLEMS_SHOWN: usize = 4;

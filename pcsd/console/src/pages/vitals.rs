@@ -4,10 +4,10 @@ use crate::Cluster;
 use crate::state::{State, Tone};
 use crate::widgets::count;
 use maud::{Html, html};
-use rhapsody_api::conditions;
-use rhapsody_api::core::Quorum;
 use rhapsody_ops::objects::Kind;
 use rhapsody_readiness::{Readiness, WatchdogState, WitnessState};
+use rhapsody_reports::conditions;
+use rhapsody_reports::core::Quorum;
 use rhapsody_requests::state::Members;
 use rhapsody_status::Status;
 

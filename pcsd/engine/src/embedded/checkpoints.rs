@@ -1,10 +1,10 @@
 //! Checkpoints: the numbered configuration files that the core keeps in this node's store.
 
 use anyhow::{Context, bail};
-use rhapsody_api::engine::Checkpoint;
 use rhapsody_cib::Cib;
 use rhapsody_cib::stored::{RESTORED_META, Stored, StoredError};
 use rhapsody_host::{Paths, cib_copy, files, reset, unused_cib};
+use rhapsody_reports::engine::Checkpoint;
 use std::fs::DirEntry;
 use std::path::PathBuf;
 use std::time::UNIX_EPOCH;

@@ -2,7 +2,9 @@
 //! responses, and hands each to the caller that waits for its id.
 
 use crate::{EngineError, Result, timeout};
-use rhapsody_api::core::{FRAME_BYTES_MAX, Hello, PROTOCOL, Request, RequestFrame, Response, ResponseFrame};
+use rhapsody_reports::core::{
+    FRAME_BYTES_MAX, Hello, PROTOCOL, Request, RequestFrame, Response, ResponseFrame,
+};
 use std::collections::HashMap;
 use std::io;
 use std::path::Path;

@@ -4,8 +4,8 @@
 use super::Embedded;
 use crate::Engine;
 use crate::journal;
-use rhapsody_api::conditions::Kind;
-use rhapsody_api::core::{Event, EventData};
+use rhapsody_reports::conditions::Kind;
+use rhapsody_reports::core::{Event, EventData};
 use rhapsody_status::Warning;
 use std::collections::BTreeSet;
 use std::path::Path;

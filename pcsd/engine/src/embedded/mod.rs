@@ -24,11 +24,11 @@ use crate::{
 };
 use connection::{Call, Connection};
 use process::CoreProcess;
-use rhapsody_api::core::{
-    AttributeValue, ConfigVersion, CoreError, FenceAction, FenceEvent, Quorum, Request, Response,
-};
 use rhapsody_cib::Cib;
 use rhapsody_host::Paths;
+use rhapsody_reports::core::{
+    AttributeValue, ConfigVersion, CoreError, FenceAction, FenceEvent, Quorum, Request, Response,
+};
 use rhapsody_status::{Warning, effects};
 use std::path::PathBuf;
 use std::sync::Arc;

@@ -6,8 +6,8 @@ use super::unit::Unit;
 use super::{Embedded, READ_TIMEOUT, leftovers, process, start_failure};
 use crate::timeout::{KILL_TIMEOUT, STOP_TIMEOUT};
 use crate::{EngineError, Leftovers, Pending, Result, Service, files, node_state, programs, systemd};
-use rhapsody_api::core::{Request, Response};
 use rhapsody_host::{awaited_disks, system};
+use rhapsody_reports::core::{Request, Response};
 use std::time::Duration;
 use tokio::time::Instant;
 

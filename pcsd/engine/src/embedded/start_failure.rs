@@ -13,7 +13,7 @@ pub fn check_set_up(paths: &Paths) -> anyhow::Result<()> {
         bail!(
             "there is no cluster on this node ({} does not exist); {}",
             conf.display(),
-            rhapsody_api::messages::HOW_TO_GET_A_CLUSTER
+            rhapsody_reports::messages::HOW_TO_GET_A_CLUSTER
         );
     }
     Ok(())

@@ -3,7 +3,7 @@
 use super::{Embedded, checkpoints, edited_copy, leftovers};
 use crate::files::remove_tree;
 use crate::{Checkpoint, Storage, journal};
-use rhapsody_api::core::Event;
+use rhapsody_reports::core::Event;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
 

@@ -4,7 +4,7 @@ use super::READ_TIMEOUT;
 use super::connection::Connection;
 use crate::types::SUBSCRIPTION_CAPACITY;
 use crate::{EngineError, Result, Subscription};
-use rhapsody_api::core::{Event, Request, Response};
+use rhapsody_reports::core::{Event, Request, Response};
 use std::path::Path;
 use tokio::sync::mpsc;
 

@@ -3,10 +3,10 @@
 //! pcsd sets the guard on every node. It is a file, because the low-level tools reach the engine without pcsd.
 
 use super::is_in_maintenance;
-use rhapsody_api::core::Request;
-use rhapsody_api::{Message, messages};
 use rhapsody_cib::{Cib, patch};
 use rhapsody_host::{Paths, files};
+use rhapsody_reports::core::Request;
+use rhapsody_reports::{Message, messages};
 use std::io;
 use std::time::Duration;
 

@@ -2,7 +2,7 @@
 
 use super::tools::{self, Tool};
 use crate::{AttributeUpdate, Result, TicketValues};
-use rhapsody_api::core::{AttributeValue, PRIVATE, REPORT_FAILURE};
+use rhapsody_reports::core::{AttributeValue, PRIVATE, REPORT_FAILURE};
 use rhapsody_xml::Document;
 
 /// The values of an attribute, on one node or on all.

@@ -2,8 +2,8 @@
 
 use super::events::{self, OCF_NOT_RUNNING, OCF_RUNNING_PROMOTED, OCF_SUCCESS};
 use crate::node_state;
-use rhapsody_api::core::{Event, EventData};
 use rhapsody_cib::{Cib, Element, Version};
+use rhapsody_reports::core::{Event, EventData};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The `op-status` of an operation that is still running.

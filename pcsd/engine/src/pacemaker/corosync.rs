@@ -2,7 +2,7 @@
 
 use super::tools::Tool;
 use crate::{EngineError, Result};
-use rhapsody_api::core::{CoreError, Quorum, QuorumMember};
+use rhapsody_reports::core::{CoreError, Quorum, QuorumMember};
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 

@@ -2,7 +2,7 @@
 
 use crate::Subscription;
 use crate::types::SUBSCRIPTION_CAPACITY;
-use rhapsody_api::core::Event;
+use rhapsody_reports::core::Event;
 use rustix::time::{ClockId, clock_gettime};
 use std::collections::VecDeque;
 use tokio::sync::{mpsc, watch};

@@ -1,8 +1,8 @@
 //! Builds the events of the embedded core's journal from the facts that Pacemaker provides. Fields that it does not
 //! provide stay empty.
 
-use rhapsody_api::core::{Event, EventData};
 use rhapsody_cib::{Document, Element, Version};
+use rhapsody_reports::core::{Event, EventData};
 use std::collections::BTreeSet;
 
 /// The maximum number of elements that the description of a change names.

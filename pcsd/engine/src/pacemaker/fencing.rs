@@ -5,7 +5,7 @@ use super::ipc::{Client, Daemon};
 use super::tools::Tool;
 use crate::timeout::{self, FENCE_TIMEOUT};
 use crate::{EngineError, Result};
-use rhapsody_api::core::{CoreError, FenceAction, FenceEvent, FenceState};
+use rhapsody_reports::core::{CoreError, FenceAction, FenceEvent, FenceState};
 use rhapsody_xml::{Document, Element};
 use std::cmp::Reverse;
 use std::time::Duration;

@@ -4,8 +4,8 @@
 use super::Pacemaker;
 use super::cib_client::config_version;
 use crate::{Change, EngineError, Result, resources};
-use rhapsody_api::core::CoreError;
 use rhapsody_cib::{Cib, Element, patch, time};
+use rhapsody_reports::core::CoreError;
 
 /// The ids of a hold's elements are this prefix, followed by `HOLDER-EXPIRY-RESOURCE-TAG`.
 const ID_PREFIX: &str = "rhapsody-hold-";

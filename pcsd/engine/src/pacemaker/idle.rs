@@ -3,8 +3,8 @@
 use super::Pacemaker;
 use super::tools::Tool;
 use crate::{EngineError, Result, node_state};
-use rhapsody_api::core::CoreError;
 use rhapsody_cib::{Cib, Version, duration};
+use rhapsody_reports::core::CoreError;
 use rhapsody_scheduler::{Options, schedule_document};
 use std::time::Duration;
 use tokio::time::Instant;

@@ -5,7 +5,7 @@
 use super::events::{self, OCF_ERR_GENERIC, OCF_NOT_RUNNING, OCF_RUNNING_PROMOTED, OCF_SUCCESS};
 use super::log_line::{Line, capture};
 use crate::{files, journal, node_state};
-use rhapsody_api::core::{Event, EventData};
+use rhapsody_reports::core::{Event, EventData};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::path::Path;

@@ -4,9 +4,9 @@ use super::Pacemaker;
 use super::corosync::{self, Counters};
 use super::tools::Tool;
 use crate::{Engine, EngineError, Members, Result, node_state};
-use rhapsody_api::core::{CoreError, Member, Quorum};
 use rhapsody_conf::Node;
 use rhapsody_host::files;
+use rhapsody_reports::core::{CoreError, Member, Quorum};
 
 impl Pacemaker {
     /// This node's name. Corosync is asked once, and the name is cached in the runtime directory.

@@ -3,8 +3,8 @@
 
 use super::cib_client::{Header, config_version};
 use super::installation::MajorVersion;
-use rhapsody_api::core::ConfigVersion;
 use rhapsody_cib::Version;
+use rhapsody_reports::core::ConfigVersion;
 use rhapsody_xml::{Document, Element};
 
 /// Attributes of `/cib` that an administrator sets. Pacemaker maintains the others.

@@ -5,7 +5,7 @@ use crate::resource::create::{self, Kind};
 use crate::resource::tree;
 use crate::work::{ForceFlags, Stop, Work};
 use crate::{cib_elements, ids, nvset, sections};
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 use rhapsody_xml::Element;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

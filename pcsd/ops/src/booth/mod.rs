@@ -7,7 +7,7 @@ pub mod setup;
 pub mod ticket;
 
 use crate::reports::Reports;
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 
 /// The directory of booth's configuration and key files.
 pub const FOLDER: &str = "/etc/booth";

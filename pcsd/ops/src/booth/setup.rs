@@ -3,7 +3,7 @@
 use super::file::BoothConf;
 use crate::reports::Reports;
 use crate::work::Stop;
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 use std::collections::BTreeSet;
 
 const SITES_MIN: usize = 2;

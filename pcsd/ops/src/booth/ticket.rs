@@ -4,7 +4,7 @@ use super::file::{BoothConf, TICKET_NAME_MAX};
 use crate::options::{Kind, Options};
 use crate::reports::Reports;
 use crate::work::Stop;
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 
 const TICKET_OPTIONS: &[&str] = &[
     "acquire-after",

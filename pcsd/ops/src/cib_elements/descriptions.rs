@@ -2,7 +2,7 @@
 
 use crate::ids;
 use crate::work::{Stop, Work};
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 use rhapsody_xml::Element;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -2,9 +2,9 @@
 
 use crate::sections;
 use crate::work::{ForceFlags, Stop, Work};
-use rhapsody_api::{Message, Report, messages};
 use rhapsody_cib::data_state::{self, Replacement};
 use rhapsody_cib::{Cib, Version, constraints, ids, patch};
+use rhapsody_reports::{Message, Report, messages};
 use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

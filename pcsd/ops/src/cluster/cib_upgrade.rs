@@ -1,8 +1,8 @@
 //! `cluster cib-upgrade`: upgrades the CIB to the newest schema.
 
 use crate::work::{Stop, Work};
-use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
+use rhapsody_reports::{Report, messages};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

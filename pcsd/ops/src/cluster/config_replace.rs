@@ -2,8 +2,8 @@
 
 use crate::conf::ConfWork;
 use crate::work::Stop;
-use rhapsody_api::messages;
 use rhapsody_conf::{Conf, Problem, Severity};
+use rhapsody_reports::messages;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

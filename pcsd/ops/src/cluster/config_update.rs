@@ -5,8 +5,8 @@ use crate::conf::{ConfWork, tables};
 use crate::options::{Check, Options, Table};
 use crate::reports::Reports;
 use crate::work::Stop;
-use rhapsody_api::messages;
 use rhapsody_conf::{Conf, Transport};
+use rhapsody_reports::messages;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

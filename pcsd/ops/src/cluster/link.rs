@@ -6,8 +6,8 @@ use crate::conf::{ConfWork, tables};
 use crate::options::{Check, Options};
 use crate::values::repeated;
 use crate::work::{ForceFlags, Stop};
-use rhapsody_api::{Message, messages};
 use rhapsody_conf::{Transport, defaults};
+use rhapsody_reports::{Message, messages};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

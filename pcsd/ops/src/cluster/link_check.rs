@@ -5,8 +5,8 @@ use super::setup_nodes::{LinkAddresses, check_ip_versions, check_resolvable};
 use crate::conf::ConfWork;
 use crate::options::{FORBIDDEN, Options};
 use crate::values::repeated;
-use rhapsody_api::messages;
 use rhapsody_conf::{Section, Transport};
+use rhapsody_reports::messages;
 
 /// Checks the addresses `given`, by node name, for the link `number`.
 pub(super) fn check_addresses(

@@ -1,7 +1,7 @@
 //! Reports the steps that users must take manually for a remote or guest node: its key file and its service.
 
 use crate::work::Work;
-use rhapsody_api::{Report, messages};
+use rhapsody_reports::{Report, messages};
 
 const FILES: &[&str] = &["pacemaker authkey"];
 

@@ -7,7 +7,7 @@ use crate::options::{CIB_PORT, Check, Kind, Options, Table};
 use crate::resource::tree;
 use crate::work::{ForceFlags, Stop, Work};
 use crate::{ids, nvset, values};
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

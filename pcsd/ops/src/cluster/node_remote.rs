@@ -8,7 +8,7 @@ use crate::resource::tree;
 use crate::work::{ForceFlags, Stop, Work};
 use crate::{cib_elements, ids, nvset, sections};
 use rhapsody_agents_catalog::Metadata;
-use rhapsody_api::{Report, messages};
+use rhapsody_reports::{Report, messages};
 use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -6,7 +6,7 @@ use crate::node::guest_name;
 use crate::nvset;
 use crate::resource::tree;
 use crate::work::{NodeNames, Work};
-use rhapsody_api::{Report, messages};
+use rhapsody_reports::{Report, messages};
 use rhapsody_xml::Element;
 
 /// Returns the given address. Without one, reports that the node's name is used, and returns that.

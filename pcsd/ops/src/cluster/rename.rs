@@ -5,7 +5,7 @@ use super::setup::check_cluster_name;
 use super::setup_nodes::name_problem;
 use crate::conf::ConfWork;
 use crate::work::{ForceFlags, Stop};
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -2,7 +2,7 @@
 
 use crate::sections;
 use crate::work::{ForceFlags, Stop, Work};
-use rhapsody_api::{Message, Report, messages};
+use rhapsody_reports::{Message, Report, messages};
 use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

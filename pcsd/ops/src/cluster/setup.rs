@@ -9,8 +9,8 @@ use crate::options::{Check, FORBIDDEN, Options, Table};
 use crate::quorum::update::require_last_man_standing;
 use crate::reports::Reports;
 use crate::work::{ForceFlags, Stop};
-use rhapsody_api::messages;
 use rhapsody_conf::{Conf, Section, SetupNode, Transport};
+use rhapsody_reports::messages;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

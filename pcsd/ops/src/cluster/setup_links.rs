@@ -4,8 +4,8 @@ use crate::conf::tables;
 use crate::options::{Check, Options};
 use crate::reports::Reports;
 use crate::values::repeated;
-use rhapsody_api::messages;
 use rhapsody_conf::{Transport, defaults};
+use rhapsody_reports::messages;
 use std::collections::BTreeSet;
 
 /// Checks the link options of a new cluster. `link_count` is the number of addresses of each node.

@@ -2,7 +2,7 @@
 
 use crate::conf::ConfWork;
 use crate::work::{ForceFlags, Stop};
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -3,8 +3,8 @@
 use super::{append, check_discovery, check_resource, check_score, location_resource_attribute};
 use crate::work::{Stop, Work};
 use crate::{ids, sections};
-use rhapsody_api::messages;
 use rhapsody_cib::constraints::Location;
+use rhapsody_reports::messages;
 use rhapsody_xml::Element;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

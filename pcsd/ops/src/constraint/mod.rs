@@ -13,8 +13,8 @@ use crate::options::Kind;
 use crate::resource::tree;
 use crate::work::{Stop, Work};
 use crate::{ids, sections};
-use rhapsody_api::{Report, messages};
 use rhapsody_cib::constraints::{Constraint, ResourceSet};
+use rhapsody_reports::{Report, messages};
 use rhapsody_xml::{Document, Element};
 
 /// The actions that an order can sequence.

@@ -1,7 +1,7 @@
 //! What the author of a change accepts, and what its operations ask the guards to refuse.
 
 use super::Harm;
-use rhapsody_api::Message;
+use rhapsody_reports::Message;
 use serde_json::Value;
 use std::collections::HashSet;
 

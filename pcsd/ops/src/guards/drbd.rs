@@ -1,10 +1,10 @@
 //! The guard of the constraints with which DRBD's fence handler bars a stale copy.
 
 use crate::resource::tree;
-use rhapsody_api::{Message, messages};
 use rhapsody_cib::Cib;
 use rhapsody_cib::constraints::Location;
 use rhapsody_cib::data_state::{bars, meaning};
+use rhapsody_reports::{Message, messages};
 
 /// The warnings about such constraints that `new` removes, adds or points at another node.
 pub fn changes(old: &Cib, new: &Cib) -> Vec<Message> {

@@ -1,10 +1,10 @@
 //! The guards of fence devices that address one machine.
 
 use super::Change;
-use rhapsody_api::{Message, messages};
 use rhapsody_cib::Cib;
 use rhapsody_fencing::assignment::{self, Assigned, Assignment};
 use rhapsody_fencing::nodes;
+use rhapsody_reports::{Message, messages};
 
 /// Finds the machines for which the change names a further node. To take one of several names away is a repair.
 pub(super) fn second_node(change: &Change<'_>) -> Vec<Message> {

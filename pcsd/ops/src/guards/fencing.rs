@@ -1,10 +1,10 @@
 //! The guards of fencing.
 
 use super::Change;
-use rhapsody_api::{Message, messages};
 use rhapsody_cib::{Cib, ClusterOptions, levels, sbd};
 use rhapsody_fencing::coverage::Coverage;
 use rhapsody_fencing::devices;
+use rhapsody_reports::{Message, messages};
 use std::collections::{BTreeSet, HashSet};
 
 pub(super) fn levels_without_device(change: &Change<'_>) -> Vec<Message> {

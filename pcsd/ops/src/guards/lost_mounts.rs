@@ -6,8 +6,8 @@
 use super::Change;
 use super::mounts::{self, Loss, Mounts};
 use crate::nvset;
-use rhapsody_api::{Message, Report, messages};
 use rhapsody_cib::{Cib, Element, disabled, ties};
+use rhapsody_reports::{Message, Report, messages};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 

@@ -28,10 +28,10 @@ pub(crate) use lost_mounts::LOST_MOUNT;
 pub(crate) use table::Harm;
 pub use table::LiveGuard;
 
-use rhapsody_api::{Message, Report};
 use rhapsody_cib::misread::Misread;
 use rhapsody_cib::{Cib, ClusterOptions, Element, nvpair};
 use rhapsody_fencing::coverage::Coverage;
+use rhapsody_reports::{Message, Report};
 use std::cell::OnceCell;
 use std::collections::HashSet;
 use std::hash::Hash;

@@ -4,9 +4,9 @@
 
 use super::Change;
 use crate::resource::{check, tree};
-use rhapsody_api::{Message, messages};
 use rhapsody_cib::ties::{self, Companies, State, Tie, Ties};
 use rhapsody_cib::{Cib, Element, disabled, double_mounts, mounts};
+use rhapsody_reports::{Message, messages};
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::path::Path;

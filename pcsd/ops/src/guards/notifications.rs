@@ -5,8 +5,8 @@ use super::Change;
 use super::relations::{clones, is_promotable, option};
 use crate::configuration::Configuration;
 use crate::resource::tree;
-use rhapsody_api::{Message, Report, messages};
 use rhapsody_cib::{Cib, Element, boolean, mounts};
+use rhapsody_reports::{Message, Report, messages};
 use std::collections::HashSet;
 
 /// These agents start and promote without notifications, and say nothing. DRBD's and PAF's refuse to run.

@@ -3,9 +3,9 @@
 use super::Change;
 use crate::nvset;
 use crate::property::set::risk_of_quorum_policy;
-use rhapsody_api::{Message, messages};
 use rhapsody_cib::overridden::{self, Overridden};
 use rhapsody_cib::{Cib, ClusterOptions, unsupported};
+use rhapsody_reports::{Message, messages};
 
 pub(super) fn quorum_ignored(change: &Change<'_>) -> Vec<Message> {
     Vec::from_iter(quorum_risk(change.new).filter(|_| quorum_risk(change.old).is_none()))

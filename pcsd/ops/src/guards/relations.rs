@@ -3,9 +3,9 @@
 use super::Change;
 use crate::nvset;
 use crate::resource::{check, move_constraints, tree};
-use rhapsody_api::{Message, messages};
 use rhapsody_cib::constraints::{self, Action, Order, OrderKind, ResourceSet};
 use rhapsody_cib::{Cib, Element, Role, boolean};
+use rhapsody_reports::{Message, messages};
 use std::collections::HashMap;
 
 pub(super) fn unpromotable_colocations(change: &Change<'_>) -> Vec<Message> {

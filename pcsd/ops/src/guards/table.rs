@@ -4,7 +4,7 @@ use super::{
     Change, drbd, fenced_machines, fencing, lost_mounts, mounts, notifications, properties, relations, units,
     values,
 };
-use rhapsody_api::Message;
+use rhapsody_reports::Message;
 
 pub(super) const GUARDS: &[Guard] = &[
     cib(Policy::Refuse, &["VALUE_MISREAD"], values::misread),

@@ -1,8 +1,8 @@
 //! The guards of settings that the cluster would misread.
 
 use super::Change;
-use rhapsody_api::{Message, messages};
 use rhapsody_cib::misread::{self, Misread};
+use rhapsody_reports::{Message, messages};
 
 /// The values that certainly do not have the effect that was written.
 pub(super) fn misread(change: &Change<'_>) -> Vec<Message> {

@@ -6,8 +6,8 @@ pub mod standby;
 use crate::resource::tree;
 use crate::work::Work;
 use crate::{nvset, sections};
-use rhapsody_api::messages;
 use rhapsody_cib::Cib;
+use rhapsody_reports::messages;
 use rhapsody_xml::{Document, Element};
 
 /// Addresses and names already in use by nodes, remote nodes and guest nodes.

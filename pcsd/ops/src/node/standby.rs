@@ -3,8 +3,8 @@
 use super::{add_remote_node_element, remote_node_names};
 use crate::work::{Stop, Work};
 use crate::{ids, sections};
-use rhapsody_api::messages;
 use rhapsody_cib::nvpair;
+use rhapsody_reports::messages;
 use rhapsody_xml::Element;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

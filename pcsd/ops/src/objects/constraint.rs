@@ -5,11 +5,11 @@ use crate::constraint::{colocation, location, order, rule, set, ticket};
 use crate::options::{Options, present_options};
 use crate::work::{Stop, Work};
 use crate::{dto, expressible, ids, values};
-use rhapsody_api::messages;
 use rhapsody_cib::Cib;
 use rhapsody_cib::constraints::{
     self as model, Colocation, Constraint, Location, Order, ResourceSet, Ticket,
 };
+use rhapsody_reports::messages;
 use rhapsody_xml::Element;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

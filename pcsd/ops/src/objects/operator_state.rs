@@ -2,8 +2,8 @@
 
 use super::{Kind, Request};
 use crate::plan::operator::{META_ATTRIBUTES, NODE_ATTRIBUTES, PROPERTIES, is_agents_node_attribute};
-use rhapsody_api::{Message, messages};
 use rhapsody_cib::Cib;
+use rhapsody_reports::{Message, messages};
 use serde_json::{Map, Value, json};
 
 /// Adds that state to the request's spec. Returns a message for each setting of an operator that was added.

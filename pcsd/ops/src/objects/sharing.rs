@@ -3,8 +3,8 @@
 use super::Target;
 use crate::expressible::{describe, owner_of};
 use crate::work::Work;
-use rhapsody_api::messages;
 use rhapsody_cib::Cib;
+use rhapsody_reports::messages;
 use std::collections::{BTreeSet, HashSet};
 
 /// The references of a CIB and their targets, each with the id of its object, its name and its XML.

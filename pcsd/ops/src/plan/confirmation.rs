@@ -3,8 +3,8 @@
 //! A file may have been meant to add one resource, and may be older than an administrator's `resource disable`.
 
 use super::{Form, Wanted};
-use rhapsody_api::{Message, messages};
 use rhapsody_cib::{Cib, Element, disabled, ties};
+use rhapsody_reports::{Message, messages};
 use std::collections::{BTreeSet, HashSet};
 
 /// The flag with which a request confirms these effects, as `--yes` does.

@@ -3,8 +3,8 @@
 
 use super::Step;
 use crate::configuration::Configuration;
-use rhapsody_api::Report;
 use rhapsody_cib::secrets::{self, HIDDEN};
+use rhapsody_reports::Report;
 use serde_json::Value;
 use std::collections::BTreeSet;
 

@@ -5,8 +5,8 @@ use crate::dto::rule::Expression;
 use crate::expressible::{self, Part};
 use crate::ids;
 use crate::objects::Shared;
-use rhapsody_api::{Message, messages};
 use rhapsody_cib::Cib;
+use rhapsody_reports::{Message, messages};
 use rhapsody_xml::Element;
 
 /// The parts that objects of the cluster have lost, and the shared ones that were edited. An object that is deleted

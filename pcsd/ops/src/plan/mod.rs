@@ -37,7 +37,7 @@ pub use planner::run;
 pub use step::{Request, Section, Step, Subject};
 
 use crate::configuration::Configuration;
-use rhapsody_api::Report;
+use rhapsody_reports::Report;
 use std::collections::BTreeSet;
 
 /// The configuration that a CIB is to match.

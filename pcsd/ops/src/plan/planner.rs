@@ -8,8 +8,8 @@ use crate::batch::Batch;
 use crate::configuration::{self, Configuration};
 use crate::expressible;
 use crate::work::Env;
-use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
+use rhapsody_reports::{Report, messages};
 
 /// The most rounds of steps in a plan. A round compares the configurations once, and runs the resulting steps.
 ///

@@ -5,8 +5,8 @@ use super::{INCOMPATIBLE_WITH_DEVICE, config, has_device, update_two_node};
 use crate::conf::ConfWork;
 use crate::options::Options;
 use crate::work::{ForceFlags, Stop};
-use rhapsody_api::messages;
 use rhapsody_conf::{Conf, Section};
+use rhapsody_reports::messages;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

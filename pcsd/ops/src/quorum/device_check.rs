@@ -3,8 +3,8 @@
 use crate::conf::tables::{DEVICE, DEVICE_NET, HEURISTICS};
 use crate::options::{Check, Kind, Options, Table};
 use crate::reports::Reports;
-use rhapsody_api::messages;
 use rhapsody_conf::{Conf, Section};
+use rhapsody_reports::messages;
 
 /// The only known model, which connects to corosync-qnetd.
 pub(super) const NET_MODEL: &str = "net";

@@ -6,7 +6,7 @@ use crate::conf::tables::QUORUM;
 use crate::options::{Check, Options};
 use crate::reports::Reports;
 use crate::work::Stop;
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -2,7 +2,7 @@
 
 use crate::work::{Stop, Work};
 use rhapsody_agents_catalog::{AgentName, Metadata};
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 use std::sync::Arc;
 
 /// Finds an agent by its full name. A bare type is looked up among the installed agents, and the guess is reported.

@@ -4,7 +4,7 @@ use super::create::{self, Kind};
 use super::tree;
 use crate::ids;
 use crate::work::{Stop, Work};
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -7,7 +7,7 @@ use super::tree;
 use crate::options::{CIB_PORT, Kind};
 use crate::values;
 use crate::work::Work;
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 use rhapsody_xml::Element;
 
 const COUNT: Kind = Kind::Fits(|text| text.parse::<u64>().is_ok(), "a non-negative integer");

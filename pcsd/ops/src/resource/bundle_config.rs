@@ -6,7 +6,7 @@ use super::meta_attributes::{self, NewSet};
 use super::{bundle, tree};
 use crate::work::{Stop, Work};
 use crate::{ids, nvset, sections};
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -13,7 +13,7 @@ use crate::work::{Stop, Work};
 use crate::{ids, node, nvset, sections};
 use indexmap::IndexMap;
 use rhapsody_agents_catalog::{AgentName, Metadata};
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 use rhapsody_xml::Element;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -4,7 +4,7 @@ use super::clone::{self, CloneOptions, PrimitiveAgent};
 use super::create::{self, Attributes, Kind};
 use crate::sections;
 use crate::work::{Stop, Work};
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -3,7 +3,7 @@
 use super::{create, references, tree};
 use crate::work::{Stop, Work};
 use crate::{ids, sections, values};
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -10,7 +10,7 @@ use crate::{nvset, sections};
 use indexmap::IndexMap;
 use rhapsody_agents_catalog::check::{self, Subject};
 use rhapsody_agents_catalog::{AgentName, Described, Metadata, Parameter};
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 use rhapsody_xml::{Document, Element};
 use std::collections::BTreeSet;
 

@@ -4,8 +4,8 @@ use super::create::{Attributes, pairs};
 use crate::nvset;
 use crate::work::Work;
 use rhapsody_agents_catalog::Described;
-use rhapsody_api::messages;
 use rhapsody_cib::nvpair;
+use rhapsody_reports::messages;
 use rhapsody_xml::Element;
 
 /// The meta attributes that only fence devices have.

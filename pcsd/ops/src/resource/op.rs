@@ -6,7 +6,7 @@ use crate::nvset::{self, CHECK_LEVEL};
 use crate::work::{Stop, Work};
 use crate::{ids, values};
 use rhapsody_agents_catalog::{AgentName, Metadata};
-use rhapsody_api::messages::{self, OpAttributes};
+use rhapsody_reports::messages::{self, OpAttributes};
 use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

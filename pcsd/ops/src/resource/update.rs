@@ -6,7 +6,7 @@ use super::operations::OperationOptions;
 use super::{check, clone, instance_attributes, op, tree};
 use crate::nvset;
 use crate::work::{ForceFlags, Stop, Work};
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 use rhapsody_xml::Element;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -2,7 +2,7 @@
 
 use crate::work::Work;
 use rhapsody_agents_catalog::{AgentName, Metadata, Validation};
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 
 /// The agent that validates, and the consequences of a rejection.
 pub(super) struct Validator<'a> {

@@ -4,8 +4,8 @@ use super::{Pairs, Rule};
 use crate::options::{Check, Kind, Table};
 use crate::reports::Reports;
 use crate::values;
-use rhapsody_api::messages;
 use rhapsody_cib::time;
+use rhapsody_reports::messages;
 
 /// The kinds of expression that a rule may contain in a given place.
 #[derive(Debug, Clone, Copy, Default)]

@@ -10,7 +10,7 @@ mod write;
 use crate::reports::Reports;
 pub use check::Takes;
 use parse::parse;
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 
 /// A parsed rule, or one of its expressions.
 #[derive(Debug, Clone, PartialEq, Eq)]

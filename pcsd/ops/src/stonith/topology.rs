@@ -2,7 +2,7 @@
 
 use super::level::{self, AddRequest, RemoveRequest, Target};
 use crate::work::{Stop, Work};
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -22,7 +22,7 @@ pub use versions::{ACL, Attributes};
 pub use versions::{Change, Content, Found, Index, Listing, Version, Work, digest};
 
 use crate::runner::Pending;
-use rhapsody_api::Message;
+use rhapsody_reports::Message;
 use std::collections::BTreeMap;
 
 /// The contents of files in base64, by their digest.

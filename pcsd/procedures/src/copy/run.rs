@@ -4,7 +4,7 @@ use super::plan::{Listings, Plan};
 use super::{Change, Content, Contents, Failure, LinkQuery, Notes, Reply, Routes, is_within};
 use crate::{Ctx, Done, Stop};
 use futures_util::future::join_all;
-use rhapsody_api::{Message, Report, messages};
+use rhapsody_reports::{Message, Report, messages};
 use rhapsody_requests::copy::{Copied, CopyFiles, FileAction, FileChange, PATHS_MAX};
 use rhapsody_text::printable;
 use serde::{Deserialize, Serialize};

@@ -5,8 +5,8 @@ use super::run::Run;
 use super::{Entry, Nodes, Plan, Record};
 use crate::admission::{self, Claims};
 use crate::{Claim, Ctx, Done, comma_list};
-use rhapsody_api::{Report, messages};
 use rhapsody_conf::Conf;
+use rhapsody_reports::{Report, messages};
 
 /// A node's response to the exchange of entries.
 #[derive(Debug, Clone)]

@@ -3,7 +3,7 @@
 use super::plan::{Step, Undo};
 use super::{Action, Command, Entry, Nodes, Record, Reply};
 use crate::{Claim, Ctx, Done, Stop};
-use rhapsody_api::{Report, messages};
+use rhapsody_reports::{Report, messages};
 
 /// One step for the runner.
 pub struct Order<'a> {

@@ -2,10 +2,10 @@
 
 use crate::preferences::{self, Preference, Terms};
 use crate::{Ctx, Instance, View, gaps, records};
-use rhapsody_api::conditions::{Condition, Kind};
-use rhapsody_api::messages;
 use rhapsody_cib::Cib;
 use rhapsody_readiness::{Finding, Site, outlook};
+use rhapsody_reports::conditions::{Condition, Kind};
+use rhapsody_reports::messages;
 use rhapsody_scheduler::config::Agent;
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -20,8 +20,8 @@ use super::runner::Inhibitors;
 use super::view::View;
 use copies::CopyAtRisk;
 use handover::{Comparison, Handover, Need};
-use rhapsody_api::{Message, messages};
 use rhapsody_readiness::Site;
+use rhapsody_reports::{Message, messages};
 use std::time::Duration;
 
 /// What the next step needs. A part that is `None` is not required.

@@ -4,7 +4,7 @@ use super::{Answers, Decision, Observed, Refusal, Step, decide};
 use crate::view::View;
 use crate::{Ctx, Done};
 use futures_util::future::join_all;
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 use std::sync::Arc;
 use std::time::Duration;
 use std::time::Instant;

@@ -3,10 +3,10 @@
 use super::{Refusal, Step};
 use crate::comma_list;
 use crate::view::View;
-use rhapsody_api::conditions::{Condition, Trait};
-use rhapsody_api::tested::Checked;
 use rhapsody_cib::Cib;
 use rhapsody_readiness::{PredictedFailure, Scope, Site, marks, text};
+use rhapsody_reports::conditions::{Condition, Trait};
+use rhapsody_reports::tested::Checked;
 use std::collections::BTreeSet;
 
 /// The problems that a cluster has: its offline nodes, the ids of its findings, the failures that would lose a service,

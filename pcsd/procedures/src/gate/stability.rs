@@ -2,8 +2,8 @@
 
 use crate::comma_list;
 use crate::view::{Failure, View};
-use rhapsody_api::core::CRASHED;
 use rhapsody_readiness::checks;
+use rhapsody_reports::core::CRASHED;
 use rhapsody_requests::rolling::WATCH_MAX_S;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;

@@ -17,8 +17,8 @@ use crate::view::{NO_NODE, View};
 use crate::{
     Claim, CopyAtRisk, Ctx, Done, Stop, drain, gate, returning, timeout, update_cib, validate_watch,
 };
-use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
+use rhapsody_reports::{Report, messages};
 use rhapsody_requests::rolling::{CommandEnded, NodeReboot, RebootRequest, RebootStep, RollingReboot};
 
 /// The error of the user's command is cut to this length, because it is stored in the CIB.

@@ -10,8 +10,8 @@ use crate::returning::{self, By};
 use crate::view::View;
 use crate::{Ctx, Done};
 use crate::{comma_list, drain, timeout};
-use rhapsody_api::core::{FenceEvent, FenceState};
 use rhapsody_cib::Cib;
+use rhapsody_reports::core::{FenceEvent, FenceState};
 use rhapsody_requests::rolling::{RebootStep, RollingReboot};
 use std::time::Duration;
 

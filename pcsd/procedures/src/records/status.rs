@@ -4,10 +4,10 @@ use super::{DRAIN, Drain, Mode, Reason, Rehearsal, read_all, rehearsal, unfinish
 use crate::preferences;
 use crate::rehearsal::way_back;
 use crate::view::View;
-use rhapsody_api::conditions::released::parse_advice;
-use rhapsody_api::conditions::{Advice, Condition, Kind};
 use rhapsody_cib::Cib;
 use rhapsody_cib::time::format_local;
+use rhapsody_reports::conditions::released::parse_advice;
+use rhapsody_reports::conditions::{Advice, Condition, Kind};
 use rhapsody_requests::rolling::{RebootStep, RollingReboot};
 use rhapsody_status::Warning;
 use rhapsody_text::printable;

@@ -17,8 +17,8 @@ pub(super) use moving::recover;
 use crate::admission::{self, Claims};
 use crate::consent::Consent;
 use crate::{Claim, Ctx, Done, Stop, View, gate, timeout, validate_watch};
-use rhapsody_api::{Report, messages};
 use rhapsody_readiness::{ResourceProblem, Site, marks};
+use rhapsody_reports::{Report, messages};
 use rhapsody_requests::rolling::{MoveResult, RehearsalRequest, Rehearse, RehearsedMove};
 
 /// Lists the moves that a rehearsal would make, and those that it would skip. Unless it is a dry run, an interrupted

@@ -9,7 +9,7 @@ pub use futures_util::future::BoxFuture as Pending;
 
 use crate::Stop;
 use crate::copy::Copies;
-use rhapsody_api::{Message, Report};
+use rhapsody_reports::{Message, Report};
 use std::sync::{Arc, mpsc};
 use std::time::{Duration, Instant};
 

@@ -2,8 +2,8 @@
 
 use super::{Record, Site, Step, order, refuse, stop};
 use crate::{ATTEMPTS_MAX, Done, Stop};
-use rhapsody_api::{Report, messages};
 use rhapsody_ops::volume;
+use rhapsody_reports::{Report, messages};
 use rhapsody_requests::volume::{AbandonVolume, VolumePlan};
 
 /// Unless it `is_dry_run`, the caller has the cluster lock.

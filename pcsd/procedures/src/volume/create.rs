@@ -7,10 +7,10 @@ use super::{Examination, Facts, Member, Objections, Record, Site, Step, order, r
 use crate::copy::is_within;
 use crate::{ATTEMPTS_MAX, Done, Stop};
 use futures_util::future::{join, join_all};
-use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
 use rhapsody_ops::resource::tree;
 use rhapsody_ops::volume;
+use rhapsody_reports::{Report, messages};
 use rhapsody_requests::volume::{CreateVolume, VolumePlan, size_text};
 use std::net::{IpAddr, SocketAddr};
 

@@ -33,8 +33,8 @@ pub use request::{PORTS, is_volume_name, validate_attachment, validate_creation}
 pub use steps::{Host, Step, take};
 
 use crate::{Done, Stop};
-use rhapsody_api::{Message, Report, messages};
 use rhapsody_cib::Cib;
+use rhapsody_reports::{Message, Report, messages};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::net::IpAddr;

@@ -1,11 +1,11 @@
 //! Two nodes with a disk each, and a CIB. Each write checks the properties against what the disk really holds.
 
-use rhapsody_api::Report;
 use rhapsody_cib::Cib;
 use rhapsody_procedures::volume::{
     Disk, Examination, Facts, Host, Record, Reply, Signature, Site, Stage, Stamp, Step, Target, take,
 };
 use rhapsody_procedures::{Done, Stop};
+use rhapsody_reports::Report;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard};
 

@@ -2,11 +2,11 @@
 
 use crate::Site;
 use crate::services::Names;
-use rhapsody_api::conditions::released::{PLUGS_OF, POWER_OF};
-use rhapsody_api::conditions::{Advice, Condition, Kind};
-use rhapsody_api::readiness::ResourceProblem;
 use rhapsody_cib::Cib;
 use rhapsody_fencing::{devices, power};
+use rhapsody_reports::conditions::released::{PLUGS_OF, POWER_OF};
+use rhapsody_reports::conditions::{Advice, Condition, Kind};
+use rhapsody_reports::readiness::ResourceProblem;
 use rhapsody_scheduler::Cluster;
 use rhapsody_scheduler::observe::Verdict;
 

@@ -3,9 +3,9 @@
 use super::{Loss, after_work, prefixed, why};
 use crate::constraints;
 use crate::services::Names;
-use rhapsody_api::conditions::released::CANNOT_RUN_THERE;
-use rhapsody_api::conditions::{Advice, Condition, Kind, quote};
 use rhapsody_cib::constraints::{Location, locations};
+use rhapsody_reports::conditions::released::CANNOT_RUN_THERE;
+use rhapsody_reports::conditions::{Advice, Condition, Kind, quote};
 use rhapsody_scheduler::Cluster;
 use rhapsody_scheduler::config::{INFINITY, NodeIdx, ResourceIdx};
 use rhapsody_scheduler::explain::{Cause, NodeReasons, Part};

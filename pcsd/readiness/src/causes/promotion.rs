@@ -1,8 +1,8 @@
 //! Explains why a surviving replica is not promoted.
 
 use super::{Instance, Loss, after_work, prefixed};
-use rhapsody_api::conditions::{Advice, Condition, Kind, quote};
 use rhapsody_cib::{Role, Score};
+use rhapsody_reports::conditions::{Advice, Condition, Kind, quote};
 use rhapsody_scheduler::Cluster;
 use rhapsody_scheduler::config::{NodeIdx, ResourceIdx};
 use rhapsody_scheduler::lower::{Effect, Source};

@@ -1,8 +1,8 @@
 //! Explains why the cluster does not try to recover a service, or why the start that it plans never happens.
 
 use super::{Loss, after_work, why};
-use rhapsody_api::conditions::{Advice, Condition, Kind, quote};
 use rhapsody_cib::Role;
+use rhapsody_reports::conditions::{Advice, Condition, Kind, quote};
 use rhapsody_scheduler::Cluster;
 use rhapsody_scheduler::config::{OnFail, ResourceIdx};
 use rhapsody_scheduler::explain::Reasons;

@@ -4,12 +4,12 @@ use super::{has_board_agent, has_fixed_port};
 use crate::baseline::Baseline;
 use crate::services::Names;
 use crate::state::Broken;
-use rhapsody_api::conditions::{Advice, Condition, Kind, quote};
-use rhapsody_api::readiness::DeviceEvidence;
 use rhapsody_cib::duration;
 use rhapsody_cib::sbd::WATCHDOG_AGENT;
 use rhapsody_fencing::assignment::{Assigned, Assignment};
 use rhapsody_fencing::devices::Device;
+use rhapsody_reports::conditions::{Advice, Condition, Kind, quote};
+use rhapsody_reports::readiness::DeviceEvidence;
 
 /// The parameters with which fence agents are configured to sleep.
 const AGENT_DELAY_PARAMETERS: [&str; 2] = ["delay", "power_wait"];

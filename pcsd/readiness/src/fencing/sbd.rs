@@ -3,10 +3,10 @@
 use super::attempt::{Attempt, problem};
 use crate::quorum::ADD_WITNESS_FIX;
 use crate::watchdogs::Watchdog;
-use rhapsody_api::conditions::{Condition, quote};
 use rhapsody_cib::{ClusterOptions, sbd};
 use rhapsody_fencing::agents::Agent;
 use rhapsody_fencing::devices::Device;
+use rhapsody_reports::conditions::{Condition, quote};
 use rhapsody_watchdog::{Announcement, majority, timing};
 
 impl Attempt<'_> {

@@ -4,9 +4,9 @@ use crate::agents::is_address;
 use crate::baseline::Baseline;
 use crate::connected::{ConnectedSets, SetId};
 use crate::constraints;
-use rhapsody_api::conditions::{Advice, Condition, Kind};
 use rhapsody_cib::Cib;
 use rhapsody_cib::constraints::locations;
+use rhapsody_reports::conditions::{Advice, Condition, Kind};
 use rhapsody_scheduler::config::{Config, ResourceIdx};
 use std::collections::BTreeSet;
 

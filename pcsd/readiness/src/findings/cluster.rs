@@ -2,7 +2,7 @@
 
 use crate::baseline::Baseline;
 use crate::services;
-use rhapsody_api::conditions::{Advice, Condition, Kind, quote};
+use rhapsody_reports::conditions::{Advice, Condition, Kind, quote};
 use rhapsody_scheduler::config::{Config, NoQuorum, Requires, ResourceIdx};
 
 pub fn findings(base: &Baseline, of_status: &[Condition]) -> Vec<Condition> {

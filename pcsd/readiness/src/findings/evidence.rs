@@ -3,8 +3,8 @@
 use super::FILE_DIFFERS_FIX;
 use crate::baseline::Baseline;
 use crate::text::list;
-use rhapsody_api::conditions::{Advice, Condition, Kind};
-use rhapsody_api::readiness::{CertificateExpiry, Evidence};
+use rhapsody_reports::conditions::{Advice, Condition, Kind};
+use rhapsody_reports::readiness::{CertificateExpiry, Evidence};
 use std::collections::BTreeMap;
 
 /// A certificate gets a warning this many days before it expires.

@@ -5,8 +5,8 @@ use crate::fencing::{Attempt, has_board_agent, has_fixed_port, same_machine};
 use crate::services::Names;
 use crate::state::Broken;
 use crate::text::list;
-use rhapsody_api::conditions::{Advice, Condition, Kind, quote};
 use rhapsody_fencing::devices::Device;
+use rhapsody_reports::conditions::{Advice, Condition, Kind, quote};
 use std::collections::BTreeMap;
 
 /// The standard actions of fence agents that take a node down.

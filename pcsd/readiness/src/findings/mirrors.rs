@@ -2,10 +2,10 @@
 //! take away.
 
 use crate::baseline::Baseline;
-use rhapsody_api::conditions::{Advice, Condition, Kind};
 use rhapsody_cib::constraints::{self, Constraint};
 use rhapsody_cib::mounts::{self, Untied};
 use rhapsody_cib::{Cib, Element, double_mounts, ties};
+use rhapsody_reports::conditions::{Advice, Condition, Kind};
 use std::collections::BTreeMap;
 
 pub fn findings(base: &Baseline) -> Vec<Condition> {

@@ -2,9 +2,9 @@
 
 use crate::baseline::Baseline;
 use crate::services;
-use rhapsody_api::conditions::{Advice, Condition, Kind, quote};
-use rhapsody_api::readiness::Finding;
 use rhapsody_cib::{Cib, Element, Role};
+use rhapsody_reports::conditions::{Advice, Condition, Kind, quote};
+use rhapsody_reports::readiness::Finding;
 use rhapsody_scheduler::config::{NodeIdx, ResourceIdx};
 use rhapsody_scheduler::observe::Verdict;
 use rhapsody_scheduler::{Cluster, Input};

@@ -1,7 +1,7 @@
 //! Findings about single nodes, most of which the status detects too.
 
 use crate::baseline::Baseline;
-use rhapsody_api::conditions::{Condition, Kind};
+use rhapsody_reports::conditions::{Condition, Kind};
 use rhapsody_scheduler::Cluster;
 use rhapsody_scheduler::observe::NodeState;
 

@@ -1,7 +1,7 @@
 //! Finds replicated services whose configuration replicates nothing.
 
 use crate::baseline::Baseline;
-use rhapsody_api::conditions::{Advice, Condition, Kind};
+use rhapsody_reports::conditions::{Advice, Condition, Kind};
 
 /// The Redis agent learns of the primary only from notifications.
 pub fn findings(base: &Baseline) -> Vec<Condition> {

@@ -3,8 +3,8 @@
 use crate::baseline::Baseline;
 use crate::services;
 use crate::start_order::StartOrder;
-use rhapsody_api::conditions::{Advice, Condition, Kind};
 use rhapsody_cib::Role;
+use rhapsody_reports::conditions::{Advice, Condition, Kind};
 use rhapsody_scheduler::Cluster;
 use rhapsody_scheduler::config::{Config, ResourceIdx};
 

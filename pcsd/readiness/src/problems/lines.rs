@@ -1,7 +1,7 @@
 //! Formats problems for the command line.
 
 use super::Urgency;
-use rhapsody_api::conditions::{Condition, Kind, Trait};
+use rhapsody_reports::conditions::{Condition, Kind, Trait};
 use std::collections::BTreeMap;
 
 /// One fault can hit every resource of a large cluster.

@@ -17,12 +17,12 @@ pub use lines::{is_outage, lines};
 pub use nodes::{failed_fencing, packets_lost};
 pub use outages::enable_advice;
 pub use resources::failure_result;
-pub use rhapsody_api::problems::{Problem, Urgency};
+pub use rhapsody_reports::problems::{Problem, Urgency};
 
 use crate::remote::{Reach, RemoteNode};
 use crate::tested::Checked;
-use rhapsody_api::conditions::{Condition, Kind};
 use rhapsody_cib::Cib;
+use rhapsody_reports::conditions::{Condition, Kind};
 use rhapsody_scheduler::Cluster;
 use rhapsody_status::Status;
 use std::collections::BTreeMap;

@@ -2,8 +2,8 @@
 
 use super::{Apart, Cause, Facts, List, Urgency, remote};
 use crate::text;
-use rhapsody_api::conditions::{Advice, Condition, Kind, quote};
-use rhapsody_api::core::{FenceEvent, FenceState};
+use rhapsody_reports::conditions::{Advice, Condition, Kind, quote};
+use rhapsody_reports::core::{FenceEvent, FenceState};
 use rhapsody_status::{Health, Node};
 
 /// While a fencing is under way, an older failure is of another incident. Pacemaker may pause for 15 minutes.

@@ -2,8 +2,8 @@
 
 use super::{Cause, Facts, List, resources};
 use crate::remote::{self, Reach, RemoteNode};
-use rhapsody_api::conditions::{Advice, Condition, Kind};
 use rhapsody_cib::Role;
+use rhapsody_reports::conditions::{Advice, Condition, Kind};
 use rhapsody_scheduler::Cluster;
 
 /// Whether the cluster is trying to connect to a node that was found unfit for that.

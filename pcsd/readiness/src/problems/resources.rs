@@ -2,7 +2,7 @@
 
 use super::{Cause, Facts, List};
 use crate::text;
-use rhapsody_api::conditions::{Advice, Condition, Kind};
+use rhapsody_reports::conditions::{Advice, Condition, Kind};
 use rhapsody_scheduler::Cluster;
 use rhapsody_scheduler::config::{Config, ResourceIdx};
 use rhapsody_status::retried::{self, Retried};

@@ -1,8 +1,8 @@
 //! Says since when a retried service has failed, and that the cluster tries again.
 
 use super::List;
-use rhapsody_api::conditions::{Condition, Kind};
 use rhapsody_cib::time;
+use rhapsody_reports::conditions::{Condition, Kind};
 use rhapsody_status::retried::Retried;
 
 pub(super) fn add(list: &mut List, retried: &[Retried]) {

@@ -3,7 +3,7 @@
 use super::{Cause, Facts, List};
 use crate::tested::Checked;
 use crate::text;
-use rhapsody_api::conditions::{Condition, Kind, Trait};
+use rhapsody_reports::conditions::{Condition, Kind, Trait};
 
 pub(super) fn add(list: &mut List, facts: Facts) {
     if let Some(mut problem) = list.take(|it| it.kind == Kind::NoFenceDevice) {

@@ -4,8 +4,8 @@
 use super::timetable::TimedAction;
 use super::{Run, is_fencing};
 use crate::services::{self, ResourceOnNode};
-use rhapsody_api::conditions::Kind;
-use rhapsody_api::readiness::Recovery;
+use rhapsody_reports::conditions::Kind;
+use rhapsody_reports::readiness::Recovery;
 use rhapsody_scheduler::Cluster;
 use rhapsody_scheduler::config::{INFINITY, NodeIdx, ResourceIdx};
 use rhapsody_scheduler::simulate::Recorder;

@@ -3,7 +3,7 @@
 use super::{Run, is_fencing};
 use crate::fencing::Attempt;
 use crate::probes::GENERIC_ERROR;
-use rhapsody_api::conditions::Kind;
+use rhapsody_reports::conditions::Kind;
 use rhapsody_scheduler::observe::without_instance;
 use rhapsody_scheduler::simulate::OpSpec;
 use rhapsody_transition::{Action, ActionKind, Transition};

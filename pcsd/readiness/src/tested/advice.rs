@@ -5,8 +5,8 @@
 use super::{Checked, ServiceFacts, Tested, lacks_fencing, lacks_takeover};
 use crate::baseline::Baseline;
 use crate::text::list_with_and;
-use rhapsody_api::conditions::{Advice, Kind, Trait, quote};
-use rhapsody_api::readiness::FailureKind;
+use rhapsody_reports::conditions::{Advice, Kind, Trait, quote};
+use rhapsody_reports::readiness::FailureKind;
 
 /// Older probes do not show that the replicas have caught up, or that no file has changed.
 const EVIDENCE_AGE_MAX_S: i64 = 120;

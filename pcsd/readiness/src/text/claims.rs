@@ -2,7 +2,7 @@
 
 use super::{date, list, list_with_and, summary_by_service};
 use crate::tested::{Checked, LastRun, NodeFacts, ServiceFacts, Tested};
-use rhapsody_api::conditions::{Condition, Conditions, Kind, Trait};
+use rhapsody_reports::conditions::{Condition, Conditions, Kind, Trait};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The service of each primitive.

@@ -1,9 +1,9 @@
 //! The list of what is wrong now, and its place in the check's report.
 
 use super::*;
-use rhapsody_api::conditions::{Advice, Condition, Kind};
-use rhapsody_api::core::{FenceEvent, FenceState};
 use rhapsody_readiness::problems::{self, Apart, Facts, Problem, Urgency};
+use rhapsody_reports::conditions::{Advice, Condition, Kind};
+use rhapsody_reports::core::{FenceEvent, FenceState};
 use rhapsody_status::Status;
 
 /// `change` may add to the fencing history and to the warnings.
@@ -376,7 +376,9 @@ fn an_expired_certificate_is_a_problem_and_stops_no_planned_work() {
     );
     let checked = check_with_facts(&cluster.cib(), &cluster.site(), Scope::All);
     let finding = checked.conditions.findings.iter().find(|it| it.id() == "check-certificate@c").unwrap();
-    assert!(!checked.ready && !finding.is_error && !finding.has(rhapsody_api::conditions::Trait::StopsWork));
+    assert!(
+        !checked.ready && !finding.is_error && !finding.has(rhapsody_reports::conditions::Trait::StopsWork)
+    );
     let expiring = with_health_check(("#check-certificate-c", "1800000100"));
     assert!(expiring.check().ready && shown(&expiring).is_empty());
 }

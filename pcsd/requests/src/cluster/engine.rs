@@ -4,7 +4,7 @@ use rhapsody_ops::work::ForceFlags;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-pub use rhapsody_api::engine::EngineKind;
+pub use rhapsody_reports::engine::EngineKind;
 
 /// The engine that runs the cluster.
 #[derive(Serialize, Deserialize, JsonSchema)]

@@ -2,7 +2,7 @@
 
 use super::summaries::STEADY_MS;
 use crate::commands::volume::diagnosis::{Diagnosis, describe};
-use rhapsody_api::conditions::{Condition, Kind};
+use rhapsody_reports::conditions::{Condition, Kind};
 use rhapsody_requests::volume::VolumeState;
 use std::collections::BTreeMap;
 

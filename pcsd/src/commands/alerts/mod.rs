@@ -13,7 +13,7 @@ use crate::cluster_files;
 use crate::commands::calls::{ALERT_TEST_PART, Json};
 pub use programs::Delivery;
 use programs::Message;
-use rhapsody_api::{Report, messages};
+use rhapsody_reports::{Report, messages};
 use rhapsody_requests::services::AlertTest;
 use serde_json::json;
 use std::time::Duration;

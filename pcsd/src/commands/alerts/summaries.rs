@@ -302,7 +302,7 @@ mod tests {
     use super::super::outages::tests::{down, shop, up};
     use super::super::services::State;
     use super::*;
-    use rhapsody_api::core::{Event, EventData};
+    use rhapsody_reports::core::{Event, EventData};
     use rhapsody_story::failover::Tracker;
 
     fn verdict(is_ready: bool) -> ReadinessVerdict {
@@ -386,9 +386,9 @@ mod tests {
             let notice = |key: &&str| Notice {
                 key: key.to_string(),
                 warning: if *key == "old" {
-                    rhapsody_api::conditions::Kind::FencingBan
+                    rhapsody_reports::conditions::Kind::FencingBan
                 } else {
-                    rhapsody_api::conditions::Kind::FencingRepeats
+                    rhapsody_reports::conditions::Kind::FencingRepeats
                 }
                 .says(format!("{key} loops")),
             };

@@ -3,7 +3,7 @@
 use super::PendingRecord;
 use crate::app::App;
 use crate::auth::User;
-use rhapsody_api::{Class, Report};
+use rhapsody_reports::{Class, Report};
 use rhapsody_requests::Declaration;
 use rhapsody_requests::words::{self, Detail};
 use rhapsody_text::printable;

@@ -1,8 +1,8 @@
 //! Checks of a changed corosync.conf against the engine and the running nodes, before any node receives it.
 
 use crate::commands::{Ctx, Done, runner};
-use rhapsody_api::{Report, messages};
 use rhapsody_conf::{Conf, needs_stop};
+use rhapsody_reports::{Report, messages};
 use std::collections::BTreeMap;
 
 /// Refuses a change to unsafe settings, with which no node would start.

@@ -4,8 +4,8 @@ use super::names;
 use crate::commands::runner::nodes::read_confs;
 use crate::commands::{Ctx, Done, quorum_view};
 use crate::corosync;
-use rhapsody_api::{Report, messages};
 use rhapsody_conf::Conf;
+use rhapsody_reports::{Report, messages};
 
 /// Gives the changed file the version that follows `before`. Fails if a node has a file that is newer, or that is
 /// different at the same version, because another change would be lost.

@@ -8,7 +8,6 @@ use crate::cluster_files;
 use crate::commands::{Ctx, Done, runner, stop_unless, unstored};
 use anyhow::anyhow;
 use base64::prelude::{BASE64_STANDARD, Engine};
-use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
 use rhapsody_cib::data_state::Replacement;
 use rhapsody_conf::Conf;
@@ -17,6 +16,7 @@ use rhapsody_ops::guards;
 use rhapsody_ops::resource::tree;
 use rhapsody_ops::work::ForceFlags;
 use rhapsody_procedures::files::{Ledger, Plan};
+use rhapsody_reports::{Report, messages};
 use rhapsody_requests::declared;
 use rhapsody_requests::files::{self, Restore};
 

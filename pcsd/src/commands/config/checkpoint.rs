@@ -2,8 +2,8 @@
 
 use crate::acl_filter;
 use crate::commands::{Ctx, Done, cib};
-use rhapsody_api::messages;
 use rhapsody_cib::Cib;
+use rhapsody_reports::messages;
 use rhapsody_requests::Nothing;
 use rhapsody_requests::files::{CheckpointOf, Checkpoints};
 

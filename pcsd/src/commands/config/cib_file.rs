@@ -4,9 +4,9 @@ use super::newest::Copies;
 use crate::commands::Ctx;
 use crate::{backup, cluster_files};
 use anyhow::{Context, anyhow, bail, ensure};
-use rhapsody_api::messages;
 use rhapsody_cib::{Cib, secrets, unsupported};
 use rhapsody_engine::migration;
+use rhapsody_reports::messages;
 use rhapsody_requests::workstation::Answer;
 use rhapsody_text::input::{self, Kind};
 

@@ -3,12 +3,12 @@
 
 use crate::acl_filter;
 use crate::commands::{Ctx, Done, live};
-use rhapsody_api::messages;
 use rhapsody_cib::Cib;
 use rhapsody_engine::saved_copy::SavedCopy;
 use rhapsody_ops::cluster::cib_push;
 use rhapsody_ops::guards::Consent;
 use rhapsody_ops::{Outcome, table};
+use rhapsody_reports::messages;
 use serde_json::Value;
 
 /// The result of an operation.

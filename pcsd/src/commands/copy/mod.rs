@@ -19,13 +19,13 @@ use crate::commands::calls::{CLUSTER_COPY_PART, Json, expecting};
 use crate::diagnosis::spares;
 use crate::peers::PeerError;
 use futures_util::future::join_all;
-use rhapsody_api::conditions::{Advice, Condition, Kind};
 use rhapsody_cib::Cib;
 use rhapsody_procedures::copy::{
     self, Contents, Copies, Failure, LinkQuery, Listing, Notes, Reply, Routes, Step, Work,
 };
 use rhapsody_procedures::runner::Pending;
 use rhapsody_readiness::Layout;
+use rhapsody_reports::conditions::{Advice, Condition, Kind};
 use rhapsody_requests::copy::{Copied, CopyFiles};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};

@@ -3,12 +3,12 @@
 use super::notes::{Notes, Step, Weight, ago};
 use super::reasons::Reason;
 use super::scope::{Kind, Part, Scope};
-use rhapsody_api::conditions::Condition;
-use rhapsody_api::conditions::Kind::{CheckFails, NotReady, ResourceFails};
 use rhapsody_cib::Cib;
 use rhapsody_readiness::problems::Urgency;
 use rhapsody_readiness::problems::failure_result;
 use rhapsody_readiness::{Layout, checks};
+use rhapsody_reports::conditions::Condition;
+use rhapsody_reports::conditions::Kind::{CheckFails, NotReady, ResourceFails};
 use rhapsody_status::Failure;
 
 /// An older failure, from which the service has recovered, says nothing about the present.

@@ -7,10 +7,10 @@ use crate::cluster_files;
 use crate::commands::cluster::refused;
 use crate::commands::{Ctx, Done};
 use crate::peers::PeerError;
-use rhapsody_api::core::{FenceAction, FenceEvent, FenceState};
-use rhapsody_api::{Report, messages};
 use rhapsody_conf::Conf;
 use rhapsody_readiness::Site;
+use rhapsody_reports::core::{FenceAction, FenceEvent, FenceState};
+use rhapsody_reports::{Report, messages};
 use rhapsody_requests::cluster::engine::EngineSwitch;
 
 /// Adds the nodes that have become unreachable to `state.left_out` and `state.to_fence`, and returns whether there

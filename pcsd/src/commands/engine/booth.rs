@@ -3,11 +3,11 @@
 
 use crate::commands::cluster::refused;
 use crate::commands::{Ctx, Done, cib, resource};
-use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
 use rhapsody_engine::migration::leases;
 use rhapsody_engine::{EngineKind, TicketValues, migration};
 use rhapsody_host::unix_seconds;
+use rhapsody_reports::{Report, messages};
 use rhapsody_requests::resource::Restart;
 use rhapsody_status::{Resource, Status};
 

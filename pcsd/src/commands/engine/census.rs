@@ -5,8 +5,8 @@ use super::task::{self, Facts, Task};
 use crate::commands::hosts::unreachable_report;
 use crate::commands::{Ctx, Done, Stop};
 use crate::peers::PeerError;
-use rhapsody_api::messages;
 use rhapsody_engine::EngineKind;
+use rhapsody_reports::messages;
 use rhapsody_requests::ENGINE_SWITCH_PART;
 use rhapsody_requests::cluster::engine::EngineSwitch;
 

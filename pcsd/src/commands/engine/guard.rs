@@ -4,9 +4,9 @@ use super::state::{self, Step};
 use crate::app::App;
 use crate::commands::{Ctx, Done};
 use anyhow::Context;
-use rhapsody_api::Report;
 use rhapsody_cib::Cib;
 use rhapsody_engine::migration::guard::Guard;
+use rhapsody_reports::Report;
 use std::time::Duration;
 
 /// A guard of this age without the cluster lock means that the switch was interrupted. The pause between two steps, in

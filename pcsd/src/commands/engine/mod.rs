@@ -19,7 +19,7 @@ pub mod task;
 use super::{Ctx, Done, runner, stop_unless};
 use crate::app::App;
 use census::Census;
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 use rhapsody_requests::cluster::engine::{EngineInfo, EngineSwitch, SwitchProgress};
 use rhapsody_requests::{Nothing, declared};
 use state::{Finished, State, Step};
@@ -36,7 +36,7 @@ pub async fn show(ctx: &Ctx, _: Nothing) -> Done<EngineInfo> {
 }
 
 /// Returns the message for the status while a switch is unfinished.
-pub fn unfinished(app: &App) -> Option<rhapsody_api::Message> {
+pub fn unfinished(app: &App) -> Option<rhapsody_reports::Message> {
     state::load(&app.paths).ok()?.map(|state| messages::engine_switch_unfinished(state.to, state.from))
 }
 

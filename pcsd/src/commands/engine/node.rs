@@ -8,10 +8,10 @@ use crate::app::App;
 use crate::cluster_files;
 use crate::commands::{Ctx, Done, quorum_device};
 use anyhow::{Context, ensure};
-use rhapsody_api::messages;
 use rhapsody_cib::Cib;
 use rhapsody_engine::migration::guard::Guard;
 use rhapsody_engine::{EngineError, EngineKind, migration};
+use rhapsody_reports::messages;
 
 /// Runs a task that the node with the command has sent.
 pub async fn handle_task(ctx: &Ctx, request: Request) -> Done<Response> {

@@ -4,11 +4,11 @@ use super::state::{State, Step};
 use super::steps;
 use super::task::{self, Facts, Task};
 use crate::commands::{Ctx, Done, cib, wait};
-use rhapsody_api::messages;
 use rhapsody_cib::Cib;
 use rhapsody_conf::Conf;
 use rhapsody_engine::migration::pending;
 use rhapsody_engine::{Capabilities, EngineKind, migration, node_state};
+use rhapsody_reports::messages;
 use rhapsody_requests::wait::Wait;
 use std::time::Duration;
 

@@ -1,10 +1,10 @@
 //! The progress of an engine switch. Every node stores it, so that any of them can continue the switch.
 
 use anyhow::Context;
-use rhapsody_api::{Message, messages};
 use rhapsody_engine::EngineKind;
 use rhapsody_engine::migration::guard::Guard;
 use rhapsody_host::{Paths, files};
+use rhapsody_reports::{Message, messages};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;

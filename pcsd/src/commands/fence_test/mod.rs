@@ -12,13 +12,13 @@ mod tests;
 mod verdict;
 
 use super::{Ctx, Done, cib, cluster, runner};
-use rhapsody_api::{Report, messages};
 use rhapsody_cib::{Cib, ClusterOptions};
 use rhapsody_conf::Conf;
 use rhapsody_engine::node_state;
 use rhapsody_fencing::FenceAction;
 use rhapsody_fencing::devices::{self, Device};
 use rhapsody_fencing::topology::{self, Level};
+use rhapsody_reports::{Report, messages};
 use rhapsody_requests::declared;
 use rhapsody_requests::fencing::{DeviceProbe, Test, TestedNode};
 use std::collections::BTreeMap;

@@ -2,10 +2,10 @@
 
 use super::{Facts, reboot, sbd, verdict};
 use indexmap::IndexSet;
-use rhapsody_api::core::Quorum;
-use rhapsody_api::{Message, messages};
 use rhapsody_cib::{Cib, Element, duration};
 use rhapsody_fencing::devices::Device;
+use rhapsody_reports::core::Quorum;
+use rhapsody_reports::{Message, messages};
 use rhapsody_requests::fencing::{ProbeResult, TestedDevice, TestedNode};
 
 /// A reboot is about this many requests to the device: status, off, status, on.

@@ -3,9 +3,9 @@
 use super::{Facts, probe, read_cluster, risks, sbd, verdict};
 use crate::commands::{Ctx, Done};
 use crate::{cluster_files, peers};
-use rhapsody_api::conditions::released::Sources;
-use rhapsody_api::conditions::{Advice, Condition, Kind};
 use rhapsody_readiness::{DeviceEvidence, Evidence, ResourceProblem};
+use rhapsody_reports::conditions::released::Sources;
+use rhapsody_reports::conditions::{Advice, Condition, Kind};
 use rhapsody_requests::CLUSTER_CHECK_DEVICES;
 use rhapsody_requests::fencing::{DeviceProbe, ProbeDevices, ProbeResult, Probed};
 use std::time::Duration;

@@ -1,7 +1,7 @@
 //! Tests of the verdicts and warnings of `stonith test`, on a simulated two-node cluster.
 
 use super::*;
-use rhapsody_api::core::{Quorum, QuorumMember};
+use rhapsody_reports::core::{Quorum, QuorumMember};
 use rhapsody_requests::fencing::ProbeResult;
 use rhapsody_watchdog::Announcement;
 

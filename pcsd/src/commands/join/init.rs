@@ -3,8 +3,8 @@
 use super::{addresses, own_entry, require_no_cluster};
 use crate::commands::{Ctx, Done, hosts, setup};
 use crate::host_names;
-use rhapsody_api::messages;
 use rhapsody_ops::cluster::setup::Node;
+use rhapsody_reports::messages;
 use rhapsody_requests::cluster::Setup;
 use rhapsody_requests::join::InitCluster;
 use rhapsody_requests::wait::Wait;

@@ -16,8 +16,8 @@ pub use newcomer::{is_joining, run as join, warn_of_interruption};
 use super::{Ctx, Done};
 use crate::host_info;
 use crate::known_hosts::{Destination, Host};
-use rhapsody_api::report::Level;
-use rhapsody_api::{Report, messages};
+use rhapsody_reports::report::Level;
+use rhapsody_reports::{Report, messages};
 use serde::{Deserialize, Serialize};
 use std::net::IpAddr;
 

@@ -7,9 +7,9 @@ use crate::commands::{Ctx, Done, Stop, conf};
 use crate::daemons::{node_certificates, qdevice};
 use crate::peers::{self, PeerRequest};
 use base64::prelude::{BASE64_STANDARD, Engine};
-use rhapsody_api::{Report, messages};
 use rhapsody_conf::Conf;
 use rhapsody_ops::quorum::config::device;
+use rhapsody_reports::{Report, messages};
 use rhapsody_requests::daemons::ClientCertificate;
 use std::time::Duration;
 

@@ -3,11 +3,11 @@
 use crate::app::App;
 use crate::commands::{Ctx, Done, conf};
 use crate::daemons::qdevice;
-use rhapsody_api::core::Quorum;
-use rhapsody_api::messages;
 use rhapsody_conf::witness::Algorithm;
 use rhapsody_conf::{Conf, Settings, TieBreaker, Witness};
 use rhapsody_ops::quorum::config::device;
+use rhapsody_reports::core::Quorum;
+use rhapsody_reports::messages;
 use rhapsody_requests::daemons::ClientStatus;
 use serde::Deserialize;
 

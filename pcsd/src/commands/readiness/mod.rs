@@ -10,12 +10,12 @@ use crate::diagnosis::blocking;
 use crate::diagnosis::probes::cache::{latest, predict, site};
 use crate::diagnosis::probes::{self, resources};
 use crate::permissions::{Access, Permission};
-use rhapsody_api::conditions::{Advice, Condition, Kind, Trait};
-use rhapsody_api::messages;
 use rhapsody_cib::{Cib, acl};
 use rhapsody_readiness::budget::Effort;
 use rhapsody_readiness::tested::Checked;
 use rhapsody_readiness::{Scope, problems, text};
+use rhapsody_reports::conditions::{Advice, Condition, Kind, Trait};
+use rhapsody_reports::messages;
 use rhapsody_requests::readiness::{Check, CheckChange};
 use std::sync::Arc;
 

@@ -3,11 +3,11 @@
 use super::{blocking, regressions, require_whole_view, site};
 use crate::commands::preview::Scenario;
 use crate::commands::{Ctx, Done, Sink, cib, lifecycle};
-use rhapsody_api::conditions::Kind;
-use rhapsody_api::messages;
 use rhapsody_cib::Cib;
 use rhapsody_readiness::PredictedFailure;
 use rhapsody_readiness::text::main_causes;
+use rhapsody_reports::conditions::Kind;
+use rhapsody_reports::messages;
 use rhapsody_requests::cluster::Where;
 
 /// The way in which a command takes nodes out of the cluster.

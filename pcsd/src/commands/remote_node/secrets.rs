@@ -7,9 +7,9 @@ use crate::commands::resource::simulate;
 use crate::commands::{Ctx, Done, cib, stop_unless};
 use crate::secrets::EXCHANGE_TIMEOUT;
 use crate::{acl_filter, cluster_files};
-use rhapsody_api::{Report, messages};
 use rhapsody_cib::{Cib, patch};
 use rhapsody_readiness::remote::secrets::new_needs;
+use rhapsody_reports::{Report, messages};
 use rhapsody_requests::secrets::SecretName;
 
 /// What it means for a command if an online node does not get a secret.

@@ -3,12 +3,12 @@
 //! The history has only a digest of the start parameters, so their values are looked up in the checkpoints.
 
 use crate::commands::{Ctx, cib};
-use rhapsody_api::messages;
 use rhapsody_cib::digest::{in_op_digest, op_digest};
 use rhapsody_cib::{Cib, RuleContext, nvpair};
 use rhapsody_host::unix_seconds;
 use rhapsody_ops::resource::tree;
 use rhapsody_procedures::failures::covered_primitives;
+use rhapsody_reports::messages;
 use rhapsody_requests::resource::Refresh;
 use rhapsody_status::Status;
 use std::collections::{BTreeMap, BTreeSet};

@@ -6,7 +6,6 @@ use crate::commands::cluster::{check_acls, refused, respell};
 use crate::commands::engine::guard;
 use crate::commands::preview::Scenario;
 use crate::commands::{Ctx, Done, cib};
-use rhapsody_api::{Message, messages};
 use rhapsody_cib::{Cib, Element, duration};
 use rhapsody_engine::{AttributeUpdate, Scope, node_state};
 use rhapsody_ops::awaited::Wish;
@@ -14,6 +13,7 @@ use rhapsody_ops::objects::Kind;
 use rhapsody_ops::resource::{check, tree};
 use rhapsody_procedures::failures::{FailedOperation, covered_primitives, forget_failures};
 use rhapsody_readiness::checks::budgets;
+use rhapsody_reports::{Message, messages};
 use rhapsody_requests::resource::{Cleaned, Cleanup, Refresh};
 use rhapsody_status::retried::{self, Record};
 

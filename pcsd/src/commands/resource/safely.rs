@@ -3,9 +3,9 @@
 use super::awaited::Expectation;
 use super::{Consequences, Step, Trial, primitives_of};
 use crate::commands::{Ctx, Done, Stop, commit};
-use rhapsody_api::messages;
 use rhapsody_ops::resource::switch::Request;
 use rhapsody_ops::table;
+use rhapsody_reports::messages;
 use rhapsody_requests::resource::{Disable, Simulated};
 
 /// The predicted effect of disabling the resources.

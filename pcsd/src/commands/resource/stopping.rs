@@ -4,9 +4,9 @@
 use super::active_nodes;
 use crate::commands::cib::current;
 use crate::commands::{Ctx, Done, Stop, cluster};
-use rhapsody_api::core::CoreError;
 use rhapsody_cib::{Cib, Element};
 use rhapsody_engine::EngineError;
+use rhapsody_reports::core::CoreError;
 use std::collections::BTreeSet;
 use std::time::Duration;
 use tokio::time::Instant;

@@ -6,10 +6,10 @@ use crate::commands::replicas::{self, Comparison, Reading, Role};
 use crate::commands::{Ctx, Sink};
 use crate::drbd::state::UP_TO_DATE;
 use futures_util::future::join_all;
-use rhapsody_api::messages;
 use rhapsody_ops::volume::{self, Mirror};
 use rhapsody_procedures::runner::Cluster as _;
 use rhapsody_procedures::{CopyAtRisk, View};
+use rhapsody_reports::messages;
 use std::time::Duration;
 
 /// The longest time for which a question delays a command that is needed in an emergency.

@@ -1,9 +1,9 @@
 //! Protects drains from a PUT. Its body is often older than the drain, so it may name a standby that is off.
 
 use crate::commands::{Ctx, Done};
-use rhapsody_api::{Report, messages};
 use rhapsody_cib::{Cib, nvpair};
 use rhapsody_procedures::records;
+use rhapsody_reports::{Report, messages};
 
 /// The record of the node's drain as text, if the node is still in standby.
 pub fn active<'a>(cib: &'a Cib, node: &str) -> Option<&'a str> {

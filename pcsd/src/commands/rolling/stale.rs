@@ -6,12 +6,12 @@ use crate::commands::replicas::{Comparison, LAG_MAX};
 use crate::commands::resource::simulate;
 use crate::commands::{Ctx, Done, Sink, Stop};
 use futures_util::future::join_all;
-use rhapsody_api::task::CommandOptions;
-use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
 use rhapsody_ops::resource::{move_constraints, tree};
 use rhapsody_procedures::{Handover, View, handovers_between};
 use rhapsody_readiness::outlook;
+use rhapsody_reports::task::CommandOptions;
+use rhapsody_reports::{Report, messages};
 use std::time::Duration;
 
 /// How often a replica that is behind is compared, which gives it about ten seconds to catch up or reconnect. A forced

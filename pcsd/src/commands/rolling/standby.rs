@@ -6,11 +6,11 @@ use crate::commands::live::operate;
 use crate::commands::preview::Scenario;
 use crate::commands::resource::Step;
 use crate::commands::{Ctx, Done, Stop, cib};
-use rhapsody_api::messages;
 use rhapsody_cib::Cib;
 use rhapsody_ops::table;
 use rhapsody_procedures::records::{self, Mode, Reason};
 use rhapsody_procedures::validate_reason;
+use rhapsody_reports::messages;
 use rhapsody_requests::rolling::NodesOut;
 use serde_json::json;
 

@@ -4,9 +4,9 @@ use crate::commands::hosts::unreachable_report;
 use crate::commands::services::all_succeeded;
 use crate::commands::{Ctx, Done, Stop};
 use crate::peers::{self, PeerError, PeerRequest};
-use rhapsody_api::{Report, messages};
 use rhapsody_conf::Conf;
 use rhapsody_procedures::files::Nodes;
+use rhapsody_reports::{Report, messages};
 use serde_json::{Value, json};
 use std::time::Duration;
 

@@ -11,7 +11,7 @@ use super::{Ctx, Done};
 use crate::daemons::{Daemon, sbd};
 use crate::peers::{self, PeerRequest};
 use indexmap::IndexMap;
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 use rhapsody_requests::Nothing;
 use rhapsody_requests::daemons::{CheckSbd, SbdCheck, SbdConfig};
 use rhapsody_requests::fencing::SbdState;

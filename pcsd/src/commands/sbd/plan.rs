@@ -1,9 +1,9 @@
 //! Validates a request to enable sbd, and derives each node's configuration from it. This module does no I/O.
 
 use indexmap::IndexMap;
-use rhapsody_api::messages;
 use rhapsody_ops::options::{Check, Kind, Options, Table};
 use rhapsody_ops::reports::Reports;
+use rhapsody_reports::messages;
 use rhapsody_requests::daemons::EnableSbd;
 use rhapsody_watchdog::sysconfig::DISKS_MAX;
 

@@ -3,12 +3,12 @@
 
 use crate::commands::{Ctx, Done, conf};
 use crate::daemons::{Daemon, sbd};
-use rhapsody_api::messages;
 use rhapsody_cib::Cib;
 use rhapsody_conf::Conf;
 use rhapsody_ops::conf::QUORUM_UPDATE;
 use rhapsody_ops::options::Options;
 use rhapsody_ops::quorum;
+use rhapsody_reports::messages;
 use rhapsody_requests::daemons::sbd_devices;
 use rhapsody_watchdog::sysconfig::Settings;
 use rhapsody_watchdog::timing;

@@ -3,7 +3,7 @@
 use super::safety::live_cib;
 use crate::commands::{Ctx, Done, conf};
 use crate::daemons::sbd;
-use rhapsody_api::{Report, messages};
+use rhapsody_reports::{Report, messages};
 use rhapsody_status::watchdog;
 
 /// Refuses to stop nodes if a watchdog would then reset one of them or its peer. An empty list means this node. Nothing

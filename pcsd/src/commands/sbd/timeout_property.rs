@@ -3,10 +3,10 @@
 use super::safety::local_variables;
 use crate::commands::{Ctx, Done, cib, live, stored_cib};
 use crate::daemons::{Daemon, sbd};
-use rhapsody_api::messages;
 use rhapsody_cib::{Cib, duration};
 use rhapsody_ops::property;
 use rhapsody_ops::table::CLUSTER_PROPERTY_SET_PROPERTIES as SET_PROPERTIES;
+use rhapsody_reports::messages;
 use rhapsody_watchdog::timing;
 
 const NAME: &str = "stonith-watchdog-timeout";

@@ -6,7 +6,7 @@ use super::json_or_report;
 use crate::commands::{Ctx, Done};
 use crate::peers::{self, PeerRequest};
 use base64::Engine as _;
-use rhapsody_api::{Message, Report, messages};
+use rhapsody_reports::{Message, Report, messages};
 use serde_json::Value;
 
 /// The key length that pcs uses. It is enough for Corosync's strongest cipher.

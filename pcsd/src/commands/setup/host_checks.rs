@@ -3,9 +3,9 @@
 use super::json_or_report;
 use crate::commands::{Ctx, Done, stop_unless};
 use crate::peers::{self, PeerRequest};
-use rhapsody_api::{Message, Report, messages};
 use rhapsody_conf::{Conf, Settings};
 use rhapsody_engine::EngineKind;
+use rhapsody_reports::{Message, Report, messages};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -6,11 +6,11 @@ use crate::commands::rolling::survey::Request;
 use crate::commands::{Ctx, Done, checks, cib, hosts, on_nodes};
 use crate::diagnosis::probes::{NodeResults, units};
 use crate::diagnosis::spares;
-use rhapsody_api::conditions::Condition;
-use rhapsody_api::messages;
 use rhapsody_host::unix_seconds;
 use rhapsody_ops::resource::tree;
 use rhapsody_readiness::acknowledged;
+use rhapsody_reports::conditions::Condition;
+use rhapsody_reports::messages;
 use std::collections::BTreeSet;
 use std::time::Duration;
 

@@ -6,7 +6,6 @@ use crate::commands::{Ctx, Done, Stop, cib, commit, resource};
 use crate::drbd;
 use crate::drbd::config::Resource;
 use crate::drbd::metadata::Metadata;
-use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
 use rhapsody_host::Paths;
 use rhapsody_ops::resource::tree;
@@ -15,6 +14,7 @@ use rhapsody_procedures::runner::Cluster as _;
 use rhapsody_procedures::volume::{
     self as procedure, Examination, Record, Reply, Signature, Site, Stage, Stamp, path_of_file,
 };
+use rhapsody_reports::{Report, messages};
 use rhapsody_requests::volume::{AdoptVolume, CreateVolume, VolumePlan};
 use serde::{Deserialize, Serialize};
 

@@ -5,10 +5,10 @@ use super::{Command, Part, ask};
 use crate::commands::{Ctx, Done, resource};
 use crate::drbd::config::Resource;
 use crate::drbd::state::{DISKLESS, UP_TO_DATE};
-use rhapsody_api::{Report, messages};
 use rhapsody_ops::volume::{self, Mirror};
 use rhapsody_procedures::runner::Cluster as _;
 use rhapsody_procedures::volume::{self as procedure, Attachment, Replacement, Reply, Site};
+use rhapsody_reports::{Report, messages};
 use rhapsody_requests::resource::Cleanup;
 use rhapsody_requests::volume::{AttachDisk, VolumePlan};
 

@@ -5,10 +5,10 @@ use super::protection;
 use super::survey::Reading;
 use crate::commands::replicas::{self, Comparison};
 use crate::drbd::state::{CLIENT, CONNECTED, DISKLESS, STAND_ALONE, State, UP_TO_DATE};
-use rhapsody_api::conditions::{Advice, Condition, Kind, quote};
 use rhapsody_cib::Cib;
 use rhapsody_ops::volume::{self, Mirror};
 use rhapsody_procedures::volume::Reply;
+use rhapsody_reports::conditions::{Advice, Condition, Kind, quote};
 use rhapsody_requests::volume::{Volume, VolumeCopy, VolumeState, size_text};
 use std::collections::{BTreeMap, BTreeSet};
 

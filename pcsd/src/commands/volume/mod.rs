@@ -27,12 +27,12 @@ use crate::app::App;
 use crate::cluster_files;
 use crate::peers::PeerError;
 use host::ThisHost;
-use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
 use rhapsody_procedures::runner::Cluster as _;
 use rhapsody_procedures::volume::{
     self as procedure, Creation, Examination, Facts, Host, Record, Reply, Site, Step,
 };
+use rhapsody_reports::{Report, messages};
 use rhapsody_requests::volume::{
     AbandonVolume, AdoptVolume, AttachDisk, CreateVolume, PromoteCopy, VolumePlan,
 };

@@ -1,7 +1,7 @@
 //! Says in plain words which node has the newest data, and why a lone copy stays down. It does no I/O.
 
 use crate::drbd::state::{CONSISTENT, DISKLESS, INCONSISTENT, OUTDATED, UP_TO_DATE};
-use rhapsody_api::conditions::{Advice, quote};
+use rhapsody_reports::conditions::{Advice, quote};
 use rhapsody_requests::volume::VolumeCopy;
 
 /// The nodes that are known to have the newest data.

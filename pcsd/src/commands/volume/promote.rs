@@ -8,15 +8,15 @@ use crate::commands::{Ctx, Done, cib, commit, resource};
 use crate::drbd;
 use crate::drbd::config::Resource;
 use crate::drbd::state::{CLIENT, CONSISTENT, DISKLESS, Node, OUTDATED, State, UP_TO_DATE};
-use rhapsody_api::conditions::quote;
-use rhapsody_api::messages::quoted;
-use rhapsody_api::{Report, messages};
 use rhapsody_cib::ClusterOptions;
 use rhapsody_host::Paths;
 use rhapsody_ops::volume::{self, Mirror};
 use rhapsody_procedures::View;
 use rhapsody_procedures::runner::Cluster as _;
 use rhapsody_procedures::volume::{Reply, Site};
+use rhapsody_reports::conditions::quote;
+use rhapsody_reports::messages::quoted;
+use rhapsody_reports::{Report, messages};
 use rhapsody_requests::resource::Refresh;
 use rhapsody_requests::volume::{PromoteCopy, VolumePlan};
 

@@ -1,11 +1,11 @@
 //! Judges whether a node's configuration keeps a stale copy from being promoted, and still allows a failover.
 
 use super::survey::Reading;
-use rhapsody_api::conditions::{Kind, quote};
-use rhapsody_api::messages::quoted;
 use rhapsody_cib::Cib;
 use rhapsody_ops::volume::{self, Mirror};
 use rhapsody_procedures::volume::Handlers;
+use rhapsody_reports::conditions::{Kind, quote};
+use rhapsody_reports::messages::quoted;
 
 /// Each fault has its text and its advice.
 pub fn faults(cib: &Cib, mirror: &Mirror, node: &str, reading: &Reading) -> Vec<(Kind, String, String)> {

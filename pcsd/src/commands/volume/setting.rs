@@ -2,7 +2,6 @@
 
 use crate::commands::{Ctx, Done};
 use crate::diagnosis::probes::fencings::switching::switches_power;
-use rhapsody_api::messages;
 use rhapsody_cib::ClusterOptions;
 use rhapsody_conf::Settings;
 use rhapsody_fencing::coverage::Coverage;
@@ -11,6 +10,7 @@ use rhapsody_procedures::View;
 use rhapsody_procedures::runner::Cluster as _;
 use rhapsody_procedures::volume::{Reply, Setting};
 use rhapsody_readiness::tested::usable_levels;
+use rhapsody_reports::messages;
 use rhapsody_requests::volume::CreateVolume;
 use std::net::IpAddr;
 

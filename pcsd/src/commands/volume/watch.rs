@@ -7,7 +7,7 @@ use crate::app::App;
 use crate::commands::rolling::background_ctx;
 use crate::duties::observer::{self, Interest};
 use crate::duties::{Next, Work};
-use rhapsody_api::conditions::{Advice, Condition, Kind};
+use rhapsody_reports::conditions::{Advice, Condition, Kind};
 use rhapsody_requests::volume::{Volume, VolumeState};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};

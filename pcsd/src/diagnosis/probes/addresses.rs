@@ -2,8 +2,8 @@
 //!
 //! An agent may report a stop that it has not done, for example while the interface is down.
 
-use rhapsody_api::conditions::{Condition, Kind};
 use rhapsody_readiness::{Candidate, Layout};
+use rhapsody_reports::conditions::{Condition, Kind};
 use std::net::IpAddr;
 
 /// `present` are the addresses that this node had both before and after `layout` was read, so that a move in between

@@ -9,8 +9,8 @@ use crate::diagnosis::blocking;
 use crate::peers::{self, PeerError};
 use crate::{acl_filter, cluster_files};
 use futures_util::future::join_all;
-use rhapsody_api::messages;
 use rhapsody_cib::Cib;
+use rhapsody_reports::messages;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 

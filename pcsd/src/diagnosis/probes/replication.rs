@@ -7,10 +7,10 @@ use crate::commands::Ctx;
 use crate::commands::replicas::{self, Comparison, LAG_MAX, Reading, Role};
 use crate::commands::rolling::survey;
 use futures_util::future::join_all;
-use rhapsody_api::conditions::{Condition, Kind};
 use rhapsody_cib::Cib;
 use rhapsody_procedures::gaps;
 use rhapsody_readiness::{Candidate, Layout, has_process, replica_behind};
+use rhapsody_reports::conditions::{Condition, Kind};
 
 /// Returns a finding for each replica on this node that does not follow, may have skipped rows, or could not be asked.
 pub async fn probe(

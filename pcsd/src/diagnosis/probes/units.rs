@@ -5,11 +5,11 @@ use super::boot::{STARTERS, Starters, property, starters_in, units_in};
 use crate::app::App;
 use crate::boot_hold;
 use rhapsody_agents_run::units;
-use rhapsody_api::conditions::{Condition, Kind};
 use rhapsody_cib::boolean;
 use rhapsody_engine::systemd;
 use rhapsody_node::KILL_LEFTOVERS;
 use rhapsody_readiness::Candidate;
+use rhapsody_reports::conditions::{Condition, Kind};
 use std::time::Duration;
 
 const SYSTEMCTL_TIMEOUT: Duration = Duration::from_secs(5);

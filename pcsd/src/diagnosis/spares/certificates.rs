@@ -3,7 +3,7 @@
 use super::reader::Reader;
 use super::usage::{PathKind, Usage};
 use super::{files, settings};
-use rhapsody_api::conditions::{Condition, Kind};
+use rhapsody_reports::conditions::{Condition, Kind};
 use rhapsody_tls::names_as_issuer;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;

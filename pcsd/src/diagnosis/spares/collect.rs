@@ -9,9 +9,9 @@ use super::runs::Run;
 use super::unit::Unit;
 use super::usage::{Need, PathKind, PathUse, Port, Usage};
 use super::{Host, Usages, certificates, masks, network, packages, settings};
-use rhapsody_api::conditions::{Advice, Kind};
 use rhapsody_host::system;
 use rhapsody_readiness::Candidate;
+use rhapsody_reports::conditions::{Advice, Kind};
 use std::collections::BTreeMap;
 
 /// The contents of these directories are created at boot, or by the service.

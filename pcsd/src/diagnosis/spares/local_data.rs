@@ -4,8 +4,8 @@ use super::collect::VOLATILE_DIRECTORIES;
 use super::containers::{self, Container};
 use super::files::{self, is_below};
 use super::{Host, processes};
-use rhapsody_api::conditions::{Advice, Condition, Kind};
 use rhapsody_readiness::text;
+use rhapsody_reports::conditions::{Advice, Condition, Kind};
 use std::collections::BTreeSet;
 
 const SYSTEM_MOUNTS: [&str; 6] = ["/", "/var", "/var/lib", "/home", "/opt", "/srv"];

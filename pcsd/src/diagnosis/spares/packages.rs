@@ -1,7 +1,7 @@
 //! Queries dpkg or rpm for the packages that own given files, and for their versions.
 
 use super::{masks, programs};
-use rhapsody_api::conditions::{Condition, Kind};
+use rhapsody_reports::conditions::{Condition, Kind};
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;

@@ -3,11 +3,11 @@
 use super::compare::Comparison;
 use super::runs::Proof;
 use super::{Usages, standing};
-use rhapsody_api::conditions::released::Sources;
-use rhapsody_api::conditions::{Advice, Condition, Kind};
 use rhapsody_procedures::copy::command_line;
 use rhapsody_readiness::tested::LastRuns;
 use rhapsody_readiness::{Evidence, Layout, NodeEvidence, ResourceProblem, Standings};
+use rhapsody_reports::conditions::released::Sources;
+use rhapsody_reports::conditions::{Advice, Condition, Kind};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The most losses that the problem of one service on one spare names.

@@ -3,8 +3,8 @@
 use super::compare::Comparison;
 use super::runs::Proof;
 use super::usage::Usage;
-use rhapsody_api::conditions::released::{SEE_WARNING, TOO_SHORT};
-use rhapsody_api::conditions::{Advice, Condition, Kind, Trait};
+use rhapsody_reports::conditions::released::{SEE_WARNING, TOO_SHORT};
+use rhapsody_reports::conditions::{Advice, Condition, Kind, Trait};
 use std::collections::BTreeMap;
 
 /// The results for one service on one spare.

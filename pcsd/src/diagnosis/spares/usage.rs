@@ -1,7 +1,7 @@
 //! The description of a running service's needs that nodes exchange. It has names and digests, but no file contents.
 
 use super::network::Protocol;
-use rhapsody_api::conditions::Condition;
+use rhapsody_reports::conditions::Condition;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;

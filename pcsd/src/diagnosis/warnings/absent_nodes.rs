@@ -1,9 +1,9 @@
 //! Warns of a node that was added and has never joined. The CIB lacks it, so the status would not show its vote.
 
 use crate::app::App;
-use rhapsody_api::conditions::{Advice, Condition, Kind};
 use rhapsody_cib::Cib;
 use rhapsody_conf::Conf;
+use rhapsody_reports::conditions::{Advice, Condition, Kind};
 
 pub fn warnings(app: &App, cib: &Cib) -> Vec<Condition> {
     let text = crate::corosync::text(&app.paths).ok().flatten();

@@ -2,11 +2,11 @@
 
 use crate::app::App;
 use crate::{cluster_files, corosync};
-use rhapsody_api::conditions::released::parse_sentence;
-use rhapsody_api::conditions::{Condition, Kind};
-use rhapsody_api::{Message, messages};
 use rhapsody_cib::Cib;
 use rhapsody_engine::link_addresses::{self, ServiceAddresses};
+use rhapsody_reports::conditions::released::parse_sentence;
+use rhapsody_reports::conditions::{Condition, Kind};
+use rhapsody_reports::{Message, messages};
 use rhapsody_scheduler::Cluster;
 use std::net::IpAddr;
 use std::sync::{Mutex, PoisonError};

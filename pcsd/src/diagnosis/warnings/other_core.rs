@@ -1,8 +1,8 @@
 //! Warns of an upgrade that has replaced no core. The cores then agree with each other, so nothing else would show it.
 
 use crate::app::App;
-use rhapsody_api::conditions::{Advice, Condition, Kind};
 use rhapsody_cib::Cib;
+use rhapsody_reports::conditions::{Advice, Condition, Kind};
 
 pub fn warning(app: &App, cib: &Cib) -> Option<Condition> {
     compare(cib, &crate::cluster_files::own_name(app), env!("CARGO_PKG_VERSION"))

@@ -9,8 +9,8 @@ use crate::http::v1::problem::Problem;
 use crate::http::v1::{events, execute, view};
 use crate::permissions::{Access, Permission};
 use axum::response::{Html, IntoResponse, Response};
-use rhapsody_api::messages;
 use rhapsody_console::{Backend, Cluster, Context, Error, Failover, Mode, Outcome, Phase, Reply};
+use rhapsody_reports::messages;
 use rhapsody_story::failover;
 use serde_json::Value;
 use std::sync::Arc;
@@ -91,7 +91,7 @@ impl Backend for Commands {
         if sees_all { self.app.mirrors.volumes() } else { Vec::new() }
     }
 
-    fn conditions(&self) -> Vec<rhapsody_api::conditions::Condition> {
+    fn conditions(&self) -> Vec<rhapsody_reports::conditions::Condition> {
         self.runtime
             .block_on(view::get(&self.app, &self.user))
             .map(|view| view.conditions.clone())

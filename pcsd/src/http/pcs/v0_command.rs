@@ -2,9 +2,9 @@
 
 use crate::commands::{self, Ctx, Done, Sink, stop_unless};
 use crate::http::{Call, Reply};
-use rhapsody_api::Report;
-use rhapsody_api::task::{Command, CommandOptions, TaskFinish};
 use rhapsody_ops::guards;
+use rhapsody_reports::Report;
+use rhapsody_reports::task::{Command, CommandOptions, TaskFinish};
 use serde_json::Value;
 
 /// The context in which a route calls a command's function.

@@ -4,7 +4,7 @@ use super::v0_command::{context, reply, required_json};
 use crate::commands::{self, permissions, stop_unless, sync_options};
 use crate::http::{Call, Reply};
 use indexmap::IndexMap;
-use rhapsody_api::task::{Command, CommandOptions, TaskFinish};
+use rhapsody_reports::task::{Command, CommandOptions, TaskFinish};
 use rhapsody_requests::permissions::{Entry, ReplacePermissions, SyncOptions};
 use rhapsody_requests::{CLUSTER_SET_PERMISSIONS, Nothing};
 use serde::Deserialize;

@@ -2,8 +2,8 @@
 
 use crate::commands::{self, Sink};
 use crate::http::{Call, JSON, Reply};
-use rhapsody_api::task::{Command, CommandOptions, TaskResult};
-use rhapsody_api::{Report, messages};
+use rhapsody_reports::task::{Command, CommandOptions, TaskResult};
+use rhapsody_reports::{Report, messages};
 use serde_json::{Value, json};
 
 const NOT_A_JSON_OBJECT: &str = "Request body is missing, has wrong format or wrong/missing headers.";

@@ -7,8 +7,8 @@ use crate::admission::header_text;
 use axum::body::Bytes;
 use axum::http::{HeaderMap, header};
 use rhapsody_agents_run::installed::Installed;
-use rhapsody_api::messages;
 use rhapsody_ops::{Env, plan};
+use rhapsody_reports::messages;
 use serde_json::{Value, json};
 
 pub const CONTENT_TYPE: &str = "application/toml";

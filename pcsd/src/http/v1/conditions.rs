@@ -12,8 +12,8 @@ use crate::commands::{Sink, versions};
 use axum::body::Body;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
 use axum::response::Response;
-use rhapsody_api::{Message, messages};
 use rhapsody_cib::Cib;
+use rhapsody_reports::{Message, messages};
 use std::hash::{DefaultHasher, Hasher};
 
 /// The value of one header, from all of its lines.

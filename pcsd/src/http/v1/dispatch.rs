@@ -19,7 +19,7 @@ use axum::extract::{FromRequestParts, RawPathParams, Request, State};
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodFilter, on, options};
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 use serde_json::Value;
 use std::sync::Arc;
 use std::time::Instant;

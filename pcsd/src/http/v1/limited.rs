@@ -5,7 +5,7 @@ use super::problem::Problem;
 use super::route::{Action, Route};
 use super::view;
 use crate::commands;
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 
 /// The status, and the caller's own tasks.
 const FOR_ANY_TOKEN: [&str; 4] = ["get_cluster", "list_tasks", "get_task", "cancel_task"];

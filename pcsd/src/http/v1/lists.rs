@@ -3,7 +3,7 @@
 use super::dispatch::{Call, HandlerResult};
 use super::problem::Problem;
 use super::{events, execute, schema};
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 use serde_json::{Value, json};
 
 pub async fn failovers(call: Call) -> HandlerResult {

@@ -6,7 +6,7 @@ use super::problem::Problem;
 use super::route::Route;
 use crate::admission;
 use crate::auth::{self, refusals};
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

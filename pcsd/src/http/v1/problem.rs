@@ -2,8 +2,8 @@
 
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use rhapsody_api::{Class, Message, Report, messages};
 use rhapsody_engine::EngineError;
+use rhapsody_reports::{Class, Message, Report, messages};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

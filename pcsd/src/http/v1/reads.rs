@@ -3,11 +3,11 @@
 use super::problem::Problem;
 use super::view::View;
 use rhapsody_agents_catalog::NoAgents;
-use rhapsody_api::core::{Member, Quorum};
-use rhapsody_api::messages;
 use rhapsody_ops::objects::Kind;
 use rhapsody_ops::objects::items::ItemKind;
 use rhapsody_ops::{Env, configuration};
+use rhapsody_reports::core::{Member, Quorum};
+use rhapsody_reports::messages;
 use rhapsody_status::placement::{Instances, Placement};
 use rhapsody_status::{Node, Status};
 use rhapsody_xml::Element;

@@ -4,7 +4,7 @@ use super::dispatch::{Call, HandlerResult};
 use super::problem::Problem;
 use super::view;
 use crate::status::{self, Options};
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 
 /// Responds with the list, or with the service that the path names by its id or by that of a member.
 pub async fn get(call: Call) -> HandlerResult {

@@ -315,7 +315,7 @@ fn other_routes() -> Vec<Route> {
         GET "/v1/failovers/{id}" get_failover "Show the failover":
             serve!(lists::failovers, JSON, Failover);
         GET "/v1/problems" list_problems "List what is wrong now, the worst first":
-            serve!(readiness::problems, JSON, Vec<rhapsody_api::problems::Problem>);
+            serve!(readiness::problems, JSON, Vec<rhapsody_reports::problems::Problem>);
         GET "/v1/services" list_services "List the services, each with its state, nodes, addresses and health check":
             serve!(services::get, JSON, Vec<Service>);
         GET "/v1/services/{id}" get_service "Show the service":

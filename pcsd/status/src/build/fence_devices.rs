@@ -1,9 +1,9 @@
 //! Detects the fence devices that address one machine, and are not clearly for one node.
 
 use crate::node_state::node_versions;
-use rhapsody_api::conditions::{Advice, Condition, Kind};
 use rhapsody_cib::Cib;
 use rhapsody_fencing::assignment::{self, Assigned, Assignment};
+use rhapsody_reports::conditions::{Advice, Condition, Kind};
 use rhapsody_scheduler::Cluster;
 
 pub(super) fn warnings(cib: &Cib, cluster: &Cluster) -> Vec<Condition> {

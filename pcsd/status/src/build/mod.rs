@@ -17,8 +17,8 @@ pub(crate) use nodes::nodes;
 pub(crate) use resources::resources;
 
 use crate::types::{Status, Warning};
-use rhapsody_api::conditions::Condition;
 use rhapsody_cib::Cib;
+use rhapsody_reports::conditions::Condition;
 use rhapsody_scheduler::Cluster;
 
 impl Status {

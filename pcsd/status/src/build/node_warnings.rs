@@ -1,7 +1,7 @@
 //! Detects the conditions that the embedded core reports through node attributes.
 
 use crate::node_state::{EMBEDDED_VERSION_SUFFIX, VERSION_ATTRIBUTE};
-use rhapsody_api::conditions::{Advice, Condition, Kind, by_value, quote};
+use rhapsody_reports::conditions::{Advice, Condition, Kind, by_value, quote};
 use rhapsody_scheduler::Cluster;
 use rhapsody_scheduler::config::Node;
 use rhapsody_scheduler::observe::NodeState;

@@ -3,8 +3,8 @@
 use super::node_warnings::{node_warnings, nodes_with_states};
 use crate::types::{Status, Warning};
 use crate::unsupported;
-use rhapsody_api::conditions::{Advice, Condition, Kind, Trait};
 use rhapsody_cib::Cib;
+use rhapsody_reports::conditions::{Advice, Condition, Kind, Trait};
 use rhapsody_scheduler::Cluster;
 use rhapsody_scheduler::config::{Config, NoQuorum, NodeKind};
 use rhapsody_story::notice::Notice;

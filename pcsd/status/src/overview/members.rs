@@ -2,8 +2,8 @@
 
 use super::{Check, Member, Standing, State, addresses, primitive_id};
 use crate::types::{Resource, Status};
-use rhapsody_api::conditions::{Condition, Kind};
 use rhapsody_cib::Cib;
+use rhapsody_reports::conditions::{Condition, Kind};
 use rhapsody_scheduler::Cluster;
 use rhapsody_scheduler::config::{ResourceIdx, Task};
 use rhapsody_scheduler::observe::{Record, Verdict};

@@ -7,8 +7,8 @@ pub use history::*;
 pub use resources::*;
 
 use crate::node_state::EMBEDDED_VERSION_SUFFIX;
-use rhapsody_api::conditions::{Condition, Kind};
 use rhapsody_protocol::FenceEvent;
+use rhapsody_reports::conditions::{Condition, Kind};
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::BTreeMap;

@@ -7,12 +7,12 @@ use super::{Report, administrator, checks};
 use crate::machine::node_name;
 use crate::rng::Rng;
 use crate::world::{Event, World};
-use rhapsody_api::messages;
 use rhapsody_procedures::Claim;
 use rhapsody_procedures::copy::{
     self, Content, Contents, Copies, Failure, Found, Index, Listing, Notes, Reply, Step, Version, Work,
 };
 use rhapsody_procedures::runner::Pending;
+use rhapsody_reports::messages;
 use rhapsody_requests::copy::CopyFiles;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -4,7 +4,6 @@ use super::site::{Cache, Lease, Site, sleep, until, with};
 use super::{commands, steps};
 use crate::machine::node_name;
 use crate::world::Event;
-use rhapsody_api::{Report, messages};
 use rhapsody_cib::{Cib, patch};
 use rhapsody_conf::Conf;
 use rhapsody_node::Input;
@@ -15,6 +14,7 @@ use rhapsody_procedures::runner::{Cluster, Files, Inhibitors, Lock, Machine, Pen
 use rhapsody_procedures::{Answer, Comparison, Ctx, Done, Listener, Runner, Stop, TICK, View, Watch, gaps};
 use rhapsody_protocol::{ConfigVersion, CoreError, FenceEvent, Request, Response};
 use rhapsody_readiness::Finding;
+use rhapsody_reports::{Report, messages};
 use rhapsody_scheduler::config::Agent;
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::{pending, ready};

@@ -3,7 +3,7 @@
 
 use crate::commands::usage;
 use crate::failure::Failure;
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 use rhapsody_status::{Entry, Instance, Resource, Status};
 
 /// Tests whether a primitive is in one state.

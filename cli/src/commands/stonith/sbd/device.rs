@@ -4,7 +4,7 @@ use crate::Done;
 use crate::commands::{confirm, usage};
 use crate::context::Context;
 use crate::failure::Failure;
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 use rhapsody_watchdog::disk::{Disk, host_name};
 use rhapsody_watchdog::format::{Command, Header, Slot, Timeouts};
 use rhapsody_watchdog::timing;

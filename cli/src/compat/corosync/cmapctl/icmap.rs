@@ -1,8 +1,8 @@
 //! The default map of `corosync-cmapctl`: corosync.conf and the cluster's runtime values.
 
 use super::{Entry, Map, Type};
-use rhapsody_api::core::{Member, Quorum};
 use rhapsody_conf::{Conf, Section};
+use rhapsody_reports::core::{Member, Quorum};
 
 /// The last components of the keys that Corosync stores as `u32`.
 const U32_KEYS: &[&str] = &[

@@ -8,10 +8,10 @@ use crate::compat::args::{Arg, Args, Opt};
 use crate::compat::exit::{Exit, Outcome, Problem};
 use crate::compat::store::{Store, unexpected};
 use crate::{settings, target_conf};
-use rhapsody_api::core::{Member, Request, Response};
 use rhapsody_conf::Conf;
 use rhapsody_engine::EngineKind;
 use rhapsody_host::Paths;
+use rhapsody_reports::core::{Member, Request, Response};
 use std::collections::BTreeMap;
 use std::fmt::Display;
 

@@ -2,7 +2,7 @@
 
 use super::{Entry, Map, Type};
 use crate::compat::corosync::links::links_of;
-use rhapsody_api::core::Member;
+use rhapsody_reports::core::Member;
 use serde_json::Value;
 
 /// The last component of each latency key, and the field of the core's statistics that has its value.

@@ -2,8 +2,8 @@
 //! uses this.
 
 use crate::compat::exit::Exit;
-use rhapsody_api::core::{FenceEvent, FenceState};
 use rhapsody_cib::{Cib, Element};
+use rhapsody_reports::core::{FenceEvent, FenceState};
 use rhapsody_status::words;
 use std::collections::BTreeMap;
 use std::process::{Command, Stdio};

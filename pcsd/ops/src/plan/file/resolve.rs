@@ -16,8 +16,8 @@ use crate::configuration::Configuration;
 use crate::plan::defaults::DefaultsKind;
 use crate::plan::{Cause, ReadSecret, Refusal, Section};
 use crate::work::Env;
-use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
+use rhapsody_reports::{Report, messages};
 use std::collections::{BTreeSet, HashMap};
 
 /// The path in the file of each object, by the section and the id that a step's subject has.

@@ -3,7 +3,7 @@
 use super::model::ClusterFile;
 use super::place::{FieldError, Path, describe_place};
 use super::syntax;
-use rhapsody_api::Report;
+use rhapsody_reports::Report;
 use rhapsody_text::printable;
 use serde_json::Value;
 use serde_path_to_error::Segment;

@@ -7,9 +7,9 @@ use crate::resource::create::{self, Attributes};
 use crate::resource::{group, op, tree};
 use crate::work::{Stop, Work};
 use crate::{nvset, sections, volume};
-use rhapsody_api::messages;
 use rhapsody_cib::duration;
 use rhapsody_cib::ties::{Tie, Ties};
+use rhapsody_reports::messages;
 use rhapsody_xml::{Document, Element};
 
 const ADDRESS_AGENT: &str = "ocf:heartbeat:IPaddr2";

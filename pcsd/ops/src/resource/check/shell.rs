@@ -3,8 +3,8 @@
 
 use super::{NODE_CHECK, SERVICE_CHECK};
 use crate::work::Work;
-use rhapsody_api::messages;
 use rhapsody_cib::boolean;
+use rhapsody_reports::messages;
 
 /// The characters that a shell acts on outside of quotes, and those that it acts on within double quotes too.
 const SPECIAL: &str = "|&;<>()*?\n";

@@ -4,7 +4,7 @@ use super::{attributes, lookup, monitor_timeout, service, start_operation_timeou
 use crate::resource::create::Attributes;
 use crate::resource::{tree, update};
 use crate::work::{Stop, Work};
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 use rhapsody_xml::{Document, Element};
 
 /// Takes the options of `resource check add`. Meta attributes go to the group.

@@ -9,7 +9,7 @@ use crate::values::{self, INTERVAL_HINT};
 use crate::work::Work;
 use indexmap::{IndexMap, IndexSet};
 use rhapsody_agents_catalog::Metadata;
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 
 /// Names the options in messages.
 const OPTION_KIND: &str = "resource operation";

@@ -6,7 +6,7 @@ use crate::options::present_options;
 use crate::values;
 use crate::work::Work;
 use rhapsody_agents_catalog::{Action, Metadata};
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 
 /// Actions of an agent that the cluster never schedules by itself.
 const NEVER_DEFAULT: &[&str] = &["meta-data", "metadata", "status", "validate-all"];

@@ -7,8 +7,8 @@ mod details;
 
 use super::tree;
 use crate::work::{Stop, Work};
-use rhapsody_api::messages;
 use rhapsody_cib::constraints::{self, Constraint};
+use rhapsody_reports::messages;
 use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -11,7 +11,7 @@ use crate::{ids, tag};
 pub use enable::{Request, disable, enable};
 use indexmap::IndexSet;
 pub use manage::{ManageRequest, manage, unmanage};
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 use rhapsody_xml::Element;
 
 /// The element types that a request may name.

@@ -3,10 +3,10 @@
 use super::super::plan;
 use super::*;
 use crate::tests::clusters::{NOW, failed_shop, site};
-use rhapsody_api::conditions::Kind;
 use rhapsody_cib::{Element, nvpair, secrets};
 use rhapsody_ops::ids;
 use rhapsody_readiness::{Scope, check_without_facts, problems};
+use rhapsody_reports::conditions::Kind;
 
 const RETRIED: &str = "<nvpair id='r' name='retry-start' value='true'/>";
 const FIRST: i64 = NOW - 100;

@@ -1,9 +1,9 @@
 //! Checks that a longer node list takes no fence device from its node.
 
 use crate::commands::{Ctx, Done, conf, stop_unless};
-use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
 use rhapsody_conf::Conf;
+use rhapsody_reports::{Report, messages};
 
 /// What a harm does to the command.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -2,9 +2,9 @@
 
 use crate::commands::setup::check_hosts;
 use crate::commands::{Ctx, Done, conf, quorum_device, runner, sbd};
-use rhapsody_api::messages;
 use rhapsody_conf::Conf;
 use rhapsody_procedures::files::{Ledger, Plan};
+use rhapsody_reports::messages;
 use rhapsody_requests::cluster::AddNodes;
 
 pub(super) async fn check_and_run(ctx: &Ctx, ledger: Ledger, params: &AddNodes, names: &[String]) -> Done {

@@ -2,9 +2,9 @@
 
 use super::placement::Placement;
 use super::shortfall::Shortfall;
-use rhapsody_api::conditions::Kind;
 use rhapsody_cib::Score;
 use rhapsody_ops::resource::tree;
+use rhapsody_reports::conditions::Kind;
 use rhapsody_scheduler::explain::explain;
 use rhapsody_status::{Failure, Status};
 

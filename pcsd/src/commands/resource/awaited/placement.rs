@@ -1,11 +1,11 @@
 //! Where the resources of one CIB run, and in which state they are configured to be.
 
 use crate::commands::resource::Roles;
-use rhapsody_api::{Message, messages};
 use rhapsody_cib::{Cib, Element, Role, constraints, duration, nvpair};
 use rhapsody_host::unix_seconds;
 use rhapsody_ops::resource::{check, tree};
 use rhapsody_readiness::checks::{self, FailingCheck};
+use rhapsody_reports::{Message, messages};
 use rhapsody_status::{Entry, Failure, Resource, Status};
 use std::collections::{BTreeSet, HashMap};
 use std::time::Duration;

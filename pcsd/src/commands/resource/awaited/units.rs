@@ -6,10 +6,10 @@ use crate::commands::Ctx;
 use crate::commands::resource::Roles;
 use crate::commands::units::stay_up::{self, UnitOnNode};
 use crate::commands::units::unit_of;
-use rhapsody_api::messages;
 use rhapsody_cib::Cib;
 use rhapsody_ops::awaited::{Awaited, Wish};
 use rhapsody_ops::resource::tree;
+use rhapsody_reports::messages;
 
 /// A systemd unit that the cluster reports as running on one node.
 pub struct RunningUnit {

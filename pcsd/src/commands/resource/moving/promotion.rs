@@ -4,10 +4,10 @@ use super::switchover::{POLL_INTERVAL, score_attribute};
 use crate::commands::cib::current;
 use crate::commands::resource::{Roles, nodes_in_roles};
 use crate::commands::{Ctx, Done};
-use rhapsody_api::{Message, messages};
 use rhapsody_cib::Cib;
 use rhapsody_engine::node_state;
 use rhapsody_procedures::{Instance, View};
+use rhapsody_reports::{Message, messages};
 use rhapsody_requests::resource::Move;
 use std::collections::BTreeSet;
 

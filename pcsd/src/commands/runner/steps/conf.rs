@@ -6,8 +6,8 @@ use crate::commands::Ctx;
 use crate::commands::hosts::unreachable_report;
 use crate::commands::runner::nodes::{QUERY_TIMEOUT, skippable};
 use crate::peers::{self, PeerError, PeerRequest};
-use rhapsody_api::{Report, messages};
 use rhapsody_procedures::files::Outcome;
+use rhapsody_reports::{Report, messages};
 use serde_json::Value;
 use std::time::Duration;
 

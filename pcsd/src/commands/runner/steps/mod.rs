@@ -13,9 +13,9 @@ use crate::http;
 use crate::peers::{self, PeerError, PeerRequest};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use conf::WriteMode;
-use rhapsody_api::{Message, Report, messages};
 use rhapsody_conf::Conf;
 use rhapsody_procedures::files::{Action, Order, Outcome};
+use rhapsody_reports::{Message, Report, messages};
 use rhapsody_requests::daemons::ServiceAction;
 use serde_json::json;
 

@@ -4,9 +4,9 @@ use crate::commands::volume::survey::Reading;
 use crate::drbd::config::Config;
 use crate::drbd::state::{Generations, State};
 use crate::drbd::tests::{AFTER_SPLIT, BEFORE_SPLIT, DUMP_8};
-use rhapsody_api::conditions::Kind;
 use rhapsody_ops::volume;
 use rhapsody_procedures::volume::Reply;
+use rhapsody_reports::conditions::Kind;
 use rhapsody_requests::volume::VolumeState;
 
 type Edit<T> = fn(&mut T);

@@ -3,13 +3,13 @@
 
 use crate::commands::volume::{disks, examination};
 use crate::drbd::config::Config;
-use rhapsody_api::Report;
 use rhapsody_cib::Cib;
 use rhapsody_host::{Paths, files};
 use rhapsody_procedures::volume::{
     Examination, Facts, Record, Reply, Setting, Signature, Site, Stamp, Step, plan_creation,
 };
 use rhapsody_procedures::{Done, Stop};
+use rhapsody_reports::Report;
 use std::process::{Command, Stdio};
 use std::sync::Mutex;
 

@@ -3,10 +3,10 @@
 use super::Tracker;
 use super::switching::{concerned_devices, narrow};
 use crate::commands::test_clusters::*;
-use rhapsody_api::core::{FenceEvent, FenceState};
 use rhapsody_fencing::devices::Device;
 use rhapsody_procedures::View;
 use rhapsody_readiness::tested::{DeviceTest, FencingRecord, Takeover};
+use rhapsody_reports::core::{FenceEvent, FenceState};
 use std::collections::BTreeMap;
 
 fn fencing() -> FenceEvent {

@@ -1,10 +1,10 @@
 //! Follows the services of a fenced node from view to view, without I/O.
 
-use rhapsody_api::core::{FenceEvent, FenceState};
 use rhapsody_cib::Role;
 use rhapsody_procedures::{Failure, Instance, View, default_watch_s};
 use rhapsody_readiness::checks;
 use rhapsody_readiness::tested::{Takeover, is_taken_over, service_names};
+use rhapsody_reports::core::{FenceEvent, FenceState};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A service has not come back if it is still down when no operation has run for this long.

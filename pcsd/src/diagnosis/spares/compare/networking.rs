@@ -4,8 +4,8 @@ use super::{Spare, parameter};
 use crate::diagnosis::spares::network::{self, Protocol, Socket};
 use crate::diagnosis::spares::processes::INIT_PID;
 use crate::diagnosis::spares::usage::Port;
-use rhapsody_api::conditions::Kind;
 use rhapsody_readiness::Candidate;
+use rhapsody_reports::conditions::Kind;
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 

@@ -6,9 +6,9 @@ use crate::diagnosis::spares::files::{self, is_below};
 use crate::diagnosis::spares::reader::{Metadata, Miss};
 use crate::diagnosis::spares::usage::{Need, PathKind, PathUse};
 use crate::diagnosis::spares::{masks, runs::inputs};
-use rhapsody_api::conditions::{Advice, Kind};
 use rhapsody_procedures::copy::command_line;
 use rhapsody_readiness::{Candidate, FILE_DIFFERS_FIX};
+use rhapsody_reports::conditions::{Advice, Kind};
 use std::collections::BTreeSet;
 
 impl Spare<'_> {

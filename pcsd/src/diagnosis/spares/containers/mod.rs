@@ -15,8 +15,8 @@ use crate::diagnosis::probes::units::{unit_name, wants_leftovers_killed};
 use calls::Call;
 use commands::Commands;
 use options::Options;
-use rhapsody_api::conditions::{Advice, Condition, Kind};
 use rhapsody_readiness::Candidate;
+use rhapsody_reports::conditions::{Advice, Condition, Kind};
 
 /// Only this much of a unit's script is read.
 const SCRIPT_BYTES_MAX: u64 = 64 << 10;

@@ -1,11 +1,11 @@
 //! Words the fencing loops, and the bans that version 0.5.0 has stored.
 
 use super::record::{BOOT_MS, FailedStop, quote};
-use rhapsody_api::conditions::{Advice, Condition, Kind};
 use rhapsody_cib::{Cib, constraints, secrets};
 use rhapsody_engine::node_state;
 use rhapsody_ops::plan::FENCING_BAN_PREFIX;
 use rhapsody_ops::resource::tree;
+use rhapsody_reports::conditions::{Advice, Condition, Kind};
 
 /// A stop that has got its node fenced this often in a row is a loop.
 const FENCINGS_MAX: u32 = 2;

@@ -2,7 +2,7 @@
 //!
 //! Fencing erases a node's status, but every member's journal keeps its operations.
 
-use rhapsody_api::core::{Detection, Event, EventData, FenceEvent, FenceState};
+use rhapsody_reports::core::{Detection, Event, EventData, FenceEvent, FenceState};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// A node that has stayed for this long after its return has not booted into the failure.

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::commands::test_clusters::{DB, WEB, cluster};
-use rhapsody_api::core::{Detection, Event, EventData};
+use rhapsody_reports::core::{Detection, Event, EventData};
 
 const GROUP: &str = "<group id='g'><primitive id='link' class='ocf' provider='heartbeat' type='Dummy'/>\
                      <primitive id='web' class='ocf' provider='heartbeat' type='Dummy'/></group>";

@@ -60,7 +60,7 @@ async fn describe(call: &Call, operations: Operations) -> Result<(Value, Status)
         (response, status)
     });
     let Ok((mut response, status)) = built.await else {
-        return Err(Reply::refused(rhapsody_api::messages::internal_error().message));
+        return Err(Reply::refused(rhapsody_reports::messages::internal_error().message));
     };
     merge(&mut node, local_node_fields(app, &status, is_running).await);
     merge(&mut response, cluster_fields(call, &status).await);

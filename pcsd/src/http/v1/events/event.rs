@@ -1,7 +1,7 @@
 //! Events as the API sends them.
 
-use rhapsody_api::core::{Event, Topic};
 use rhapsody_cib::secrets;
+use rhapsody_reports::core::{Event, Topic};
 use rhapsody_story::failover::Failover;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -19,7 +19,7 @@ use super::view;
 use crate::app::App;
 use crate::auth::User;
 use crate::permissions::{Access, Permission};
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 use rhapsody_story::failover::Failover;
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -21,7 +21,7 @@ use crate::commands::{self, Ctx, Done, on_nodes};
 use crate::peers::Responses;
 use axum::http::{HeaderName, HeaderValue, header};
 use axum::response::{IntoResponse, Response};
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 use std::sync::Arc;

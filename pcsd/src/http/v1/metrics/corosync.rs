@@ -2,8 +2,8 @@
 
 use super::scrape::{Scrape, seconds};
 use crate::diagnosis::warnings::link_quality::LinkQuality;
-use rhapsody_api::core::Quorum;
 use rhapsody_engine::LinkState;
+use rhapsody_reports::core::Quorum;
 use rhapsody_requests::state::Members;
 
 pub fn add_quorum(scrape: &mut Scrape, quorum: &Quorum) {

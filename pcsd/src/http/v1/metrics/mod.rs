@@ -17,7 +17,7 @@ use crate::admission::{self, header_text};
 use crate::app::App;
 use crate::diagnosis::warnings::link_quality;
 use axum::http::header;
-use rhapsody_api::messages;
+use rhapsody_reports::messages;
 use scrape::Scrape;
 use std::sync::Arc;
 

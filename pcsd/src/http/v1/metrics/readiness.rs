@@ -4,8 +4,8 @@
 use super::scrape::Scrape;
 use crate::app::App;
 use crate::diagnosis::probes::{host, latest};
-use rhapsody_api::tested::Checked;
 use rhapsody_readiness::{Readiness, Scope, Verdict, text};
+use rhapsody_reports::tested::Checked;
 use serde_json::json;
 
 pub async fn add(scrape: &mut Scrape, app: &App) {
