@@ -7,7 +7,7 @@ use crate::Done;
 use crate::context::Context;
 use anstream::{AutoStream, ColorChoice};
 use anstyle::{AnsiColor, Style};
-use rhapsody_story::Priority;
+use rhapsody_event_log::Priority;
 use std::fmt::Write as _;
 use std::io::{IsTerminal, Write as _};
 

@@ -2,8 +2,8 @@
 //! attribute tells that it fails.
 
 use rhapsody_cib::{Cib, Element, boolean, nvpair, time};
+use rhapsody_event_log::notice::Notice;
 use rhapsody_reports::conditions::{Advice, Condition, Kind};
-use rhapsody_story::notice::Notice;
 
 /// The `op-status` of an operation that has not finished.
 const PENDING: &str = "-1";

@@ -6,7 +6,7 @@
 use crate::types::{Entry, Failure, Resource, Status};
 use crate::{AgentStderr, words};
 use rhapsody_cib::{Cib, Element, boolean, nvpair};
-use rhapsody_story::notice::Notice;
+use rhapsody_event_log::notice::Notice;
 use std::collections::BTreeMap;
 
 pub use rhapsody_cib::secrets::RETRIED_FAILURE as PREFIX;

@@ -8,7 +8,7 @@ async fn lines(api: &Api) -> Vec<String> {
     let (_, mut outcome) =
         api.send("POST /v1/commands/rhapsody.log", json!({"from": "1h", "to": "now"})).await;
     let journals: Vec<OfNode> = serde_json::from_value(outcome["result"].take()).unwrap();
-    let mut story = rhapsody_story::Story::default();
+    let mut story = rhapsody_event_log::Story::default();
     journals[0].events.iter().flat_map(|event| story.tell(event)).map(|line| line.text).collect()
 }
 

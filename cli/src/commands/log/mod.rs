@@ -12,11 +12,11 @@ use crate::options::Options;
 use crate::target_file::now;
 use crate::{Done, colour};
 use rhapsody_cib::Cib;
+use rhapsody_event_log::Story;
+use rhapsody_event_log::log::{Entry, Filter, merge};
 use rhapsody_reports::core::EventData;
 use rhapsody_requests as requests;
 use rhapsody_requests::journal::{Log, OfNode, Search};
-use rhapsody_story::Story;
-use rhapsody_story::log::{Entry, Filter, merge};
 use serde::Serialize;
 use std::collections::BTreeMap;
 use time::{DAY_S, to_timestamp};
@@ -234,7 +234,7 @@ fn test_event(wall_ms: u64, code: &str, fields: serde_json::Value) -> rhapsody_r
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rhapsody_story::{Line, Priority};
+    use rhapsody_event_log::{Line, Priority};
     use serde_json::json;
 
     #[test]

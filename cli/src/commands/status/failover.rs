@@ -3,10 +3,10 @@
 use crate::Done;
 use crate::commands::no_arguments;
 use crate::context::Context;
+use rhapsody_event_log::failover::{Failover, FailoverCause, Tracker};
 use rhapsody_reports::core::{Event, EventData, Topic};
 use rhapsody_requests as requests;
 use rhapsody_requests::journal::{EVENTS_MAX, Log, Period};
-use rhapsody_story::failover::{Failover, FailoverCause, Tracker};
 use serde::Serialize;
 use serde_json::Value;
 use std::collections::BTreeMap;

@@ -1,8 +1,8 @@
 //! Translates the events of the journal into alerts, with the `CRM_alert_*` variables that Pacemaker sets.
 
 use rhapsody_agents_run::alerts::Kind;
+use rhapsody_event_log::notice::ALERT_FAILED;
 use rhapsody_protocol::{Event, EventData};
-use rhapsody_story::notice::ALERT_FAILED;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// One alert, before it is matched with its recipients.

@@ -17,8 +17,8 @@ use rhapsody_agents_run::local_secrets::PLACEHOLDER;
 use rhapsody_agents_run::surroundings::Surroundings;
 use rhapsody_cib::Cib;
 use rhapsody_cib::rules::Dialect;
+use rhapsody_event_log::notice::ALERT_FAILED;
 use rhapsody_protocol::Event;
-use rhapsody_story::notice::ALERT_FAILED;
 use std::collections::{BTreeMap, VecDeque};
 
 /// This bit is set in the run numbers of alerts. Fence agents use the bit above it, and operations neither.

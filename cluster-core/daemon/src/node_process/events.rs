@@ -62,7 +62,7 @@ pub enum LoopEvent {
     Persisted {
         seq: u64,
         result: Result<(), String>,
-        /// The [cause](rhapsody_story::disk_error::cause_of) of a failure.
+        /// The [cause](rhapsody_event_log::disk_error::cause_of) of a failure.
         cause: Option<&'static str>,
     },
     /// The write of this version of corosync.conf has ended. `key` is the authkey that the file names.

@@ -5,13 +5,13 @@ use super::{Shell, now};
 use crate::log;
 use rhapsody_cib::rules::dialect::{Dialect, ZONE_ATTRIBUTE};
 use rhapsody_cib::sbd::{DISKS_ATTRIBUTE, MISFIT_ATTRIBUTE};
+use rhapsody_event_log::disk_error;
+use rhapsody_event_log::unused_cib::{self, UnusedCib};
 use rhapsody_node::Input;
 use rhapsody_options::{
     AUTHKEY_ATTRIBUTE, IGNORED_OPTIONS_ATTRIBUTE, WITNESS_ATTRIBUTE, WITNESS_DISK_ATTRIBUTE,
 };
 use rhapsody_protocol::{EventData, Request};
-use rhapsody_story::disk_error;
-use rhapsody_story::unused_cib::{self, UnusedCib};
 
 /// Names the file of a configuration that lost in a merge. The status shows it until this node restarts.
 const LOST_CONFIGURATION_ATTRIBUTE: &str = "#lost-configuration";

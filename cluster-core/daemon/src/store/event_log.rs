@@ -1,11 +1,11 @@
-//! Writes the human-readable event log, as formatted by `rhapsody_story`. The `logging` section of corosync.conf
+//! Writes the human-readable event log, as formatted by `rhapsody_event_log`. The `logging` section of corosync.conf
 //! selects the destinations: the system's journal, with structured fields, and a `logfile`.
 
 use super::log_file::LogFile;
 use rhapsody_conf::{Conf, Logging};
+use rhapsody_event_log::{Line, Story};
 use rhapsody_host::Paths;
 use rhapsody_protocol::{Event, EventData};
-use rhapsody_story::{Line, Story};
 use rhapsody_text::printable;
 use serde_json::Value;
 use std::os::unix::net::UnixDatagram;
@@ -175,7 +175,7 @@ mod tests {
             event_log.write(&event("peer_suspected", json!({"node": "n2"})));
             let log = fs::read_to_string(paths.at("/a.log")).unwrap_or_default();
             assert_eq!(log.contains("n2"), is_logged, "{priority}");
-            let line = Line { priority: rhapsody_story::Priority::Error, text: "x".into() };
+            let line = Line { priority: rhapsody_event_log::Priority::Error, text: "x".into() };
             // local4 is facility 20, and an error has level 3: 20 * 8 + 3.
             assert!(syslog_entry(&line, event_log.logging.syslog_facility).starts_with(b"<163>"));
         }
@@ -185,7 +185,7 @@ mod tests {
     fn journal_entries_have_the_escaped_fields_of_the_event() {
         let event =
             event("operation", json!({"node": "n1", "rc": 7, "reason": "a\nMESSAGE=b", "view": null}));
-        let line = Line { priority: rhapsody_story::Priority::Error, text: "It failed.".into() };
+        let line = Line { priority: rhapsody_event_log::Priority::Error, text: "It failed.".into() };
         let entry = String::from_utf8(journal_entry(&event, &line, 3)).unwrap();
         let lines: Vec<&str> = entry.lines().collect();
         assert_eq!(lines[..3], ["MESSAGE=It failed.", "PRIORITY=3", "SYSLOG_FACILITY=3"]);

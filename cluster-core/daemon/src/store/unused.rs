@@ -3,8 +3,8 @@
 
 use rhapsody_cib::Cib;
 use rhapsody_cib::settings::Settings;
+use rhapsody_event_log::unused_cib::UnusedCib;
 use rhapsody_host::{Paths, text_file, unused_cib};
-use rhapsody_story::unused_cib::UnusedCib;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 

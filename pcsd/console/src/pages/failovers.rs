@@ -5,8 +5,8 @@ use crate::state::{State, Tone};
 use crate::widgets::{base_id, commas, duration, resource_link, time};
 use crate::{Cluster, Context, Error, Failover, Phase};
 use maud::{Html, html};
+use rhapsody_event_log::failover::STAY_UP_MS;
 use rhapsody_ops::resource::tree;
-use rhapsody_story::failover::STAY_UP_MS;
 
 /// The number of recovered resources that are named. Further ones are only counted.
 const RECOVERED_SHOWN: usize = 12;

@@ -5,9 +5,9 @@ use crate::state::Tone;
 use crate::widgets::{self, base_id, count, filter, time};
 use crate::{Context, Error};
 use maud::{Html, html};
+use rhapsody_event_log::{Line, Priority, Story};
 use rhapsody_reports::core::{Event, EventData, Topic};
 use rhapsody_requests::journal::{EVENTS_MAX, Log};
-use rhapsody_story::{Line, Priority, Story};
 use std::cmp::Reverse;
 
 /// The most entries that a page shows.

@@ -1,7 +1,7 @@
 //! Follows the outage of each service from its first failed check to its return, and words it.
 
 use super::services::{Cause, Services, State};
-use rhapsody_story::failover::{Failover, STAY_UP_MS};
+use rhapsody_event_log::failover::{Failover, STAY_UP_MS};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -7,7 +7,7 @@ use rhapsody_agents_run::alerts::{self, Kind, Target};
 use rhapsody_agents_run::exec::{self, Command, End, Finished};
 use rhapsody_cib::Cib;
 use rhapsody_engine::{AttributeUpdate, node_state};
-use rhapsody_story::notice::{ALERT_FAILED, ALERT_UNSENT, ALERT_UNUSABLE};
+use rhapsody_event_log::notice::{ALERT_FAILED, ALERT_UNSENT, ALERT_UNUSABLE};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::BTreeMap;

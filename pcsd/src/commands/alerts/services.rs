@@ -3,11 +3,11 @@
 //! A service is a top-level resource together with its checks, so that a message names it as its owner does.
 
 use rhapsody_cib::{Cib, Role, constraints, secrets};
+use rhapsody_event_log::notice::Notice;
 use rhapsody_ops::resource::check::{self, NODE_CHECK, SERVICE_CHECK};
 use rhapsody_reports::core::{FenceEvent, FenceState};
 use rhapsody_status::retried::{self, Retried, is_working};
 use rhapsody_status::{Entry, Failure, Resource, Status};
-use rhapsody_story::notice::Notice;
 use std::collections::{BTreeMap, BTreeSet};
 
 const HOOK: &str = "ocf:rhapsody:Hook";

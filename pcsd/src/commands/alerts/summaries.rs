@@ -5,7 +5,7 @@ use super::outages::{News, Outages};
 use super::programs::Message;
 use super::services::Services;
 use crate::diagnosis::warnings::fence_loops::Notice;
-use rhapsody_story::failover::{Failover, STAY_UP_MS};
+use rhapsody_event_log::failover::{Failover, STAY_UP_MS};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -302,8 +302,8 @@ mod tests {
     use super::super::outages::tests::{down, shop, up};
     use super::super::services::State;
     use super::*;
+    use rhapsody_event_log::failover::Tracker;
     use rhapsody_reports::core::{Event, EventData};
-    use rhapsody_story::failover::Tracker;
 
     fn verdict(is_ready: bool) -> ReadinessVerdict {
         ReadinessVerdict { is_ready, text: format!("Ready: {is_ready}.") }

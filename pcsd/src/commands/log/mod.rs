@@ -32,7 +32,7 @@ pub async fn search_locally(ctx: &Ctx, search: Search) -> Done<Found> {
         let new_selection = || Selection::new(about.as_deref(), &filter, EVENTS_MAX);
         let (mut journal, mut merged) = (new_selection(), new_selection());
         let mut gaps = app.engine().visit_journal(&period, &mut |event| {
-            if rhapsody_story::concerns(&event) {
+            if rhapsody_event_log::concerns(&event) {
                 journal.push(event);
             }
         });

@@ -4,8 +4,8 @@
 //! or dropped as a whole, and the rare events about members and fencing are always kept.
 
 use crate::event_filter::EventFilter;
+use rhapsody_event_log::failover::Tracker;
 use rhapsody_reports::core::{Event, EventData, Topic};
-use rhapsody_story::failover::Tracker;
 use serde_json::Value;
 use std::collections::VecDeque;
 

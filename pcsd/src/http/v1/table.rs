@@ -7,6 +7,7 @@ use super::{
 };
 use crate::http::{HTML, JSON};
 use axum::http::Method;
+use rhapsody_event_log::failover::Failover;
 use rhapsody_ops::configuration::Configuration;
 use rhapsody_ops::objects::Kind;
 use rhapsody_ops::objects::items::ItemKind;
@@ -16,7 +17,6 @@ use rhapsody_requests::readiness::ReadinessAnswer;
 use rhapsody_requests::tokens::ApiToken;
 use rhapsody_status::overview::Service;
 use rhapsody_status::why::Explanation;
-use rhapsody_story::failover::Failover;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
 use std::sync::LazyLock;

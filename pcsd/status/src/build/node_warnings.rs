@@ -1,11 +1,11 @@
 //! Detects the conditions that the embedded core reports through node attributes.
 
 use crate::node_state::{EMBEDDED_VERSION_SUFFIX, VERSION_ATTRIBUTE};
+use rhapsody_event_log::{disk_error, unused_cib};
 use rhapsody_reports::conditions::{Advice, Condition, Kind, by_value, quote};
 use rhapsody_scheduler::Cluster;
 use rhapsody_scheduler::config::Node;
 use rhapsody_scheduler::observe::NodeState;
-use rhapsody_story::{disk_error, unused_cib};
 use std::collections::BTreeMap;
 
 /// The node's configuration lost a conflict. The value names the file in which it was saved.

@@ -4,10 +4,10 @@ use super::node_warnings::{node_warnings, nodes_with_states};
 use crate::types::{Status, Warning};
 use crate::unsupported;
 use rhapsody_cib::Cib;
+use rhapsody_event_log::notice::Notice;
 use rhapsody_reports::conditions::{Advice, Condition, Kind, Trait};
 use rhapsody_scheduler::Cluster;
 use rhapsody_scheduler::config::{Config, NoQuorum, NodeKind};
-use rhapsody_story::notice::Notice;
 use rhapsody_text::printable;
 
 const SEEN_IN_PART: &str = "This is a part of the cluster: the ACLs hide the rest";

@@ -3,11 +3,11 @@
 use super::{Check, Member, Standing, State, addresses, primitive_id};
 use crate::types::{Resource, Status};
 use rhapsody_cib::Cib;
+use rhapsody_event_log::notice::Notice;
 use rhapsody_reports::conditions::{Condition, Kind};
 use rhapsody_scheduler::Cluster;
 use rhapsody_scheduler::config::{ResourceIdx, Task};
 use rhapsody_scheduler::observe::{Record, Verdict};
-use rhapsody_story::notice::Notice;
 use std::collections::BTreeSet;
 
 const SERVICE_CHECK: &str = "ocf:rhapsody:ServiceCheck";

@@ -84,7 +84,7 @@ impl Workers {
         self.cib_copy.before_reset()
     }
 
-    pub fn unused_cib_files(&self) -> Vec<rhapsody_story::unused_cib::UnusedCib> {
+    pub fn unused_cib_files(&self) -> Vec<rhapsody_event_log::unused_cib::UnusedCib> {
         self.cib_copy.unused()
     }
 

@@ -1,8 +1,8 @@
 //! Events as the API sends them.
 
 use rhapsody_cib::secrets;
+use rhapsody_event_log::failover::Failover;
 use rhapsody_reports::core::{Event, Topic};
-use rhapsody_story::failover::Failover;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};

@@ -2,7 +2,7 @@
 
 use super::scrape::{Scrape, seconds};
 use indexmap::IndexMap;
-use rhapsody_story::failover::Failover;
+use rhapsody_event_log::failover::Failover;
 
 /// Adds the metrics for `failovers`, of which the newest is the first.
 pub fn add(scrape: &mut Scrape, failovers: &[Failover]) {
