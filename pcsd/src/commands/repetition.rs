@@ -60,8 +60,8 @@ type Check = for<'a> fn(&'a Ctx, Value) -> Pin<Box<dyn Future<Output = Done<bool
 
 macro_rules! checks {
     ($($id:ident => $check:path;)*) => {
-        static CHECKS: &[(&str, Check)] = &[$((rest::$id.name, |ctx, params| {
-            Box::pin(async move { $check(ctx, ctx.parse_request(rest::$id, params)?).await })
+        static CHECKS: &[(&str, Check)] = &[$((requests::$id.name, |ctx, params| {
+            Box::pin(async move { $check(ctx, ctx.parse_request(requests::$id, params)?).await })
         })),*];
     };
 }

@@ -1,7 +1,7 @@
 //! The simulated clusters of the procedures' tests.
 
 #[allow(dead_code)]
-#[path = "../../../pcsd/procedures/src/tests/clusters.rs"]
+#[path = "../../procedures/src/tests/clusters.rs"]
 mod clusters;
 
 pub use clusters::*;
