@@ -156,7 +156,9 @@ mod tests {
         let mut sources = Vec::new();
         read_sources(&root.join("cli/src"), &mut sources);
         read_sources(&root.join("pcsd/src"), &mut sources);
-        for entry in ["cluster-core", "pcsd"].into_iter().flat_map(|top| fs::read_dir(root.join(top)).unwrap()) {
+        for entry in
+            ["cluster-core", "pcsd"].into_iter().flat_map(|top| fs::read_dir(root.join(top)).unwrap())
+        {
             let directory = entry.unwrap().path().join("src");
             if directory.is_dir() {
                 read_sources(&directory, &mut sources);

@@ -1,15 +1,15 @@
 //! The state of a running pcsd, which all requests share.
 
+use crate::auth::tls::Tls;
 use crate::auth::{Logins, api_tokens::ApiTokens, refusals::Refusals, tokens::Tokens};
-use crate::commands::cluster_lock;
-use crate::commands::request_limits::RequestLimits;
-use crate::known_hosts::{self, KnownHosts};
-use crate::mirror;
-use crate::outbox::Outbox;
+use crate::local::pcs_files;
+use crate::local::settings::Settings;
 use crate::peers::Peers;
-use crate::settings::Settings;
-use crate::tasks::Tasks;
-use crate::tls::Tls;
+use crate::peers::known_hosts::{self, KnownHosts};
+use crate::run::cluster_lock;
+use crate::run::request_limits::RequestLimits;
+use crate::run::tasks::Tasks;
+use crate::server::outbox::Outbox;
 use anyhow::Context;
 use rhapsody_agents_run::surroundings::Surroundings;
 use rhapsody_engine::{Engine, Engines};
@@ -28,16 +28,16 @@ pub struct App {
     /// The tokens that logins have produced, for users and for other hosts.
     pub tokens: Tokens,
     pub api_tokens: ApiTokens,
-    pub secrets: crate::secrets::Secrets,
+    pub secrets: crate::replication::secrets::Secrets,
     /// Which nodes lack a change of the secrets, tokens, permissions or known hosts.
     pub replication: crate::replication::Progress,
     pub digests: crate::replication::digests::Digests,
     pub duties: crate::duties::Duties,
     pub observer: crate::duties::observer::Observer,
     /// The mirror's state, from its first pass until its duty takes it.
-    pub pcs_files: std::sync::Mutex<Option<mirror::PcsFiles>>,
+    pub pcs_files: std::sync::Mutex<Option<pcs_files::PcsFiles>>,
     /// The damaged files of all nodes.
-    pub state_files: crate::state_files::StateFiles,
+    pub state_files: crate::detectors::state_files::StateFiles,
     /// The state of the `/v1` API.
     pub v1: crate::http::v1::State,
     pub logins: Logins,
@@ -58,12 +58,12 @@ pub struct App {
     /// The rate-limited log of refused logins.
     pub refusals: Refusals,
     /// The limit for logging the requests that lack a permission.
-    pub denials: crate::commands::audit::refusals::Rates,
-    pub audit_log: Arc<crate::commands::audit::writer::Writer>,
+    pub denials: crate::run::audit::refusals::Rates,
+    pub audit_log: Arc<crate::run::audit::writer::Writer>,
     pub status: crate::status::Cache,
     pub mirrors: crate::commands::volume::watch::Mirrors,
     /// The cached results of `cluster check`.
-    pub readiness: crate::diagnosis::probes::Cache,
+    pub readiness: crate::detectors::probes::Cache,
     /// The agents installed on this host, and their metadata.
     pub agents: Arc<rhapsody_agents_run::installed::Installed>,
 }
@@ -78,8 +78,8 @@ impl App {
         rhapsody_host::format::check_directories(&paths)?;
         create_directories(&paths)?;
         rhapsody_host::format::mark_directories(&paths);
-        let copy_for_pcs = paths.at(mirror::PCS_DIRECTORY).join(known_hosts::FILE_NAME);
-        let spare = (!mirror::is_foreign(&paths, settings.port)).then_some(copy_for_pcs);
+        let copy_for_pcs = paths.at(pcs_files::PCS_DIRECTORY).join(known_hosts::FILE_NAME);
+        let spare = (!pcs_files::is_foreign(&paths, settings.port)).then_some(copy_for_pcs);
         let known_hosts = KnownHosts::new(paths.known_hosts(), spare);
         let host = paths.host_name();
         Ok(Arc::new(App {
@@ -87,7 +87,7 @@ impl App {
             host,
             tokens: Tokens::load(&paths, settings.tokens.clone())?,
             api_tokens: ApiTokens::new(&paths),
-            secrets: crate::secrets::Secrets::new(&paths),
+            secrets: crate::replication::secrets::Secrets::new(&paths),
             replication: Default::default(),
             digests: Default::default(),
             duties: Default::default(),
@@ -101,13 +101,13 @@ impl App {
             tasks: Tasks::new(settings.limits.tasks),
             planned_waits: Default::default(),
             outbox: Arc::default(),
-            body_memory: Arc::new(Semaphore::new(crate::serve::kib(settings.limits.body_bytes) as usize)),
+            body_memory: Arc::new(Semaphore::new(crate::server::kib(settings.limits.body_bytes) as usize)),
             request_limits: RequestLimits::default(),
             lease: cluster_lock::Lease::default(),
             retry_lock: Arc::default(),
             refusals: Refusals::default(),
             denials: Default::default(),
-            audit_log: crate::commands::audit::writer::Writer::new(paths.clone()),
+            audit_log: crate::run::audit::writer::Writer::new(paths.clone()),
             status: crate::status::Cache::default(),
             mirrors: Default::default(),
             readiness: Default::default(),

@@ -5,57 +5,23 @@
 //! Start reading at `serve.rs`, which accepts connections and passes requests to the routes in `http`. The routes run
 //! the commands in `commands`, whose table is `commands/handlers.rs`. `app.rs` has the state that they share.
 
-mod acl_filter;
-mod admission;
-mod allocator;
 mod app;
 mod auth;
-mod backup;
-mod boot_hold;
-mod booth;
-mod cancellation;
-mod cluster_files;
 mod commands;
-mod connection_limits;
-mod corosync;
-mod daemons;
-mod diagnosis;
-mod drbd;
+mod detectors;
 mod duties;
-mod event_filter;
-mod event_stream;
-mod host_info;
-mod host_names;
 mod http;
-mod known_hosts;
-mod local_node;
-mod logging;
-mod mirror;
-mod outbox;
-mod passwd;
-mod pcs_defaults;
+mod local;
 mod peers;
-mod permissions;
-mod renewal;
 mod replication;
-mod report;
-mod request_cost;
-mod secrets;
-mod serve;
-mod settings;
-mod site;
-mod stamps;
-mod state_files;
+mod run;
+mod server;
 mod status;
-mod stdio;
-mod tasks;
-mod time_rules;
-mod tls;
 
+use crate::local::settings::Settings;
 use anyhow::Context;
 use app::App;
 use rhapsody_host::Paths;
-use settings::Settings;
 use std::process::ExitCode;
 use tokio::signal::unix::{SignalKind, signal};
 
@@ -91,8 +57,8 @@ fn main() -> ExitCode {
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
     let result = match words.as_slice() {
         [] => run_daemon(),
-        ["--stdio"] => stdio::serve(),
-        [diagnosis::spares::reader::WORKER_OPTION] => diagnosis::spares::reader::serve_stdin(),
+        ["--stdio"] => crate::server::stdio::serve(),
+        [crate::detectors::spares::reader::WORKER_OPTION] => crate::detectors::spares::reader::serve_stdin(),
         ["--help" | "-h" | "help"] => {
             print!("{HELP}");
             Ok(())
@@ -105,18 +71,18 @@ fn main() -> ExitCode {
             println!(
                 "{}\n{}",
                 rhapsody_requests::capabilities::PCS_VERSION,
-                host_info::CAPABILITIES.join(" ")
+                crate::local::host_info::CAPABILITIES.join(" ")
             );
             Ok(())
         }
-        ["hold-units"] => boot_hold::run(),
+        ["hold-units"] => crate::local::boot_hold::run(),
         ["site-settings"] => {
-            print!("{}", site::text(&Paths::from_env()));
+            print!("{}", crate::local::site::text(&Paths::from_env()));
             Ok(())
         }
-        ["site-settings", "keep"] => site::kept::renew_all(&Paths::from_env()),
-        ["passwd", "--lock", user] => passwd::lock(user),
-        ["passwd", user] if !user.starts_with('-') => passwd::set(user),
+        ["site-settings", "keep"] => crate::local::site::kept::renew_all(&Paths::from_env()),
+        ["passwd", "--lock", user] => crate::auth::passwd::lock(user),
+        ["passwd", user] if !user.starts_with('-') => crate::auth::passwd::set(user),
         other => {
             eprintln!("Error: unknown arguments: {}\n\n{HELP}", other.join(" "));
             return ExitCode::FAILURE;
@@ -126,19 +92,19 @@ fn main() -> ExitCode {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             let text = format!("{error:#}");
-            logging::print_error(&format!("Error: {text}"));
+            crate::server::logging::print_error(&format!("Error: {text}"));
             // `systemctl status` shows this text.
             let _ = sd_notify::notify(&[sd_notify::NotifyState::Status(&text)]);
             ExitCode::FAILURE
         }
     };
-    logging::flush();
+    crate::server::logging::flush();
     code
 }
 
 fn run_daemon() -> anyhow::Result<()> {
-    allocator::limit();
-    logging::init().context("cannot start the log")?;
+    crate::server::allocator::limit();
+    crate::server::logging::init().context("cannot start the log")?;
     let paths = Paths::from_env();
     let settings = Settings::load(&paths)?;
     let runtime = tokio::runtime::Builder::new_multi_thread()
@@ -159,12 +125,12 @@ fn run_daemon() -> anyhow::Result<()> {
 async fn serve_until_signal(paths: Paths, settings: Settings) -> anyhow::Result<()> {
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;
-    let pcs_files = mirror::PcsFiles::load(&paths, settings.port);
+    let pcs_files = crate::local::pcs_files::PcsFiles::load(&paths, settings.port);
     let app = App::new(paths, settings)?;
     // The duty `check-files` repeats this, and reports an error.
-    let _ = site::kept::renew_all(&app.paths);
-    let listeners = serve::Listeners::bind(&app)?;
-    mirror::start(&app, pcs_files);
+    let _ = crate::local::site::kept::renew_all(&app.paths);
+    let listeners = crate::server::Listeners::bind(&app)?;
+    crate::local::pcs_files::start(&app, pcs_files);
     peers::look_up_known_hosts(&app);
     let _ = rhapsody_host::files::remove(&app.paths.certificate_never_served());
     for address in listeners.addresses() {
@@ -188,7 +154,7 @@ async fn serve_until_signal(paths: Paths, settings: Settings) -> anyhow::Result<
     app.digests.close();
     let _ = serving.await;
     app.audit_log.report_unwritten();
-    diagnosis::spares::reader::kill_stuck_workers();
+    crate::detectors::spares::reader::kill_stuck_workers();
     Ok(())
 }
 

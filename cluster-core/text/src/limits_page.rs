@@ -133,7 +133,7 @@ const LIMITS: &[Limit] = &[
     Limit {
         description: "Archive for `config restore`, after decompression",
         unit: Bytes,
-        file: "pcsd/src/backup.rs",
+        file: "pcsd/src/local/backup.rs",
         constant: "BYTES_MAX",
     },
     Limit {
@@ -157,19 +157,19 @@ const LIMITS: &[Limit] = &[
     Limit {
         description: "HTTP request to pcsd: header section",
         unit: Bytes,
-        file: "pcsd/src/serve.rs",
+        file: "pcsd/src/server/mod.rs",
         constant: "HEAD_BYTES_MAX",
     },
     Limit {
         description: "HTTP request to pcsd: number of headers",
         unit: Count("headers"),
-        file: "pcsd/src/serve.rs",
+        file: "pcsd/src/server/mod.rs",
         constant: "HEADERS_MAX",
     },
     Limit {
         description: "HTTP request to pcsd: body of a login",
         unit: Bytes,
-        file: "pcsd/src/admission.rs",
+        file: "pcsd/src/server/admission.rs",
         constant: "SHORT_BYTES_MAX",
     },
     Limit {

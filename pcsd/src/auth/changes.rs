@@ -1,7 +1,7 @@
 //! Decides whether a user may make a change of the CIB. That depends on what changes, not on the command or tool.
 
 use super::User;
-use crate::permissions::{Access, Permission};
+use super::permissions::{Access, Permission};
 use rhapsody_cib::{Cib, Element, acl};
 use rhapsody_host::Paths;
 use rhapsody_reports::{Message, messages};

@@ -8,10 +8,10 @@
 
 use crate::app::App;
 use crate::auth::api_tokens::{self, is_revoked};
-use crate::cluster_files::{self, Target};
 use crate::http::{self, Call, Reply};
-use crate::known_hosts::Destination;
+use crate::local::cluster_files::{self, Target};
 use crate::peers;
+use crate::peers::known_hosts::Destination;
 use crate::replication::{self, Kind};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;

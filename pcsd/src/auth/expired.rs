@@ -6,8 +6,8 @@
 
 use super::{User, cluster_key};
 use crate::app::App;
-use crate::cluster_files;
-use crate::known_hosts::Host;
+use crate::local::cluster_files;
+use crate::peers::known_hosts::Host;
 use std::sync::{Mutex, PoisonError};
 
 /// Returns the owner of a token that is no longer valid by itself.

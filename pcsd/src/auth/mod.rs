@@ -3,18 +3,24 @@
 //! Every failed login gets the same response after the same delay, whatever the cause.
 
 pub mod accounts;
+pub mod acl_filter;
 pub mod api_tokens;
 pub mod changes;
 pub mod cluster_key;
 pub mod cookies;
+pub mod event_filter;
 pub mod expired;
 pub mod limit;
 pub mod local;
 pub mod pam;
+pub mod passwd;
 pub mod pcs_users;
+pub mod permissions;
 pub mod refusals;
+pub mod renewal;
 pub mod standing;
 pub mod throttle;
+pub mod tls;
 pub mod token_sync;
 pub mod tokens;
 

@@ -3,7 +3,7 @@
 //! This is the only caller of libpam. It is unsafe because it uses six C functions and one callback.
 #![allow(unsafe_code)]
 
-use crate::site::kept;
+use crate::local::site::kept;
 use libloading::Library;
 use rhapsody_host::Paths;
 use rhapsody_tls::hex;

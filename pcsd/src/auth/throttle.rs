@@ -1,6 +1,6 @@
 //! Delays repeated failed logins, increasingly, for each combination of address and user.
 
-use crate::connection_limits::network;
+use crate::server::connection_limits::network;
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};

@@ -3,9 +3,9 @@
 use super::api_tokens::{self, is_revoked};
 use super::{User, cluster_key};
 use crate::app::App;
-use crate::cluster_files;
 use crate::commands::calls::TOKEN_SYNC;
-use crate::known_hosts::Destination;
+use crate::local::cluster_files;
+use crate::peers::known_hosts::Destination;
 use crate::peers::{self, PeerError, Responses};
 use crate::replication::{self, Kind, Occasion, Records};
 use anyhow::Context;

@@ -2,13 +2,14 @@
 //!
 //! The declared types are released, and cannot grow. For internal commands they therefore describe only an envelope.
 
+use super::guards::checks;
 use super::rolling::survey;
 use super::units::{journal as unit_journal, stay_up};
-use super::{alerts, checks, copy as copying, diagnose, engine, remote_node, repetition};
+use super::{alerts, copy as copying, diagnose, engine, remote_node, repetition};
 use crate::auth::token_sync::WholeRecords;
-use crate::diagnosis::{probes, spares};
+use crate::detectors::state_files;
+use crate::detectors::{probes, spares};
 use crate::http::v1::idempotency::store as idempotency;
-use crate::state_files;
 use rhapsody_procedures::files::Entry;
 use rhapsody_readiness::tested::FencingRecord;
 use serde::{Deserialize, Serialize};

@@ -1,7 +1,8 @@
 //! `cluster cib`, and access to the live CIB for other commands. (`cib-push` is an ordinary operation.)
 
-use super::{Ctx, Done, Stop, cluster};
-use crate::acl_filter;
+use super::cluster;
+use crate::auth::acl_filter;
+use crate::run::{Ctx, Done, Stop};
 use rhapsody_cib::{Cib, secrets};
 use rhapsody_engine::Snapshot;
 use rhapsody_ops::cluster::cib_push::SCOPES;

@@ -1,11 +1,12 @@
 //! Forwards the requests of the low-level tools (`cibadmin`, `crm_attribute`, ...) for users other than root. The core
 //! accepts only root, so pcsd checks the permissions for them.
 
-use super::audit::PendingRecord;
-use super::{Ctx, Done, cib, cluster};
-use crate::acl_filter;
+use super::{cib, cluster};
+use crate::auth::acl_filter;
 use crate::auth::changes;
-use crate::permissions::{Access, Permission};
+use crate::auth::permissions::{Access, Permission};
+use crate::run::audit::PendingRecord;
+use crate::run::{Ctx, Done};
 use rhapsody_cib::{Cib, patch::Patch};
 use rhapsody_engine::EngineError;
 use rhapsody_engine::migration::guard::Guard;

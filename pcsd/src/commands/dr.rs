@@ -1,10 +1,11 @@
 //! `dr`: a second cluster that takes over when this one is lost. Each node records the other site in pcs's file. The
 //! two clusters are operated manually; these commands only show them together.
 
-use super::hosts::{unreachable_report, warn_unreachable};
-use super::{Ctx, Done, Stop, cluster};
-use crate::cluster_files::{self, Target};
+use super::access::hosts::{unreachable_report, warn_unreachable};
+use super::cluster;
+use crate::local::cluster_files::{self, Target};
 use crate::peers::{self, PeerError, PeerRequest};
+use crate::run::{Ctx, Done, Stop};
 use crate::status;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use rhapsody_conf::Conf;

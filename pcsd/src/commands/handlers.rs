@@ -1,15 +1,19 @@
 //! The table of each command's handler. It does not compile if a command lacks its handler or the preview that it
 //! declares, or if their types differ from the declaration.
 
+use super::access::{api_tokens, certificate, hosts, permissions, sync_options, tokens};
+use super::booth::{self, tickets};
+use super::cluster::{self, join, lifecycle, report, setup, start_progress, stored_cib, transitions};
+use super::guards::checks;
 use super::preview::Scenario;
+use super::quorum::{device, qdevice};
+use super::stonith::{fence_test, history, sbd, scsi};
 use super::{
-    Ctx, Done, alerts, api_tokens, booth, calls, certificate, checks, cib, cluster, cluster_lock, conf,
-    config, core, dr, engine, fence_history, fence_test, hosts, join, lifecycle, live, log, permissions,
-    preview, qdevice, quorum_device, readiness, remote_node, repetition, report, resource, rolling, runner,
-    sbd, scsi, secrets, services, setup, start_progress, stored_cib, sync_options, tickets, tokens,
-    transitions, units, wait, workstation,
+    alerts, calls, cib, conf, config, core, dr, engine, live, log, preview, readiness, remote_node,
+    repetition, resource, rolling, runner, secrets, services, units, wait, workstation,
 };
-use crate::diagnosis::{probes, spares};
+use crate::detectors::{probes, spares};
+use crate::run::{Ctx, Done, cluster_lock};
 use crate::status::Rendered;
 use rhapsody_cib::Cib;
 use rhapsody_ops::table as ops;
@@ -236,9 +240,9 @@ handlers! {
     QDEVICE_CLIENT_SETUP => qdevice::client_setup;
     QDEVICE_CLIENT_IMPORT => qdevice::client_import;
     QDEVICE_CLIENT_DESTROY => qdevice::client_destroy;
-    QUORUM_DEVICE_STATUS => quorum_device::status::show;
-    QUORUM_CERTIFICATE_CHECK => quorum_device::certificates::check_local;
-    QUORUM_CERTIFICATE_SETUP => quorum_device::certificates::setup_local;
+    QUORUM_DEVICE_STATUS => device::status::show;
+    QUORUM_CERTIFICATE_CHECK => device::certificates::check_local;
+    QUORUM_CERTIFICATE_SETUP => device::certificates::setup_local;
 
     SERVICES_QDEVICE_ENABLE => services::qdevice_enable;
     SERVICES_QDEVICE_DISABLE => services::qdevice_disable;
@@ -278,7 +282,7 @@ handlers! {
     CLUSTER_CHECK_PREDICTION => probes::sharing::serve;
     CLUSTER_CHECK_FENCED => probes::fencings::receive;
     CLUSTER_CHECK_FENCINGS => probes::fencings::own_record;
-    CLUSTER_CHECK_FILES => crate::state_files::swap;
+    CLUSTER_CHECK_FILES => crate::detectors::state_files::swap;
 
     CLUSTER_CIB => cib::get;
     CLUSTER_NAMES => cib::names;
@@ -292,8 +296,8 @@ handlers! {
     RESOURCE_RELOCATE_RUN => resource::relocate::run;
     RESOURCE_RELOCATE_CLEAR => resource::relocate::clear;
 
-    STONITH_HISTORY => fence_history::show;
-    STONITH_HISTORY_CLEANUP => fence_history::cleanup;
+    STONITH_HISTORY => history::show;
+    STONITH_HISTORY_CLEANUP => history::cleanup;
     STONITH_FENCE => cluster::fence, preview cluster::preview_fence;
     STONITH_CONFIRM => cluster::confirm;
     STONITH_TEST => fence_test::run;

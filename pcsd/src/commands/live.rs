@@ -2,13 +2,14 @@
 //! change came first.
 
 use super::cib::{self, current};
-use super::commit::{self, Attempt};
 use super::config::push::{self, Operated};
 use super::preview::Scenario;
 use super::resource::awaited::Expectation;
 use super::resource::{Step, check_change};
-use super::{Ctx, Done, Stop, cluster, conf, guards, stop_unless};
-use crate::corosync;
+use super::{cluster, conf, guards};
+use crate::local::corosync;
+use crate::run::commit::{self, Attempt};
+use crate::run::{Ctx, Done, Stop, stop_unless};
 use rhapsody_agents_catalog::{Agents, NoAgents};
 use rhapsody_agents_run::installed::Installed;
 use rhapsody_cib::Cib;

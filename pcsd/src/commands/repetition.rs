@@ -3,12 +3,15 @@
 //! A command is idempotent if its second call, unless forced, succeeds without an effect or is refused. Changes of the
 //! CIB and of corosync.conf are so by default, and other changes are not. `pcsd/tests/v1/repeat.rs` tests each claim.
 
+use super::access::hosts;
+use super::cib;
 use super::resource::{cleanup, moving};
 use super::rolling::drains;
-use super::{Ctx, Done, Sink, cib, hosts, on_nodes};
 use crate::commands::calls::{CLUSTER_STATE_PART, Json};
-use crate::known_hosts::Host;
-use crate::{cluster_files, peers};
+use crate::local::cluster_files;
+use crate::peers;
+use crate::peers::known_hosts::Host;
+use crate::run::{Ctx, Done, Sink, on_nodes};
 use rhapsody_engine::Leftovers;
 use rhapsody_ops::{conf, table as ops};
 use rhapsody_procedures::runner::Cluster as _;
@@ -159,7 +162,7 @@ pub async fn report_state(ctx: &Ctx, request: Json<()>) -> Done<Json<Daemons>> {
 
 /// Whether all selected nodes answer, and are in the state.
 async fn are_all(ctx: &Ctx, params: Where, is_in_state: fn(&Daemons) -> bool) -> Done<bool> {
-    let mut nodes = super::lifecycle::selected_nodes(ctx, &params)?;
+    let mut nodes = super::cluster::lifecycle::selected_nodes(ctx, &params)?;
     if nodes.is_empty() {
         nodes.push(cluster_files::own_name(&ctx.app));
     }

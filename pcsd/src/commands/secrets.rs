@@ -1,9 +1,10 @@
 //! The commands behind `cibsecret`. The CIB refers to a secret only while every online node has its files.
 
 use super::remote_node::secrets::{self as remote, Lack};
-use super::{Ctx, Done, Stop, cib, cluster, commit, resource};
-use crate::secrets::store::Store;
-use crate::secrets::{self, store};
+use super::{cib, cluster, resource};
+use crate::replication::secrets::store::Store;
+use crate::replication::secrets::{self, store};
+use crate::run::{Ctx, Done, Stop, commit};
 use rhapsody_agents_run::local_secrets::PLACEHOLDER;
 use rhapsody_cib::{Cib, Element, nvpair};
 use rhapsody_ops::resource::tree;
@@ -28,7 +29,7 @@ fn refuse(ctx: &Ctx, name: &SecretName, problem: &str) -> Stop {
 
 /// Requires that this user may change secrets, on this host.
 async fn authorize(ctx: &Ctx) -> Done {
-    if crate::cluster_files::is_remote_node(&ctx.app) {
+    if crate::local::cluster_files::is_remote_node(&ctx.app) {
         return Err(ctx.stop(messages::secret_error(
             "a remote node cannot reach the other nodes; run this on a cluster node",
         )));
@@ -178,7 +179,11 @@ async fn distribute(ctx: &Ctx) -> Done<Vec<Report>> {
     let mut warnings = Vec::new();
     for (node, error) in unreached {
         if members.iter().any(|member| member.online && member.name == node) {
-            return Err(ctx.fail(super::hosts::unreachable_report(&node, SECRET_EXCHANGE.name, &error)));
+            return Err(ctx.fail(super::access::hosts::unreachable_report(
+                &node,
+                SECRET_EXCHANGE.name,
+                &error,
+            )));
         }
         warnings.push(Report::warning(messages::secrets_not_sent()).on_node(node));
     }

@@ -1,9 +1,9 @@
 //! Controls the auxiliary services (sbd, the quorum device and pacemaker-remote) on this host and on others.
 
-use super::hosts::unreachable_report;
-use super::{Ctx, Done};
-use crate::daemons::Daemon;
+use super::access::hosts::unreachable_report;
+use crate::local::daemons::Daemon;
 use crate::peers::{self, PeerRequest, Responses};
+use crate::run::{Ctx, Done};
 use rhapsody_reports::{Message, Report, messages};
 use rhapsody_requests::Nothing;
 use rhapsody_requests::daemons::ServiceAction::{self, Disable, Enable, Start, Stop};

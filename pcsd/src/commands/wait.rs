@@ -1,8 +1,8 @@
 //! `--wait`: waits for nodes to be online, or for the cluster to be idle.
 
-use super::{Ctx, Done};
-use crate::local_node;
+use crate::local::node;
 use crate::peers::{self, PeerRequest};
+use crate::run::{Ctx, Done};
 use rhapsody_engine::EngineError;
 use rhapsody_reports::core::CoreError;
 use rhapsody_reports::{Report, messages};
@@ -75,7 +75,7 @@ pub async fn local_node_online(ctx: &Ctx, wait: Wait) -> Done {
     let deadline = Instant::now() + timeout;
     ctx.info(messages::wait_for_node_startup_started(&[]));
     while Instant::now() < deadline {
-        if local_node::status(&ctx.app).await.is_ok_and(|status| is_started(&status)) {
+        if node::status(&ctx.app).await.is_ok_and(|status| is_started(&status)) {
             ctx.info(messages::cluster_start_success_here());
             return Ok(());
         }

@@ -212,7 +212,7 @@ mod tests {
         static STARVED: Duty = Duty { name: "without-threads", ..DUTIES[Id::Observe as usize] };
         let root = tempfile::tempdir().unwrap();
         let paths = rhapsody_host::Paths::below(root.path());
-        let app = App::new(paths.clone(), crate::settings::Settings::load(&paths).unwrap()).unwrap();
+        let app = App::new(paths.clone(), crate::local::settings::Settings::load(&paths).unwrap()).unwrap();
         let (steps, next) = take_step(&app, &STARVED, Box::new(|_, _| Next::NEVER)).await.unwrap();
         assert!(next.error.unwrap().contains("cannot start a thread"));
         let (_, next) = take_step(&app, &DUTIES[Id::Observe as usize], steps).await.unwrap();
@@ -224,7 +224,7 @@ mod tests {
         static DUTY: Duty = Duty { start: steps::<Unlucky>, ..DUTIES[Id::Observe as usize] };
         let root = tempfile::tempdir().unwrap();
         let paths = rhapsody_host::Paths::below(root.path());
-        let app = App::new(paths.clone(), crate::settings::Settings::load(&paths).unwrap()).unwrap();
+        let app = App::new(paths.clone(), crate::local::settings::Settings::load(&paths).unwrap()).unwrap();
         tokio::time::timeout(Duration::from_secs(60), drive(app, &DUTY)).await.unwrap();
         assert_eq!(STARTS.load(Ordering::Relaxed), 2);
         assert!(!lock(&FIRST_JOB).is_running());

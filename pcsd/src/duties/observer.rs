@@ -87,7 +87,7 @@ pub async fn version(app: &App) -> Option<VersionKey> {
 
 /// Also returns whether the engine has the version at hand. Otherwise a hash of the CIB stands in for the epoch.
 async fn read_version(app: &App) -> Option<(VersionKey, bool)> {
-    if crate::cluster_files::is_remote_node(app) {
+    if crate::local::cluster_files::is_remote_node(app) {
         return None;
     }
     let engine = app.engine();

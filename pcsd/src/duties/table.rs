@@ -2,12 +2,14 @@
 
 use super::driver::{Steps, steps};
 use super::{Wake, observer};
+use crate::auth::renewal;
 use crate::commands::{alerts, remote_node, replicas, resource, rolling};
-use crate::diagnosis::warnings::{apart, fence_loops};
-use crate::diagnosis::{probes, spares};
+use crate::detectors::state_files;
+use crate::detectors::warnings::{apart, fence_loops};
+use crate::detectors::{probes, spares};
 use crate::http::v1::events;
+use crate::local::{daemons, node, pcs_files};
 use crate::replication::{Kind, Synchronize, digests};
-use crate::{daemons, local_node, mirror, renewal, state_files};
 use std::time::Duration;
 
 const QUICK: Duration = Duration::from_secs(60);
@@ -92,7 +94,7 @@ duties! {
         off: "It has no switch.",
         without_pcsd: "The other nodes take over. Without any pcsd, a missed promotion can go unnoticed.",
     }
-    StartCore "start-core": local_node::SuperviseCore, wakes [], limit QUICK, may StartDaemons {
+    StartCore "start-core": node::SuperviseCore, wakes [], limit QUICK, may StartDaemons {
         does: "It starts an enabled cluster at boot, and starts the core again after a crash.",
         cause: "A boot or a crash, on a host without systemd.",
         runs_on: "Each node, also without quorum.",
@@ -210,7 +212,7 @@ duties! {
         off: "It has no switch.",
         without_pcsd: "This host renews no token.",
     }
-    MirrorFiles "mirror-files": mirror::MirrorFiles, wakes [], limit QUICK, may WriteOwnFiles {
+    MirrorFiles "mirror-files": pcs_files::MirrorFiles, wakes [], limit QUICK, may WriteOwnFiles {
         does: "It copies changes between our files and those in `/var/lib/pcsd`, and serves a replaced \
             certificate. Beside Debian's pcs, it also copies the checkpoints.",
         cause: "One of those files has changed.",

@@ -1,7 +1,7 @@
 //! HTTPS clients that verify a host's certificate, and how their responses and errors are read.
 
 use super::PeerError;
-use crate::known_hosts::Destination;
+use super::known_hosts::Destination;
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use rhapsody_host::Paths;
 use rhapsody_host::names::Resolver;

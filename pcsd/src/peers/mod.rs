@@ -2,6 +2,7 @@
 
 mod client;
 mod error;
+pub mod known_hosts;
 mod release;
 mod request;
 mod single;
@@ -13,8 +14,8 @@ pub use single::{Grant, log_in, post_pinned, post_unverified, send, send_seeing_
 
 use crate::app::App;
 use crate::auth::User;
-use crate::known_hosts::{Destination, Host};
 use indexmap::IndexSet;
+use known_hosts::{Destination, Host};
 use rhapsody_host::names::Resolver;
 use rhapsody_ops::Call;
 use rhapsody_reports::task::{TaskFinish, TaskResult};

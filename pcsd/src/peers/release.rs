@@ -62,7 +62,8 @@ mod tests {
     #[test]
     fn only_an_old_release_of_rhapsody_is_refused() {
         assert!(refusal(r#"{"rhapsody": "0.7.0"}"#).unwrap().to_string().contains("has version 0.7.0"));
-        for versions in [&crate::host_info::versions().to_string(), r#"{"pcs": [0, 11, 5]}"#, "<html>"] {
+        for versions in [&crate::local::host_info::versions().to_string(), r#"{"pcs": [0, 11, 5]}"#, "<html>"]
+        {
             assert_eq!(refusal(versions), None);
         }
     }

@@ -1,12 +1,12 @@
 //! Requests to a single host: with its token, as a login, or without any authentication.
 
 use super::client::{classify, new_client, read_body, url};
+use super::known_hosts::{Destination, Host};
 use super::request::FORM;
 use super::{PeerError, PeerRequest};
 use crate::app::App;
 use crate::auth::{User, cluster_key, cookies};
 use crate::http;
-use crate::known_hosts::{Destination, Host};
 use rhapsody_tls::Trust;
 use std::time::Duration;
 use tokio::time::Instant;

@@ -1,12 +1,13 @@
 //! The duties that exchange records, to update nodes that were off, cut off or added later.
 
 use super::digests::OfNodes;
+use super::secrets;
 use super::{INTERVAL, Kind, Occasion, Records, exchange};
 use crate::app::App;
 use crate::auth::token_sync;
-use crate::commands::sync_options;
+use crate::commands::access::sync_options;
 use crate::duties::{Id, Next, Work};
-use crate::{peers, secrets};
+use crate::peers;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 

@@ -9,9 +9,9 @@
 use super::{INTERVAL, Kind};
 use crate::app::App;
 use crate::auth::User;
-use crate::cluster_files;
 use crate::duties::{Id, Job, Next, Wake, Work};
 use crate::http::{Call, Reply};
+use crate::local::cluster_files;
 use crate::peers::{self, PeerRequest};
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, Hash, RandomState};
@@ -99,7 +99,8 @@ pub fn publish(app: &App, file_report: impl Hash) {
     let (key, nodes) = (&app.digests.key, cluster_files::other_names(app));
     let mut set = [key.hash_one((&nodes, file_report)); OF_FILES + 1];
     for kind in Kind::ALL {
-        let stamps: Vec<_> = kind.files(&app.paths).iter().map(|path| crate::stamps::stamp(path)).collect();
+        let stamps: Vec<_> =
+            kind.files(&app.paths).iter().map(|path| crate::local::stamps::stamp(path)).collect();
         set[kind as usize] = key.hash_one((&nodes, kind.offer(app).ok(), stamps));
     }
     let own = app.paths.corosync_conf().exists().then(|| (set, Instant::now()));
@@ -215,7 +216,7 @@ mod tests {
     async fn a_changed_checksum_file_changes_only_the_digest_of_the_secrets() {
         let root = tempfile::tempdir().unwrap();
         let paths = rhapsody_host::Paths::below(root.path());
-        let app = App::new(paths.clone(), crate::settings::Settings::load(&paths).unwrap()).unwrap();
+        let app = App::new(paths.clone(), crate::local::settings::Settings::load(&paths).unwrap()).unwrap();
         rhapsody_host::files::write_volatile(&paths.corosync_conf(), b"", 0o600).unwrap();
         let [before, after] = ["a checksum", ""].map(|text| {
             rhapsody_host::files::write_volatile(

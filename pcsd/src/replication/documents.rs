@@ -3,8 +3,10 @@
 use super::{Kind, Occasion, Records};
 use crate::app::App;
 use crate::auth::User;
+use crate::auth::permissions;
+use crate::local::cluster_files;
+use crate::peers::known_hosts;
 use crate::peers::{self, PeerError, PeerRequest, Responses};
-use crate::{cluster_files, known_hosts, permissions};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -9,6 +9,7 @@ pub mod digests;
 pub mod documents;
 pub mod merge;
 mod progress;
+pub mod secrets;
 #[cfg(test)]
 mod tests;
 
@@ -17,9 +18,10 @@ pub use merge::{Record, Records, Replica};
 pub use progress::Progress;
 
 use crate::app::App;
+use crate::auth::permissions;
 use crate::auth::token_sync;
+use crate::local::cluster_files;
 use crate::peers::{self, Responses};
-use crate::{cluster_files, permissions, secrets};
 use merge::Tie;
 use rhapsody_engine::files::names_in;
 use rhapsody_host::Paths;

@@ -2,10 +2,11 @@
 //! current second, so that any number of clients cost one rendering.
 
 mod render;
+pub mod time_rules;
 
 use crate::app::App;
 use crate::auth::User;
-use crate::diagnosis::warnings::apart;
+use crate::detectors::warnings::apart;
 use render::Inputs;
 use rhapsody_engine::{EngineError, VersionKey};
 use rhapsody_reports::conditions::Condition;

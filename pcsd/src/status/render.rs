@@ -3,8 +3,10 @@
 use super::{CacheKey, Options, Rendered};
 use crate::app::App;
 use crate::auth::User;
-use crate::diagnosis::warnings::link_quality::{self, LinkQuality};
-use crate::{acl_filter, cluster_files, commands, diagnosis};
+use crate::auth::acl_filter;
+use crate::detectors::warnings::link_quality::{self, LinkQuality};
+use crate::local::cluster_files;
+use crate::{commands, detectors};
 use rhapsody_cib::{Cib, acl, secrets};
 use rhapsody_engine::{EngineError, Snapshot};
 use rhapsody_readiness::problems::{self, Facts, Problem};
@@ -55,7 +57,7 @@ impl Inputs {
         starts_at_boot: bool,
         pcsd_states: Vec<(String, String)>,
     ) -> Result<Inputs, EngineError> {
-        let warnings = diagnosis::of_this_node(app).await?;
+        let warnings = detectors::of_this_node(app).await?;
         let checked = commands::readiness::for_status(app).await;
         let (snapshot, fencing) = tokio::try_join!(app.engine().snapshot(), app.engine().fence_history())?;
         let quorum = if options.full { app.engine().quorum().await.ok() } else { None };
@@ -77,7 +79,7 @@ impl Inputs {
         let whole = Cib::parse(&self.snapshot.cib)
             .map_err(|error| EngineError::Failed(format!("the live CIB cannot be read: {error}")))?;
         let element_count = acl_filter::count_elements(&whole);
-        let fence_loops = diagnosis::warnings::fence_loops::warnings(app, &whole);
+        let fence_loops = detectors::warnings::fence_loops::warnings(app, &whole);
         let is_for_all = !acl::enabled(&whole) && !secrets::of_nodes(&whole);
         let cib = if is_for_all { whole } else { visible_part(app, user, whole)? };
 
@@ -85,11 +87,11 @@ impl Inputs {
         let cluster = rhapsody_scheduler::unpack_for_display(&upgraded, second);
         let is_partial = acl_filter::count_elements(&cib) < element_count;
         let mut warnings = std::mem::take(&mut self.warnings);
-        warnings.extend(diagnosis::of_cib(app, &upgraded, &cluster));
+        warnings.extend(detectors::of_cib(app, &upgraded, &cluster));
         if is_partial {
             rhapsody_status::seen_in_part(&mut warnings);
         } else {
-            warnings.extend(diagnosis::of_whole_cib(app, &cib, fence_loops, self.checked.as_deref()));
+            warnings.extend(detectors::of_whole_cib(app, &cib, fence_loops, self.checked.as_deref()));
         }
         let mut status = Status::with_conditions(&upgraded, &cluster, second, &warnings);
         status.fencing = std::mem::take(&mut self.fencing);

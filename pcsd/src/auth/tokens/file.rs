@@ -2,7 +2,7 @@
 
 use super::{ByHash, Token, TokenHash};
 use crate::auth::{SUPERUSER, standing};
-use crate::settings;
+use crate::local::settings;
 use anyhow::Context;
 use rhapsody_host::state::{Damage, StateFile};
 use rhapsody_host::{Paths, files, format, unix_seconds};

@@ -8,9 +8,10 @@ mod services;
 mod summaries;
 pub mod watch;
 
-use super::{Ctx, Done, cib, cluster, on_nodes};
-use crate::cluster_files;
+use super::{cib, cluster};
 use crate::commands::calls::{ALERT_TEST_PART, Json};
+use crate::local::cluster_files;
+use crate::run::{Ctx, Done, on_nodes};
 pub use programs::Delivery;
 use programs::Message;
 use rhapsody_reports::{Report, messages};

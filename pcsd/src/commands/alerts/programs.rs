@@ -1,7 +1,7 @@
 //! Runs and inspects this node's alert programs, and publishes their failures as node attributes.
 
 use crate::app::{App, agent_surroundings};
-use crate::cluster_files;
+use crate::local::cluster_files;
 use futures_util::future::join_all;
 use rhapsody_agents_run::alerts::{self, Kind, Target};
 use rhapsody_agents_run::exec::{self, Command, End, Finished};

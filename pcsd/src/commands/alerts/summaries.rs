@@ -4,7 +4,7 @@ use super::mirrors::MirrorFaults;
 use super::outages::{News, Outages};
 use super::programs::Message;
 use super::services::Services;
-use crate::diagnosis::warnings::fence_loops::Notice;
+use crate::detectors::warnings::fence_loops::Notice;
 use rhapsody_event_log::failover::{Failover, STAY_UP_MS};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};

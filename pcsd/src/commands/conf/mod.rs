@@ -6,10 +6,12 @@ mod validate;
 mod version;
 pub mod whole;
 
-use super::{Ctx, Done, Stop, runner, sbd, services};
-use crate::cluster_files::{self, Target};
-use crate::daemons::Daemon;
-use crate::known_hosts::Host;
+use super::stonith::sbd;
+use super::{runner, services};
+use crate::local::cluster_files::{self, Target};
+use crate::local::daemons::Daemon;
+use crate::peers::known_hosts::Host;
+use crate::run::{Ctx, Done, Stop};
 use rhapsody_conf::Conf;
 use rhapsody_ops::Outcome;
 use rhapsody_ops::conf::Env;
@@ -26,7 +28,8 @@ pub async fn run(ctx: &Ctx, name: &str, mut params: Value) -> Done<Value> {
     params.as_object_mut().and_then(|params| params.shift_remove("skip_offline"));
     let before = read(ctx)?;
     let mut change = None;
-    if let Some(declaration) = super::declaration(name).filter(|declaration| declaration.claim.is_some()) {
+    if let Some(declaration) = crate::run::declaration(name).filter(|declaration| declaration.claim.is_some())
+    {
         let mut command = runner::command(ctx, declaration, &[], has_flag(&params, "FORCE"), skip_offline)?;
         command.details = details(&params);
         let ledger = read_ledger(ctx, command).await;
@@ -83,7 +86,7 @@ pub fn names(conf: &Conf) -> Vec<String> {
 pub async fn update_quorum_device(ctx: &Ctx, name: &str, params: Value) -> Done<Value> {
     let skip_offline = skips_offline(&params);
     let result = run(ctx, name, params).await?;
-    super::quorum_device::renew_certificates(ctx, &read(ctx)?, skip_offline).await?;
+    super::quorum::device::renew_certificates(ctx, &read(ctx)?, skip_offline).await?;
     Ok(result)
 }
 
@@ -106,7 +109,7 @@ pub fn read(ctx: &Ctx) -> Done<Conf> {
 
 /// Reads this node's corosync.conf without parsing it.
 pub fn read_text(ctx: &Ctx) -> Done<String> {
-    let reason = match crate::corosync::text(&ctx.app.paths) {
+    let reason = match crate::local::corosync::text(&ctx.app.paths) {
         Ok(Some(text)) => return Ok(text),
         Ok(None) => "it does not exist; is this node in a cluster?".to_owned(),
         Err(error) => error.to_string(),

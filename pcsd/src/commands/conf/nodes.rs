@@ -9,7 +9,8 @@ pub use addition::{add, join};
 pub use removal::{clear, remove};
 
 use super::{validate, version};
-use crate::commands::{Ctx, Done, Stop, runner};
+use crate::commands::runner;
+use crate::run::{Ctx, Done, Stop};
 use rhapsody_conf::Conf;
 use rhapsody_ops::cluster::rename;
 use rhapsody_ops::{Call, Outcome, conf};

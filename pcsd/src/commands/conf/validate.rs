@@ -1,6 +1,7 @@
 //! Checks of a changed corosync.conf against the engine and the running nodes, before any node receives it.
 
-use crate::commands::{Ctx, Done, runner};
+use crate::commands::runner;
+use crate::run::{Ctx, Done};
 use rhapsody_conf::{Conf, needs_stop};
 use rhapsody_reports::{Report, messages};
 use std::collections::BTreeMap;

@@ -1,9 +1,10 @@
 //! Gives a changed corosync.conf its `config_version`, and detects that another change was made in the meantime.
 
 use super::names;
+use crate::commands::quorum::view;
 use crate::commands::runner::nodes::read_confs;
-use crate::commands::{Ctx, Done, quorum_view};
-use crate::corosync;
+use crate::local::corosync;
+use crate::run::{Ctx, Done};
 use rhapsody_conf::Conf;
 use rhapsody_reports::{Report, messages};
 
@@ -47,8 +48,7 @@ async fn check_enough_reached(ctx: &Ctx, before: &Conf, after: &Conf, nodes: &[S
             unreachable_votes += u64::from(node.votes);
         }
     }
-    if reached_votes >= unreachable_votes
-        || quorum_view::query(ctx, nodes).await.iter().any(|view| view.is_quorate)
+    if reached_votes >= unreachable_votes || view::query(ctx, nodes).await.iter().any(|view| view.is_quorate)
     {
         return Ok(());
     }

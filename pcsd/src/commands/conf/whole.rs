@@ -2,9 +2,11 @@
 
 use super::nodes::fencing::{self, OnHarm};
 use super::{validate, version};
-use crate::cluster_files::{self, Target};
-use crate::commands::quorum_view::{self, QuorumView};
-use crate::commands::{Ctx, Done, runner, setup, stop_unless};
+use crate::commands::cluster::setup;
+use crate::commands::quorum::view::{self, QuorumView};
+use crate::commands::runner;
+use crate::local::cluster_files::{self, Target};
+use crate::run::{Ctx, Done, stop_unless};
 use base64::Engine as _;
 use rhapsody_conf::Conf;
 use rhapsody_procedures::files::Plan;
@@ -44,7 +46,7 @@ async fn check_lists_all_members(
 ) -> Done {
     let local_members = ctx.app.engine().members().await.map(|view| view.members).unwrap_or_default();
     let local_members = local_members.into_iter().filter(|member| member.online).map(|member| member.name);
-    let peer_members = quorum_view::query(ctx, running).await.into_iter().flat_map(QuorumView::members);
+    let peer_members = view::query(ctx, running).await.into_iter().flat_map(QuorumView::members);
     let members: BTreeSet<String> = local_members.chain(peer_members).collect();
     if members.is_empty() && !running.is_empty() {
         let unknown = Report::error(messages::corosync_members_unknown(running));
@@ -65,7 +67,7 @@ pub async fn write(ctx: &Ctx, _: Nothing) -> Done {
     if !conf.searches().is_empty() {
         return Err(ctx.stop(messages::corosync_config_no_nodes()));
     }
-    if !crate::corosync::uses_discovery(&ctx.app.paths) {
+    if !crate::local::corosync::uses_discovery(&ctx.app.paths) {
         ctx.info(messages::corosync_config_lists_nodes());
         return Ok(());
     }

@@ -1,11 +1,12 @@
 //! Applies a whole configuration as one change, with the planner of `ops`.
 
-use crate::commands::commit::{apply, attempts};
 use crate::commands::guards::review;
 use crate::commands::preview::Scenario;
 use crate::commands::resource::awaited::Expectation;
-use crate::commands::{Ctx, Done, Stop, cib, resource, wait};
-use crate::corosync;
+use crate::commands::{cib, resource, wait};
+use crate::local::corosync;
+use crate::run::commit::{apply, attempts};
+use crate::run::{Ctx, Done, Stop};
 use rhapsody_agents_run::installed::Installed;
 use rhapsody_cib::Cib;
 use rhapsody_host::unix_seconds;

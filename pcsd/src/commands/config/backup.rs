@@ -3,9 +3,11 @@
 
 use super::cib_file;
 use super::newest::{self, Copies, Newest};
-use crate::backup::{self, Backup};
-use crate::cluster_files;
-use crate::commands::{Ctx, Done, runner, stop_unless, unstored};
+use crate::commands::cluster::unstored;
+use crate::commands::runner;
+use crate::local::backup::{self, Backup};
+use crate::local::cluster_files;
+use crate::run::{Ctx, Done, stop_unless};
 use anyhow::anyhow;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use rhapsody_cib::Cib;

@@ -1,7 +1,8 @@
 //! Checkpoints: the earlier configurations that this node has stored. The cluster does not have to run.
 
-use crate::acl_filter;
-use crate::commands::{Ctx, Done, cib};
+use crate::auth::acl_filter;
+use crate::commands::cib;
+use crate::run::{Ctx, Done};
 use rhapsody_cib::Cib;
 use rhapsody_reports::messages;
 use rhapsody_requests::Nothing;

@@ -1,8 +1,8 @@
 //! `config restore` with a CIB in place of a backup, which is how the configuration of a stopped cluster is changed.
 
 use super::newest::Copies;
-use crate::commands::Ctx;
-use crate::{backup, cluster_files};
+use crate::local::{backup, cluster_files};
+use crate::run::Ctx;
 use anyhow::{Context, anyhow, bail, ensure};
 use rhapsody_cib::{Cib, secrets, unsupported};
 use rhapsody_engine::migration;
@@ -18,7 +18,7 @@ pub fn as_xml(bytes: &[u8]) -> Option<String> {
 /// Checks the CIB, and packs it with this node's corosync.conf, so that nodes of any release can restore it.
 pub async fn to_tarball(ctx: &Ctx, xml: &str) -> anyhow::Result<Vec<u8>> {
     let engine = ctx.app.engine();
-    let conf = crate::corosync::text(&ctx.app.paths)?.context("this node has no corosync.conf")?;
+    let conf = crate::local::corosync::text(&ctx.app.paths)?.context("this node has no corosync.conf")?;
     let stored = engine.stored_cib()?.and_then(|xml| Cib::parse(&xml).ok()).unwrap_or_else(Cib::empty);
     let mut cib = migration::without_status(
         Cib::parse(xml).map_err(|error| anyhow!("the CIB cannot be read: {error}"))?,

@@ -1,10 +1,13 @@
 //! Finds the newest configuration of all nodes. A node without quorum may have missed changes.
 
-use crate::backup::Backup;
+use crate::commands::cluster::unstored;
 use crate::commands::runner::nodes::QUERY_TIMEOUT;
-use crate::commands::{Ctx, Done, unstored, workstation};
+use crate::commands::workstation;
+use crate::local::backup::Backup;
+use crate::local::cluster_files;
+use crate::peers;
 use crate::peers::PeerError;
-use crate::{cluster_files, peers};
+use crate::run::{Ctx, Done};
 use anyhow::Context;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use rhapsody_cib::Cib;

@@ -1,8 +1,9 @@
 //! Refuses the push of a saved file that would undo a later change. That takes this node's checkpoints, which the
 //! operation cannot read.
 
-use crate::acl_filter;
-use crate::commands::{Ctx, Done, live};
+use crate::auth::acl_filter;
+use crate::commands::live;
+use crate::run::{Ctx, Done};
 use rhapsody_cib::Cib;
 use rhapsody_engine::saved_copy::SavedCopy;
 use rhapsody_ops::cluster::cib_push;

@@ -1,8 +1,8 @@
 //! The paths that a copy never touches, and the files that belong to one node.
 
 use crate::app::App;
-use crate::cluster_files::{self, Target};
-use crate::diagnosis::spares::{Masks, automounts, is_shared_file_system, mounts};
+use crate::detectors::spares::{Masks, automounts, is_shared_file_system, mounts};
+use crate::local::cluster_files::{self, Target};
 use rhapsody_procedures::copy::{Content, Found, digest};
 use std::fs::Metadata;
 use std::os::unix::fs::MetadataExt;

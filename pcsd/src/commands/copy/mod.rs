@@ -12,12 +12,13 @@ mod tree;
 mod writers;
 
 use super::readiness::planned;
-use super::{Ctx, Done, on_nodes, remote_node};
+use super::remote_node;
 use crate::app::App;
-use crate::cluster_files;
 use crate::commands::calls::{CLUSTER_COPY_PART, Json, expecting};
-use crate::diagnosis::spares;
+use crate::detectors::spares;
+use crate::local::cluster_files;
 use crate::peers::PeerError;
+use crate::run::{Ctx, Done, on_nodes};
 use futures_util::future::join_all;
 use rhapsody_cib::Cib;
 use rhapsody_procedures::copy::{

@@ -16,7 +16,8 @@ mod reasons;
 mod scope;
 pub mod tail;
 
-use crate::commands::{Ctx, Done, cib};
+use crate::commands::cib;
+use crate::run::{Ctx, Done};
 use gather::Inspected;
 use notes::{Notes, Step, Weight};
 use rhapsody_cib::{Cib, secrets};

@@ -5,7 +5,7 @@ use super::node::logs::End;
 use super::scope::{Kind, Part, Scope};
 use super::{Plan, TIME_MAX, gather, plan};
 use crate::commands::units::failures::mask_line;
-use crate::commands::{Ctx, Done};
+use crate::run::{Ctx, Done};
 use futures_util::future::join_all;
 use rhapsody_cib::{Cib, secrets};
 use rhapsody_reports::messages;

@@ -3,10 +3,10 @@
 
 use super::census::Census;
 use super::state::State;
-use crate::cluster_files;
 use crate::commands::cluster::refused;
-use crate::commands::{Ctx, Done};
+use crate::local::cluster_files;
 use crate::peers::PeerError;
+use crate::run::{Ctx, Done};
 use rhapsody_conf::Conf;
 use rhapsody_readiness::Site;
 use rhapsody_reports::core::{FenceAction, FenceEvent, FenceState};

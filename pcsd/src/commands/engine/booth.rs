@@ -2,7 +2,8 @@
 //! it, and no ticket can be revoked during a switch.
 
 use crate::commands::cluster::refused;
-use crate::commands::{Ctx, Done, cib, resource};
+use crate::commands::{cib, resource};
+use crate::run::{Ctx, Done};
 use rhapsody_cib::Cib;
 use rhapsody_engine::migration::leases;
 use rhapsody_engine::{EngineKind, TicketValues, migration};

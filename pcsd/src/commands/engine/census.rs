@@ -2,9 +2,9 @@
 
 use super::state::{Finished, State};
 use super::task::{self, Facts, Task};
-use crate::commands::hosts::unreachable_report;
-use crate::commands::{Ctx, Done, Stop};
+use crate::commands::access::hosts::unreachable_report;
 use crate::peers::PeerError;
+use crate::run::{Ctx, Done, Stop};
 use rhapsody_engine::EngineKind;
 use rhapsody_reports::messages;
 use rhapsody_requests::ENGINE_SWITCH_PART;

@@ -2,7 +2,7 @@
 
 use super::state::{self, Step};
 use crate::app::App;
-use crate::commands::{Ctx, Done};
+use crate::run::{Ctx, Done};
 use anyhow::Context;
 use rhapsody_cib::Cib;
 use rhapsody_engine::migration::guard::Guard;

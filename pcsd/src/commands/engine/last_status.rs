@@ -5,7 +5,7 @@
 
 use super::state;
 use crate::app::App;
-use crate::cluster_files;
+use crate::local::cluster_files;
 use anyhow::Context;
 use rhapsody_cib::{Cib, secrets};
 use rhapsody_engine::{TicketValues, migration, node_state};

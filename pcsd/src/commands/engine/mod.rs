@@ -16,8 +16,9 @@ mod state;
 mod steps;
 pub mod task;
 
-use super::{Ctx, Done, runner, stop_unless};
+use super::runner;
 use crate::app::App;
+use crate::run::{Ctx, Done, stop_unless};
 use census::Census;
 use rhapsody_reports::messages;
 use rhapsody_requests::cluster::engine::{EngineInfo, EngineSwitch, SwitchProgress};

@@ -5,8 +5,9 @@ use super::last_status::{self, LastStatus};
 use super::state::{self, Finished};
 use super::task::{Facts, Request, Response, Task};
 use crate::app::App;
-use crate::cluster_files;
-use crate::commands::{Ctx, Done, quorum_device};
+use crate::commands::quorum::device;
+use crate::local::cluster_files;
+use crate::run::{Ctx, Done};
 use anyhow::{Context, ensure};
 use rhapsody_cib::Cib;
 use rhapsody_engine::migration::guard::Guard;
@@ -50,7 +51,8 @@ async fn perform(app: &App, task: Task) -> anyhow::Result<Response> {
 
 fn describe(app: &App) -> anyhow::Result<Facts> {
     let engine = app.engine();
-    let corosync_conf = crate::corosync::text(&app.paths)?.context("this node has no corosync.conf")?;
+    let corosync_conf =
+        crate::local::corosync::text(&app.paths)?.context("this node has no corosync.conf")?;
     Ok(Facts {
         engine: engine.capabilities().engine,
         enabled: engine.is_enabled(),
@@ -69,7 +71,7 @@ async fn obstacles(app: &App, target: EngineKind, xml: &str) -> anyhow::Result<V
         return Ok(vec![error.to_string()]);
     }
     let cib = Cib::parse(xml)?;
-    let secrets = crate::secrets::needed(&cib);
+    let secrets = crate::replication::secrets::needed(&cib);
     let mut obstacles = target.obstacles(cib, cluster_files::own_name(app)).await?;
     let store = app.secrets.store();
     // Only the secrets that this node has a value for are verified.
@@ -77,7 +79,7 @@ async fn obstacles(app: &App, target: EngineKind, xml: &str) -> anyhow::Result<V
     let unusable =
         secrets.iter().filter(|name| present.contains(name)).filter_map(|name| store.verified(name).err());
     obstacles.extend(unusable.map(|error| format!("{error:#}; run 'cibsecret sync'")));
-    obstacles.extend(quorum_device::switch_obstacle(app, target.capabilities()));
+    obstacles.extend(device::switch_obstacle(app, target.capabilities()));
     Ok(obstacles)
 }
 
@@ -145,7 +147,7 @@ async fn catch_up(app: &App, to: EngineKind, finished: &Finished) -> anyhow::Res
         old.stop_membership().await?;
         old.release_units().await?;
         erase(app, to)?;
-        crate::local_node::mark_as_added(app).map_err(anyhow::Error::msg)?;
+        crate::local::node::mark_as_added(app).map_err(anyhow::Error::msg)?;
         app.engines.record(to)?;
     }
     app.engine().set_enabled(finished.enabled.contains(&cluster_files::own_name(app))).await?;

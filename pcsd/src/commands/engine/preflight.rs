@@ -3,7 +3,8 @@
 use super::state::{State, Step};
 use super::steps;
 use super::task::{self, Facts, Task};
-use crate::commands::{Ctx, Done, cib, wait};
+use crate::commands::{cib, wait};
+use crate::run::{Ctx, Done};
 use rhapsody_cib::Cib;
 use rhapsody_conf::Conf;
 use rhapsody_engine::migration::pending;

@@ -1,10 +1,10 @@
 //! The tasks of an engine switch, and how they are sent to the nodes. [`super::node`] performs them.
 
 use super::state::{Finished, State};
+use crate::commands::access::hosts::unreachable_report;
 use crate::commands::calls::{ENGINE_SWITCH_PART, expecting};
-use crate::commands::hosts::unreachable_report;
-use crate::commands::{Ctx, Done};
 use crate::peers;
+use crate::run::{Ctx, Done};
 use rhapsody_engine::EngineKind;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};

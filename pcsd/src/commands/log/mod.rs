@@ -3,11 +3,12 @@
 
 mod selection;
 
-use super::hosts::warn_unreachable;
-use super::{Ctx, Done};
-use crate::event_filter::EventFilter;
+use super::access::hosts::warn_unreachable;
+use crate::auth::event_filter::EventFilter;
+use crate::local::cluster_files;
+use crate::peers;
 use crate::peers::Responses;
-use crate::{cluster_files, peers};
+use crate::run::{Ctx, Done};
 use rhapsody_reports::core::Event;
 use rhapsody_reports::{Report, messages};
 use rhapsody_requests as requests;

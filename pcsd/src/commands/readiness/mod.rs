@@ -3,13 +3,14 @@
 pub mod planned;
 pub mod preview;
 
-use super::{Ctx, Done, cib, cluster};
-use crate::acl_filter;
+use super::{cib, cluster};
 use crate::app::App;
-use crate::diagnosis::blocking;
-use crate::diagnosis::probes::cache::{latest, predict, site};
-use crate::diagnosis::probes::{self, resources};
-use crate::permissions::{Access, Permission};
+use crate::auth::acl_filter;
+use crate::auth::permissions::{Access, Permission};
+use crate::detectors::blocking;
+use crate::detectors::probes::cache::{latest, predict, site};
+use crate::detectors::probes::{self, resources};
+use crate::run::{Ctx, Done};
 use rhapsody_cib::{Cib, acl};
 use rhapsody_readiness::budget::Effort;
 use rhapsody_readiness::tested::Checked;
@@ -21,7 +22,7 @@ use std::sync::Arc;
 
 /// The latest result, for a status. That of a single node shows no prediction, and needs only the findings.
 pub async fn for_status(app: &App) -> Option<Arc<Checked>> {
-    let is_single = crate::cluster_files::node_names(app).len() < 2;
+    let is_single = crate::local::cluster_files::node_names(app).len() < 2;
     latest(app, if is_single { Scope::Infrastructure } else { Scope::All }).await
 }
 
@@ -31,7 +32,7 @@ pub fn status_warning(app: &App, checked: &Checked) -> Option<Condition> {
     let first = checked.conditions.findings.iter().find(|it| it.denies_readiness());
     let text = text::summary(checked)
         .or(first.filter(|it| !it.has(Trait::Warned)).map(|it| it.to_finding().text))?;
-    let has_peers = crate::cluster_files::node_names(app).len() > 1;
+    let has_peers = crate::local::cluster_files::node_names(app).len() > 1;
     has_peers.then(|| Kind::NotReady.says(text).sequel(Advice::after(": see", "rhapsody cluster check")))
 }
 
@@ -60,9 +61,9 @@ pub async fn check(ctx: &Ctx, request: Check) -> Done<Checked> {
     let refused = |error| cluster::refused(ctx, &error);
     if request.probe && Access::Needs(Permission::Write).allows(&ctx.user, &ctx.app.paths) {
         let probing = probes::renew(&ctx.app, resources::Depth::Validate);
-        let looking = Box::pin(crate::diagnosis::warnings::apart::look(&ctx.app));
+        let looking = Box::pin(crate::detectors::warnings::apart::look(&ctx.app));
         let mirrors = Box::pin(crate::commands::volume::watch::refresh(&ctx.app));
-        tokio::join!(probing, crate::state_files::refresh(&ctx.app, true), looking, mirrors)
+        tokio::join!(probing, crate::detectors::state_files::refresh(&ctx.app, true), looking, mirrors)
             .0
             .map_err(refused)?;
         Box::pin(crate::commands::volume::space::renew_findings(ctx)).await;

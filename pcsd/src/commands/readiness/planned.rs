@@ -1,9 +1,10 @@
 //! The parts of the check that drains, rolling reboots and rehearsals use.
 
-pub use crate::diagnosis::probes::resources::agent_name;
+pub use crate::detectors::probes::resources::agent_name;
 
-use crate::commands::{Ctx, Done, cluster};
-use crate::diagnosis::probes::resources::Depth;
+use crate::commands::cluster;
+use crate::detectors::probes::resources::Depth;
+use crate::run::{Ctx, Done};
 use rhapsody_readiness::Site;
 
 /// Requires an unrestricted user, because these commands act on the whole cluster and may name any resource.

@@ -1,8 +1,10 @@
 //! The warnings and actions that dry runs derive from the failure predictions.
 
 use super::{blocking, regressions, require_whole_view, site};
+use crate::commands::cib;
+use crate::commands::cluster::lifecycle;
 use crate::commands::preview::Scenario;
-use crate::commands::{Ctx, Done, Sink, cib, lifecycle};
+use crate::run::{Ctx, Done, Sink};
 use rhapsody_cib::Cib;
 use rhapsody_readiness::PredictedFailure;
 use rhapsody_readiness::text::main_causes;
@@ -122,7 +124,7 @@ pub async fn of_fencing(ctx: &Ctx, node: &str) -> Option<Vec<String>> {
 pub async fn of_stop(ctx: &Ctx, old: &Cib, params: Where) -> Done<Scenario> {
     let mut nodes = lifecycle::selected_nodes(ctx, &params)?;
     if nodes.is_empty() {
-        nodes.push(crate::cluster_files::own_name(&ctx.app));
+        nodes.push(crate::local::cluster_files::own_name(&ctx.app));
     }
     let Some(Prediction { failure, .. }) = predict(ctx, Departure::Stop, &nodes).await else {
         return Err(ctx.stop(messages::request_refused("only the stop of nodes in the CIB has a dry run")));

@@ -4,12 +4,12 @@
 
 use super::host::{self, Request, Response};
 use crate::app::App;
-use crate::cluster_files;
 use crate::duties::observer::{self, Interest};
 use crate::duties::{Next, Work};
+use crate::local::cluster_files;
 use crate::peers::PeerError;
 use crate::replication::Records;
-use crate::secrets::store;
+use crate::replication::secrets::store;
 use futures_util::future::join_all;
 use rhapsody_cib::Cib;
 use rhapsody_engine::{VersionKey, node_state};

@@ -4,11 +4,11 @@
 
 use crate::app::App;
 use crate::auth::User;
-use crate::cluster_files;
 use crate::commands::calls::{Json, REMOTE_NODE_PART};
-use crate::commands::{Ctx, Done, on_nodes};
+use crate::local::cluster_files;
 use crate::peers::{self, PeerError};
-use crate::secrets;
+use crate::replication::secrets;
+use crate::run::{Ctx, Done, on_nodes};
 use rhapsody_host::files;
 use rhapsody_reports::messages;
 use rhapsody_requests::secrets::{SecretName, SecretRecord};

@@ -3,7 +3,7 @@
 use super::host::{self, Request};
 use crate::app::App;
 use crate::auth::tokens::random_hex;
-use crate::diagnosis::probes::NodeResults;
+use crate::detectors::probes::NodeResults;
 use crate::peers::{PeerError, STATUS_TIMEOUT};
 use futures_util::future::join_all;
 use rhapsody_readiness::remote::{Reach, RemoteNode};
@@ -55,7 +55,10 @@ async fn examine_all(app: &Arc<App>, nodes: Vec<RemoteNode>) -> Vec<(RemoteNode,
 
 /// Examines the nodes that should be online, and are not.
 pub async fn of_absent(app: &Arc<App>) -> Vec<(RemoteNode, Reach)> {
-    if !super::are_supported(app) || !app.engine().is_running() || crate::cluster_files::is_remote_node(app) {
+    if !super::are_supported(app)
+        || !app.engine().is_running()
+        || crate::local::cluster_files::is_remote_node(app)
+    {
         return Vec::new();
     }
     let mut nodes = super::all(app).await;

@@ -2,11 +2,13 @@
 
 use super::delivery::{self, ByNode};
 use super::host::{self, Request};
+use crate::auth::acl_filter;
 use crate::commands::calls::Json;
+use crate::commands::cib;
 use crate::commands::resource::simulate;
-use crate::commands::{Ctx, Done, cib, stop_unless};
-use crate::secrets::EXCHANGE_TIMEOUT;
-use crate::{acl_filter, cluster_files};
+use crate::local::cluster_files;
+use crate::replication::secrets::EXCHANGE_TIMEOUT;
+use crate::run::{Ctx, Done, stop_unless};
 use rhapsody_cib::{Cib, patch};
 use rhapsody_readiness::remote::secrets::new_needs;
 use rhapsody_reports::{Report, messages};

@@ -1,7 +1,7 @@
 //! The disk states of DRBD, from `drbdsetup status`.
 
 use super::{Comparison, Parameters, Reading};
-use crate::drbd::state::{CLIENT, State, UP_TO_DATE};
+use crate::local::drbd::state::{CLIENT, State, UP_TO_DATE};
 use std::collections::BTreeMap;
 use tokio::process::Command;
 
@@ -11,7 +11,10 @@ const ONLY_PEER: &str = "peer";
 pub(super) async fn query(parameters: &Parameters) -> Result<Reading, String> {
     let mut command = Command::new("drbdsetup");
     command.args(["status", "--verbose", parameters.require("drbd_resource")?]);
-    parse(&crate::drbd::run(&mut command, "", super::QUERY_TIMEOUT).await?, &crate::drbd::host_name())
+    parse(
+        &crate::local::drbd::run(&mut command, "", super::QUERY_TIMEOUT).await?,
+        &crate::local::drbd::host_name(),
+    )
 }
 
 pub fn parse(status: &str, host: &str) -> Result<Reading, String> {

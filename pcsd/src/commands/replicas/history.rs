@@ -5,9 +5,9 @@
 use crate::app::App;
 use crate::commands::readiness::planned;
 use crate::commands::rolling::{background_ctx, own_name};
-use crate::commands::{Ctx, Done};
 use crate::duties::observer::{self, Interest};
 use crate::duties::{Id, Next, Work};
+use crate::run::{Ctx, Done};
 use rhapsody_procedures::gaps;
 use rhapsody_procedures::runner::{Cluster as _, Process as _};
 use std::sync::Arc;

@@ -2,7 +2,8 @@
 //!
 //! The history has only a digest of the start parameters, so their values are looked up in the checkpoints.
 
-use crate::commands::{Ctx, cib};
+use crate::commands::cib;
+use crate::run::Ctx;
 use rhapsody_cib::digest::{in_op_digest, op_digest};
 use rhapsody_cib::{Cib, RuleContext, nvpair};
 use rhapsody_host::unix_seconds;

@@ -9,7 +9,8 @@ mod units;
 
 use super::{Roles, Step, simulate};
 use crate::commands::cib::current;
-use crate::commands::{Ctx, Done, wait};
+use crate::commands::wait;
+use crate::run::{Ctx, Done};
 use placement::Placement;
 use rhapsody_cib::{Cib, Element};
 use rhapsody_ops::awaited::{Awaited, Wish};

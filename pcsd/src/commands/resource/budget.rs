@@ -1,8 +1,9 @@
 //! Refills the budget of a health check's remedies, which its agent keeps in a node attribute.
 
 use crate::auth::User;
-use crate::commands::sink::Sink;
-use crate::commands::{Ctx, Done, Stop, cib, commit};
+use crate::commands::cib;
+use crate::run::sink::Sink;
+use crate::run::{Ctx, Done, Stop, commit};
 use rhapsody_cib::Cib;
 use rhapsody_ops::resource::{check, tree};
 use rhapsody_readiness::checks::budgets;

@@ -2,10 +2,11 @@
 
 use super::awaited::Expectation;
 use super::{active_nodes, budget};
+use crate::commands::cib;
 use crate::commands::cluster::{check_acls, refused, respell};
 use crate::commands::engine::guard;
 use crate::commands::preview::Scenario;
-use crate::commands::{Ctx, Done, cib};
+use crate::run::{Ctx, Done};
 use rhapsody_cib::{Cib, Element, duration};
 use rhapsody_engine::{AttributeUpdate, Scope, node_state};
 use rhapsody_ops::awaited::Wish;

@@ -18,8 +18,8 @@ pub mod undo_log;
 
 use super::cib::{current, whole};
 use super::live::operate;
-use super::{Ctx, Done, Stop, commit};
-use crate::acl_filter;
+use crate::auth::acl_filter;
+use crate::run::{Ctx, Done, Stop, commit};
 use rhapsody_cib::{Cib, constraints};
 use rhapsody_host::unix_seconds;
 use rhapsody_ops::resource::{check, tree};
@@ -107,7 +107,7 @@ impl Roles {
 
 /// Runs the checks that applying the change would run, so that a command can fail before it stops anything.
 pub(super) async fn check_change(ctx: &Ctx, old: &Cib, new: &Cib) -> Done {
-    super::sbd::timeout_property::check_change(ctx, old, new).await?;
+    super::stonith::sbd::timeout_property::check_change(ctx, old, new).await?;
     if ctx.user.is_superuser() {
         return Ok(());
     }

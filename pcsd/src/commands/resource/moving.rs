@@ -10,12 +10,13 @@ use super::{
     Consequences, Roles, Step, Trial, budget, constraint_ids, effects_of, nodes_in_roles, primitives_of,
     retry, simulate,
 };
-use crate::cluster_files::own_name;
 use crate::commands::cib::current;
 use crate::commands::cluster::respell;
 use crate::commands::preview::Scenario;
 use crate::commands::rolling::{advice, stale};
-use crate::commands::{Ctx, Done, Stop, commit, wait};
+use crate::commands::wait;
+use crate::local::cluster_files::own_name;
+use crate::run::{Ctx, Done, Stop, commit};
 use rhapsody_cib::{Cib, ids};
 use rhapsody_engine::node_state;
 use rhapsody_host::unix_seconds;

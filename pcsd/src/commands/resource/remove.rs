@@ -4,7 +4,9 @@
 use super::stopping::StopLease;
 use super::{Step, Trial, active_nodes, apply_step, budget};
 use crate::commands::cib::current;
-use crate::commands::{Ctx, Done, Stop, addresses, conf, live};
+use crate::commands::guards::addresses;
+use crate::commands::{conf, live};
+use crate::run::{Ctx, Done, Stop};
 use rhapsody_cib::Cib;
 use rhapsody_host::unix_seconds;
 use rhapsody_ops::cluster::cib_push;

@@ -2,11 +2,12 @@
 
 use super::simulate;
 use crate::app::App;
+use crate::commands::cluster;
 use crate::commands::engine::guard;
 use crate::commands::rolling::background_ctx;
-use crate::commands::{Ctx, Done, cluster};
 use crate::duties::observer::{self, Interest};
 use crate::duties::{Next, Work};
+use crate::run::{Ctx, Done};
 use rhapsody_cib::Cib;
 use rhapsody_engine::{Scope, VersionKey};
 use rhapsody_ops::resource::check::{FAIL_OPEN, RETRY_START};

@@ -2,7 +2,7 @@
 
 use super::awaited::Expectation;
 use super::{Consequences, Step, Trial, primitives_of};
-use crate::commands::{Ctx, Done, Stop, commit};
+use crate::run::{Ctx, Done, Stop, commit};
 use rhapsody_ops::resource::switch::Request;
 use rhapsody_ops::table;
 use rhapsody_reports::messages;

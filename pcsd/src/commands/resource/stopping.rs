@@ -3,7 +3,8 @@
 
 use super::active_nodes;
 use crate::commands::cib::current;
-use crate::commands::{Ctx, Done, Stop, cluster};
+use crate::commands::cluster;
+use crate::run::{Ctx, Done, Stop};
 use rhapsody_cib::{Cib, Element};
 use rhapsody_engine::EngineError;
 use rhapsody_reports::core::CoreError;

@@ -5,11 +5,11 @@
 use super::{Step, Trial, apply_step};
 use crate::app::App;
 use crate::auth::User;
-use crate::cluster_files::own_name;
 use crate::commands::cib::current;
-use crate::commands::commit::{self, Attempt};
-use crate::commands::{Ctx, Done, Sink, Stop};
 use crate::duties::{Id, Next, Work};
+use crate::local::cluster_files::own_name;
+use crate::run::commit::{self, Attempt};
+use crate::run::{Ctx, Done, Sink, Stop};
 use rhapsody_cib::Cib;
 use rhapsody_host::{files, unix_seconds};
 use rhapsody_ops::ids;

@@ -4,7 +4,8 @@
 use crate::commands::readiness::planned;
 use crate::commands::replicas::Comparison;
 use crate::commands::resource::{Step, simulate};
-use crate::commands::{Ctx, Done, Sink, cib, live};
+use crate::commands::{cib, live};
+use crate::run::{Ctx, Done, Sink};
 use futures_util::future::join_all;
 use rhapsody_ops::guards::Consent;
 use rhapsody_procedures::runner::Cluster as _;

@@ -2,8 +2,9 @@
 //! request.
 
 use super::now;
+use crate::commands::cib;
 use crate::commands::resource::simulate;
-use crate::commands::{Ctx, Done, cib};
+use crate::run::{Ctx, Done};
 use futures_util::future::join_all;
 use rhapsody_procedures::{Answer, TARGETS_MAX};
 use rhapsody_readiness::Layout;

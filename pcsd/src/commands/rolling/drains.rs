@@ -1,6 +1,6 @@
 //! Protects drains from a PUT. Its body is often older than the drain, so it may name a standby that is off.
 
-use crate::commands::{Ctx, Done};
+use crate::run::{Ctx, Done};
 use rhapsody_cib::{Cib, nvpair};
 use rhapsody_procedures::records;
 use rhapsody_reports::{Report, messages};

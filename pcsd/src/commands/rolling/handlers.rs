@@ -1,9 +1,11 @@
 //! The commands that begin or change a drain, a rolling reboot or a rehearsal. Each needs an unrestricted user.
 
 use super::{background_ctx, own_name, waits};
+use crate::commands::cluster::{self, lifecycle};
 use crate::commands::preview::Scenario;
 use crate::commands::readiness::planned::authorize;
-use crate::commands::{Ctx, Done, cib, cluster, lifecycle, remote_node};
+use crate::commands::{cib, remote_node};
+use crate::run::{Ctx, Done};
 use rhapsody_cib::Cib;
 use rhapsody_engine::Scope;
 use rhapsody_procedures::runner::Cluster as _;

@@ -2,10 +2,10 @@
 
 use crate::app::App;
 use crate::auth::User;
-use crate::commands::fence_test::probe::boot_id;
-use crate::commands::{Ctx, Done};
+use crate::commands::stonith::fence_test::probe::boot_id;
 use crate::duties::{Next, Work};
 use crate::peers;
+use crate::run::{Ctx, Done};
 use rhapsody_engine::systemd;
 use rhapsody_host::files;
 use rhapsody_requests::{CLUSTER_REBOOT_OBSTACLE, Nothing};
@@ -77,7 +77,7 @@ impl Work for StartAfterReboot {
         if boot_id() == Some(previous_boot) {
             return Next::NEVER;
         }
-        let error = crate::local_node::start(app).await.err();
+        let error = crate::local::node::start(app).await.err();
         clear_start_request(app);
         Next::NEVER.with_error(
             error.map(|error| {

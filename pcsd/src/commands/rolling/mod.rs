@@ -15,10 +15,10 @@ pub mod start_state;
 pub mod survey;
 pub mod waits;
 
-use super::{Ctx, Sink};
 use crate::app::App;
 use crate::auth::User;
 use crate::duties::{Next, Work, observer};
+use crate::run::{Ctx, Sink};
 use rhapsody_procedures::Watch;
 use std::sync::Arc;
 
@@ -29,7 +29,7 @@ pub(super) fn now() -> i64 {
 
 /// The name of this node, from the engine if that is running.
 pub(super) async fn own_name(app: &App) -> String {
-    app.engine().local_node().await.unwrap_or_else(|_| crate::cluster_files::own_name(app))
+    app.engine().local_node().await.unwrap_or_else(|_| crate::local::cluster_files::own_name(app))
 }
 
 /// A superuser context for work that no client waits for.

@@ -4,7 +4,7 @@ use crate::auth::User;
 use crate::commands::readiness::planned;
 use crate::commands::replicas::{Comparison, LAG_MAX};
 use crate::commands::resource::simulate;
-use crate::commands::{Ctx, Done, Sink, Stop};
+use crate::run::{Ctx, Done, Sink, Stop};
 use futures_util::future::join_all;
 use rhapsody_cib::Cib;
 use rhapsody_ops::resource::{move_constraints, tree};

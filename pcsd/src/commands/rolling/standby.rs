@@ -1,11 +1,12 @@
 //! Standby and maintenance of nodes, with a recorded reason and an optional end time.
 
 use super::{advice, own_name};
-use crate::commands::commit::{apply, attempts};
+use crate::commands::cib;
 use crate::commands::live::operate;
 use crate::commands::preview::Scenario;
 use crate::commands::resource::Step;
-use crate::commands::{Ctx, Done, Stop, cib};
+use crate::run::commit::{apply, attempts};
+use crate::run::{Ctx, Done, Stop};
 use rhapsody_cib::Cib;
 use rhapsody_ops::table;
 use rhapsody_procedures::records::{self, Mode, Reason};

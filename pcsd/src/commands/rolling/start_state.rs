@@ -5,8 +5,9 @@
 
 use super::{background_ctx, now};
 use crate::app::App;
-use crate::commands::{Ctx, Done, cib, cluster};
+use crate::commands::{cib, cluster};
 use crate::duties::{Next, Work, observer};
+use crate::run::{Ctx, Done};
 use rhapsody_cib::Cib;
 use rhapsody_engine::AttributeUpdate;
 use rhapsody_procedures::records::{self, Reason, STANDBY_REASON};
@@ -43,7 +44,7 @@ async fn store(app: &Arc<App>) -> Result<(), String> {
         return Ok(());
     }
     let _guard = ONE_AT_A_TIME.lock().await;
-    let node = crate::cluster_files::own_name(app);
+    let node = crate::local::cluster_files::own_name(app);
     let values = app.engine().attribute(START_STATE.to_owned(), Some(node.clone())).await.unwrap_or_default();
     let Some(value) = values.into_iter().find_map(|attribute| attribute.value) else { return Ok(()) };
     let ctx = background_ctx(app);

@@ -1,7 +1,7 @@
 //! Shows a client what its drain, return or rehearsal is waiting for. A command's reports arrive only with its response.
 
 use crate::commands::readiness::planned::authorize;
-use crate::commands::{Ctx, Done};
+use crate::run::{Ctx, Done};
 use rhapsody_requests::rolling::WaitOf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 

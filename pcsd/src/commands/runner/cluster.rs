@@ -1,12 +1,13 @@
 //! Connects procedures to the engine, to the surveys of the nodes, and to this machine.
 
-use crate::commands::commit::{Attempt, apply};
-use crate::commands::fence_test::probe::boot_id;
 use crate::commands::readiness::{self, planned};
 use crate::commands::resource::{retry, simulate};
 use crate::commands::rolling::{self, machine, monitors, seen, survey};
-use crate::commands::{Ctx, Done, cib, cluster, cluster_lock, engine, replicas};
+use crate::commands::stonith::fence_test::probe::boot_id;
+use crate::commands::{cib, cluster, engine, replicas};
 use crate::duties::observer;
+use crate::run::commit::{Attempt, apply};
+use crate::run::{Ctx, Done, cluster_lock};
 use rhapsody_cib::Cib;
 use rhapsody_engine::AttributeUpdate;
 use rhapsody_procedures::records::restored::Seen;

@@ -2,8 +2,8 @@
 
 use crate::app::App;
 use crate::commands::calls::{CLUSTER_PROCEDURE_PART, Json};
-use crate::commands::{Ctx, Done, on_nodes};
 use crate::peers::PeerError;
+use crate::run::{Ctx, Done, on_nodes};
 use rhapsody_host::state::StateFile;
 use rhapsody_host::{Paths, files};
 use rhapsody_procedures::files::{Entry, Reply};

@@ -8,8 +8,9 @@ mod steps;
 pub use steps::{RELOAD_TIMEOUT, add_known_hosts, introduce};
 
 use super::resource::simulate;
-use super::{Ctx, Done, readiness, rolling};
-use crate::cancellation::Cancellation;
+use super::{readiness, rolling};
+use crate::run::cancellation::Cancellation;
+use crate::run::{Ctx, Done};
 use rhapsody_conf::Conf;
 use rhapsody_procedures::admission::{self, Claims};
 use rhapsody_procedures::files::{Command, Entry, Nodes, Order, Outcome, Reply};
@@ -37,7 +38,8 @@ pub fn command(
     force: bool,
     skip_offline: bool,
 ) -> Done<Command> {
-    let mut command = Command::new(claim_of(ctx, declaration)?, &super::words(declaration.name()), nodes);
+    let mut command =
+        Command::new(claim_of(ctx, declaration)?, &crate::run::words(declaration.name()), nodes);
     (command.force, command.skip_offline) = (force, skip_offline);
     Ok(command)
 }
@@ -128,7 +130,7 @@ impl Files for Ctx {
     }
 
     fn listed_nodes(&self) -> Vec<String> {
-        crate::cluster_files::node_names(&self.app)
+        crate::local::cluster_files::node_names(&self.app)
     }
 
     fn exchange<'a>(

@@ -1,9 +1,9 @@
 //! What a procedure on files asks the nodes before it makes its plan.
 
-use crate::commands::hosts::unreachable_report;
+use crate::commands::access::hosts::unreachable_report;
 use crate::commands::services::all_succeeded;
-use crate::commands::{Ctx, Done, Stop};
 use crate::peers::{self, PeerError, PeerRequest};
+use crate::run::{Ctx, Done, Stop};
 use rhapsody_conf::Conf;
 use rhapsody_procedures::files::Nodes;
 use rhapsody_reports::{Report, messages};

@@ -2,9 +2,10 @@
 
 use super::resources::unit_resources;
 use crate::commands::calls::{CLUSTER_SURVEY_PART, expecting};
+use crate::commands::guards::checks;
 use crate::commands::rolling::survey::{self, Request};
-use crate::commands::{Ctx, Done, Stop, checks, on_nodes};
-use crate::diagnosis::spares::{self, Harms};
+use crate::detectors::spares::{self, Harms};
+use crate::run::{Ctx, Done, Stop, on_nodes};
 use rhapsody_agents_run::units;
 use rhapsody_cib::Cib;
 use rhapsody_host::system::RUNTIME_UNITS;

@@ -1,7 +1,7 @@
 //! Reads how a unit failed from this node's journal. The unit's own state is gone once it is started again.
 
 use crate::commands::calls::Json;
-use crate::commands::{Ctx, Done, on_nodes};
+use crate::run::{Ctx, Done, on_nodes};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 

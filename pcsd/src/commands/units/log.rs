@@ -3,9 +3,10 @@
 use super::failures::mask_line;
 use super::journal::Request;
 use super::unit_of;
-use crate::acl_filter;
+use crate::auth::acl_filter;
 use crate::commands::calls::UNIT_JOURNAL_PART;
-use crate::commands::{Ctx, Done, cib, on_nodes};
+use crate::commands::cib;
+use crate::run::{Ctx, Done, on_nodes};
 use rhapsody_cib::secrets;
 use rhapsody_ops::resource::tree;
 use rhapsody_reports::messages;

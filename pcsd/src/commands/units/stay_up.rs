@@ -2,7 +2,7 @@
 
 use super::journal::exit_text;
 use crate::commands::calls::{Json, UNIT_STAYS_UP_PART};
-use crate::commands::{Ctx, Done, on_nodes};
+use crate::run::{Ctx, Done, on_nodes};
 use rustix::time::{ClockId, clock_gettime};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -1,11 +1,14 @@
 //! Gives `resource create-service` the warnings that `cluster check` has about a unit, as far as they need no run.
 
-use crate::cluster_files;
+use crate::commands::access::hosts;
 use crate::commands::calls::{CLUSTER_SURVEY_PART, expecting};
+use crate::commands::cib;
+use crate::commands::guards::checks;
 use crate::commands::rolling::survey::Request;
-use crate::commands::{Ctx, Done, checks, cib, hosts, on_nodes};
-use crate::diagnosis::probes::{NodeResults, units};
-use crate::diagnosis::spares;
+use crate::detectors::probes::{NodeResults, units};
+use crate::detectors::spares;
+use crate::local::cluster_files;
+use crate::run::{Ctx, Done, on_nodes};
 use rhapsody_host::unix_seconds;
 use rhapsody_ops::resource::tree;
 use rhapsody_readiness::acknowledged;

@@ -2,10 +2,11 @@
 
 use super::survey::{Reading, Wanted};
 use super::{Command, Part, ask, setting};
-use crate::commands::{Ctx, Done, Stop, cib, commit, resource};
-use crate::drbd;
-use crate::drbd::config::Resource;
-use crate::drbd::metadata::Metadata;
+use crate::commands::{cib, resource};
+use crate::local::drbd;
+use crate::local::drbd::config::Resource;
+use crate::local::drbd::metadata::Metadata;
+use crate::run::{Ctx, Done, Stop, commit};
 use rhapsody_cib::Cib;
 use rhapsody_host::Paths;
 use rhapsody_ops::resource::tree;
@@ -141,7 +142,7 @@ fn refuse_each(ctx: &Ctx, node: Option<&str>, reasons: &[String]) -> Done {
     for reason in reasons {
         refuse(ctx, node, reason);
     }
-    crate::commands::stop_unless(reasons.is_empty())
+    crate::run::stop_unless(reasons.is_empty())
 }
 
 async fn prepare(ctx: &Ctx, request: &AdoptVolume) -> Done<Planned> {

@@ -4,7 +4,7 @@ use super::newest::{self, Lone};
 use super::protection;
 use super::survey::Reading;
 use crate::commands::replicas::{self, Comparison};
-use crate::drbd::state::{CLIENT, CONNECTED, DISKLESS, STAND_ALONE, State, UP_TO_DATE};
+use crate::local::drbd::state::{CLIENT, CONNECTED, DISKLESS, STAND_ALONE, State, UP_TO_DATE};
 use rhapsody_cib::Cib;
 use rhapsody_ops::volume::{self, Mirror};
 use rhapsody_procedures::volume::Reply;

@@ -3,7 +3,9 @@
 use super::disks::{self, Mention};
 use super::{blocking, records};
 use crate::app::App;
-use crate::drbd::{self, config::Config, handlers::Surroundings};
+use crate::local::drbd;
+use crate::local::drbd::config::Config;
+use crate::local::drbd::handlers::Surroundings;
 use rhapsody_cib::Cib;
 use rhapsody_host::{Paths, addresses, files};
 use rhapsody_procedures::volume::{Examination, Facts, Handlers, PORTS, Reply, path_of_file};
@@ -167,7 +169,7 @@ pub(super) fn mentions(paths: &Paths, cib: &Cib, config: &Config, own: &str) -> 
             add(&field.replace('"', ""), format!("in {file}"));
         }
     }
-    let sbd = crate::daemons::sbd::settings(paths)
+    let sbd = crate::local::daemons::sbd::settings(paths)
         .map_err(|error| format!("cannot read sbd's settings: {error}"))?;
     sbd.values().for_each(|value| add(value, "in the settings of sbd".to_owned()));
     for resource in cib.resources().into_iter().flat_map(|section| cib.descendants(section)) {

@@ -2,7 +2,7 @@
 
 use super::{IO_TIMEOUT, disks, examination, meeting, records};
 use crate::app::App;
-use crate::drbd;
+use crate::local::drbd;
 use rhapsody_host::files;
 use rhapsody_procedures::volume::{Disk, Host, Record, Reply, Stage, Stamp, Target, path_of_file};
 use std::fs::File;

@@ -4,10 +4,11 @@
 
 use super::survey::{Reading, Wanted};
 use super::{Command, Part, ask, ask_or_silence};
-use crate::commands::{Ctx, Done, cib, commit, resource};
-use crate::drbd;
-use crate::drbd::config::Resource;
-use crate::drbd::state::{CLIENT, CONSISTENT, DISKLESS, Node, OUTDATED, State, UP_TO_DATE};
+use crate::commands::{cib, resource};
+use crate::local::drbd;
+use crate::local::drbd::config::Resource;
+use crate::local::drbd::state::{CLIENT, CONSISTENT, DISKLESS, Node, OUTDATED, State, UP_TO_DATE};
+use crate::run::{Ctx, Done, commit};
 use rhapsody_cib::ClusterOptions;
 use rhapsody_host::Paths;
 use rhapsody_ops::volume::{self, Mirror};
@@ -103,7 +104,7 @@ async fn store_bar(ctx: &Ctx, mirror: &Mirror, node: &str) -> Done {
             return Ok(());
         }
     }
-    Err(crate::commands::Stop)
+    Err(crate::run::Stop)
 }
 
 async fn prepare(ctx: &Ctx, request: &mut PromoteCopy) -> Done<Planned> {

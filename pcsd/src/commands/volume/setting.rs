@@ -1,7 +1,7 @@
 //! What a creation needs of the cluster: its nodes in service, fencing, and a link.
 
-use crate::commands::{Ctx, Done};
-use crate::diagnosis::probes::fencings::switching::switches_power;
+use crate::detectors::probes::fencings::switching::switches_power;
+use crate::run::{Ctx, Done};
 use rhapsody_cib::ClusterOptions;
 use rhapsody_conf::Settings;
 use rhapsody_fencing::coverage::Coverage;
@@ -22,7 +22,7 @@ pub async fn gather(ctx: &Ctx, request: &CreateVolume) -> Done<Setting> {
     if let Some(node) = request.disks.keys().find(|node| !view.is_online(node)) {
         return Err(refuse(format!("{node} is not online")));
     }
-    let conf = crate::corosync::usable(&ctx.app.paths)
+    let conf = crate::local::corosync::usable(&ctx.app.paths)
         .ok_or_else(|| refuse("corosync.conf cannot be read".to_owned()))?;
     let settings = conf.settings();
     let mut secret = [0; SECRET_BYTES];

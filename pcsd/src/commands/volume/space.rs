@@ -2,8 +2,8 @@
 
 use super::{Part, ask, survey};
 use crate::commands::diagnose::node::disks;
-use crate::commands::{Ctx, Done};
-use crate::drbd;
+use crate::local::drbd;
+use crate::run::{Ctx, Done};
 use futures_util::future::join_all;
 use rhapsody_ops::volume;
 use rhapsody_procedures::runner::Cluster as _;

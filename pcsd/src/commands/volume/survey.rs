@@ -3,11 +3,12 @@
 use super::diagnosis::{self, Diagnosis};
 use super::{Part, ask, disks, examination, records};
 use crate::app::App;
-use crate::commands::{Ctx, Done, readiness};
-use crate::drbd;
-use crate::drbd::config::Resource;
-use crate::drbd::handlers::{Defects, Surroundings};
-use crate::drbd::state::{CONNECTED, Generations, State};
+use crate::commands::readiness;
+use crate::local::drbd;
+use crate::local::drbd::config::Resource;
+use crate::local::drbd::handlers::{Defects, Surroundings};
+use crate::local::drbd::state::{CONNECTED, Generations, State};
+use crate::run::{Ctx, Done};
 use futures_util::future::join_all;
 use rhapsody_host::Paths;
 use rhapsody_ops::volume::{self, Mirror};
@@ -222,5 +223,5 @@ pub async fn check_removal(ctx: &Ctx, removed: &[String], is_forced: bool) -> Do
         may_go_on &= !report.is_error();
         ctx.report(report);
     }
-    crate::commands::stop_unless(may_go_on)
+    crate::run::stop_unless(may_go_on)
 }

@@ -145,7 +145,7 @@ pub fn unfinished(app: &App) -> Vec<Condition> {
     match survey::unfinished(&app.paths) {
         Ok(own) => {
             let mut all =
-                app.mirrors.notices.foreign_to(&crate::cluster_files::own_name(app), Instant::now());
+                app.mirrors.notices.foreign_to(&crate::local::cluster_files::own_name(app), Instant::now());
             all.extend(own);
             all.into_iter().map(condition).collect()
         }

@@ -2,9 +2,10 @@
 
 use crate::app::App;
 use crate::auth::cluster_key;
-use crate::commands::{Ctx, Done};
-use crate::known_hosts::Destination;
-use crate::{cluster_files, corosync, peers};
+use crate::local::{cluster_files, corosync};
+use crate::peers;
+use crate::peers::known_hosts::Destination;
+use crate::run::{Ctx, Done};
 use futures_util::future::join_all;
 use rhapsody_requests::workstation::PeerInstances;
 use rhapsody_requests::{HOST_SUMMARY, Nothing};

@@ -1,8 +1,9 @@
 //! What a client with a list of hosts needs to know about this one.
 
 use crate::app::App;
-use crate::commands::{Ctx, Done, edited_cib};
-use crate::{cluster_files, corosync};
+use crate::commands::cluster::edited_cib;
+use crate::local::{cluster_files, corosync};
+use crate::run::{Ctx, Done};
 use rhapsody_engine::{EngineKind, corosync_conf, systemd};
 use rhapsody_node::Document;
 use rhapsody_node::replica::config::Configuration;

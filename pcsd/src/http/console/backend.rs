@@ -4,10 +4,10 @@ use super::session::Session;
 use super::{Refusal, internal_error, status_code};
 use crate::app::App;
 use crate::auth::User;
-use crate::cluster_files;
+use crate::auth::permissions::{Access, Permission};
 use crate::http::v1::problem::Problem;
 use crate::http::v1::{events, execute, view};
-use crate::permissions::{Access, Permission};
+use crate::local::cluster_files;
 use axum::response::{Html, IntoResponse, Response};
 use rhapsody_console::{Backend, Cluster, Context, Error, Failover, Mode, Outcome, Phase, Reply};
 use rhapsody_event_log::failover;
@@ -51,7 +51,7 @@ pub async fn render(
 /// The cluster as the user may see it.
 async fn view_for(app: &Arc<App>, user: &User) -> Result<Arc<view::View>, Error> {
     if !Access::Needs(Permission::Read).allows(user, &app.paths) {
-        Box::pin(crate::commands::audit::refusals::log(app, user, "console")).await;
+        Box::pin(crate::run::audit::refusals::log(app, user, "console")).await;
         return Err(Error::new(403, messages::not_authorized_to_ask(&user.name)));
     }
     view::get(app, user).await.map_err(console_error)

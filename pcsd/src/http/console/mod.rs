@@ -5,7 +5,7 @@ mod events;
 mod session;
 
 use crate::app::App;
-use crate::serve::Peer;
+use crate::server::Peer;
 use axum::Router;
 use axum::body::Body;
 use axum::extract::{Extension, Path, State};

@@ -4,11 +4,11 @@
 //! cookie: the APIs, which check no CSRF token, do not accept it.
 
 use super::{Refusal, internal_error, status_code};
-use crate::admission::{self, header_text};
 use crate::app::App;
 use crate::auth::accounts::LookupError;
 use crate::auth::{Login, User, refusals};
-use crate::serve::Peer;
+use crate::server::Peer;
+use crate::server::admission::{self, header_text};
 use axum::body::Body;
 use axum::extract::{Extension, State};
 use axum::http::{HeaderMap, HeaderName, StatusCode, header};

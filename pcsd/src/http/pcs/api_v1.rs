@@ -1,8 +1,9 @@
 //! pcs's `/api/v1/NAME/v1`: the commands of `/api/v2` under other names, in an older envelope.
 
 use super::v0_command::{required, required_json};
-use crate::commands::{self, Sink};
+use crate::commands;
 use crate::http::{Call, Reply};
+use crate::run::Sink;
 use rhapsody_agents_catalog::{AgentName, Agents};
 use rhapsody_ops::{agents, conf, dto, table};
 use rhapsody_reports::Report;
@@ -73,7 +74,7 @@ pub async fn run(call: Call) -> Reply {
     };
     let include_metadata = params["describe"] != false;
     let mut envelope = execute(&call, name, params).await;
-    if commands::declaration(name).is_some_and(|command| command.describes_agents) {
+    if crate::run::declaration(name).is_some_and(|command| command.describes_agents) {
         envelope.data = describe_agents(&call, envelope.data, include_metadata).await;
     }
     Reply::json(&envelope)
@@ -118,7 +119,7 @@ pub async fn agent_metadata(call: Call, parameter: &str) -> Result<Reply, Reply>
 async fn execute(call: &Call, name: &str, params: Value) -> Envelope {
     let command = Command { command_name: name.to_owned(), params, options: CommandOptions::default() };
     let reports = Sink::for_client(call.connected.clone());
-    let (finish, data) = commands::run(call.app.clone(), call.user.clone(), command, reports.clone()).await;
+    let (finish, data) = crate::run::run(call.app.clone(), call.user.clone(), command, reports.clone()).await;
     let report_list = reports.list();
     let denial = report_list.iter().find(|report| report.message.code == "NOT_AUTHORIZED");
     let status = match (finish, denial) {

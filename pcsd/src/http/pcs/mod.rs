@@ -18,9 +18,9 @@ mod v0_status;
 mod v0_sync;
 mod v2;
 
+use crate::auth::permissions::Access::{self, Needs, Public, Token};
+use crate::auth::permissions::Permission::{Full, Grant, Read, Write};
 use crate::http::{Call, Reply};
-use crate::permissions::Access::{self, Needs, Public, Token};
-use crate::permissions::Permission::{Full, Grant, Read, Write};
 use axum::http::Method;
 use rhapsody_requests::daemons::ServiceAction::{Disable, Enable, Start, Stop};
 use std::collections::HashMap;
@@ -69,9 +69,9 @@ impl Route {
             return (self.run)(call);
         }
         let name = self.path.trim_start_matches("/remote/").replace('_', " ");
-        let words = format!("{name} node={}", crate::cluster_files::own_name(&call.app));
+        let words = format!("{name} node={}", crate::local::cluster_files::own_name(&call.app));
         Box::pin(async move {
-            let record = crate::commands::audit::PendingRecord::begin(&call.app, &call.user, words).await;
+            let record = crate::run::audit::PendingRecord::begin(&call.app, &call.user, words).await;
             let reply = (self.run)(call).await;
             record.write(reply.status == 200).await;
             reply
@@ -104,7 +104,7 @@ pub static ROUTES: &[Route] = &[
     // Its body is authenticated by the cluster's key.
     route!(Post "/remote/node_proof", Public, crate::auth::cluster_key::respond),
     // Its body has a join token.
-    route!(Post "/remote/join", Public, crate::commands::join::member::respond),
+    route!(Post "/remote/join", Public, crate::commands::cluster::join::member::respond),
     route!(Any "/remote/check_auth", Token, v0::check_auth),
     route!(Any "/remote/renew_token", Token, v0::renew_token),
     route!(Any "/remote/capabilities", Token, v0::capabilities),

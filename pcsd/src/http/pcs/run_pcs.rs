@@ -4,10 +4,10 @@
 //! apply to it as to any other request.
 
 use super::v0_command::required_json;
+use crate::auth::permissions::{Access, Permission};
 use crate::auth::{self, accounts};
-use crate::commands::audit::PendingRecord;
 use crate::http::{Call, Reply};
-use crate::permissions::{Access, Permission};
+use crate::run::audit::PendingRecord;
 use rhapsody_engine::{programs, tool};
 use serde_json::{Value, json};
 use std::time::Duration;

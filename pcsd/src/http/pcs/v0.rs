@@ -1,8 +1,8 @@
 //! v0: logins, tokens, and information about this host.
 
 use crate::auth::{self, Login, refusals};
-use crate::host_info;
 use crate::http::{Call, HTML, Reply};
+use crate::local::host_info;
 use serde_json::json;
 
 /// Logs in and returns the token. Wrong credentials get status 200 and an empty body, whatever the cause.

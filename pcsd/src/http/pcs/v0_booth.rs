@@ -1,8 +1,8 @@
 //! v0: booth's files, from and to other hosts.
 
 use super::v0_command::required_json;
-use crate::booth::{self, Instance};
 use crate::http::{Call, Reply};
+use crate::local::booth::{self, Instance};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use rhapsody_host::Paths;
 use rhapsody_host::files::read_optional;

@@ -2,9 +2,10 @@
 
 use super::v0_command::{self, context, reply};
 use crate::app::App;
-use crate::commands::{self, Sink};
+use crate::commands;
 use crate::http::{Call, Form, Reply};
-use crate::{cluster_files, local_node};
+use crate::local::{cluster_files, node};
+use crate::run::Sink;
 use rhapsody_engine::EngineError;
 use rhapsody_reports::core::CoreError;
 use rhapsody_reports::task::{Command, CommandOptions, TaskFinish};
@@ -20,9 +21,9 @@ const RELOAD_TIMEOUT: Duration = Duration::from_secs(40);
 pub async fn destroy(call: Call) -> Result<Reply, Reply> {
     let form = call.form();
     if form.get("stop_all").is_some() {
-        local_node::stop_all(&call.app).await.map_err(Reply::refused)?;
+        node::stop_all(&call.app).await.map_err(Reply::refused)?;
     }
-    local_node::destroy(&call.app).await.map_err(Reply::refused)?;
+    node::destroy(&call.app).await.map_err(Reply::refused)?;
     prepare_for_next_cluster(&call.app, &form).await.map_err(Reply::refused)?;
     Ok(Reply::text("Successfully destroyed cluster"))
 }
@@ -31,18 +32,18 @@ pub async fn destroy(call: Call) -> Result<Reply, Reply> {
 /// `added` is present if the cluster exists already, and `new` in a setup.
 async fn prepare_for_next_cluster(app: &App, form: &Form) -> Result<(), String> {
     if let Some(engine) = form.get("engine") {
-        local_node::select_engine(app, engine)?;
+        node::select_engine(app, engine)?;
     }
     // Pacemaker adds that default by itself.
     if form.get("new").is_some() && form.get("engine") != Some("pacemaker") {
-        local_node::request_default_stickiness(app)?;
+        node::request_default_stickiness(app)?;
     }
     if form.get("added").is_some() {
-        local_node::mark_as_added(app)?;
+        node::mark_as_added(app)?;
     }
     // `local_node::destroy` has disabled sbd and the quorum device only as the former engine runs them, so repeat that for
     // the selected one. Debian enables the sbd service on installation, and Corosync would then need a watchdog.
-    crate::daemons::leave_cluster(app).await.map_err(|error| format!("{error:#}"))
+    crate::local::daemons::leave_cluster(app).await.map_err(|error| format!("{error:#}"))
 }
 
 pub async fn enable(call: Call) -> Reply {
@@ -68,14 +69,14 @@ async fn set_enabled(call: &Call, enabled: bool) -> Reply {
 /// Without `force`, a node whose `cib.xml` was edited is not started.
 pub async fn start(call: Call) -> Reply {
     if call.form().get("force").is_none()
-        && let Some(refusal) = crate::commands::edited_cib::refusal(&call.app)
+        && let Some(refusal) = crate::commands::cluster::edited_cib::refusal(&call.app)
     {
         return Reply::refused(format!("{} with 'rhapsody cluster start --force'", refusal.message));
     }
     // The response is one text, which clients print.
-    let missing = crate::diagnosis::warnings::addresses::own_missing(&call.app);
+    let missing = crate::detectors::warnings::addresses::own_missing(&call.app);
     let note = missing.map(|missing| format!(" ({})", missing.message)).unwrap_or_default();
-    match local_node::start(&call.app).await {
+    match node::start(&call.app).await {
         Ok(()) => Reply::text(format!("Starting Cluster...{note}")),
         Err(error) => Reply::refused(format!("{error}{note}")),
     }
@@ -103,9 +104,9 @@ pub async fn stop(call: Call) -> Result<Reply, Reply> {
         return Ok(Reply::text(""));
     }
     if form.get("stop_all").is_some() {
-        local_node::stop_all(&call.app).await.map_err(Reply::refused)?;
-        local_node::stop_membership(&call.app).await.map_err(Reply::refused)?;
-        return Ok(Reply::text(local_node::ALL_STOPPED));
+        node::stop_all(&call.app).await.map_err(Reply::refused)?;
+        node::stop_membership(&call.app).await.map_err(Reply::refused)?;
+        return Ok(Reply::text(node::ALL_STOPPED));
     }
     let has_other_nodes = || cluster_files::node_names(&call.app).len() > 1;
     if component != Some("corosync") && form.get("force").is_none_or(str::is_empty) && has_other_nodes() {
@@ -115,10 +116,10 @@ pub async fn stop(call: Call) -> Result<Reply, Reply> {
         return Ok(reply(&ctx, stopped.map(|()| "")));
     }
     if component != Some("corosync") {
-        local_node::stop(&call.app).await.map_err(Reply::refused)?;
+        node::stop(&call.app).await.map_err(Reply::refused)?;
     }
     if component != Some("pacemaker") {
-        local_node::stop_membership(&call.app).await.map_err(Reply::refused)?;
+        node::stop_membership(&call.app).await.map_err(Reply::refused)?;
     }
     Ok(Reply::text(""))
 }
@@ -131,14 +132,14 @@ async fn was_started_within(app: &App, period: Duration) -> bool {
 }
 
 pub async fn node_status(call: Call) -> Reply {
-    match local_node::status(&call.app).await {
+    match node::status(&call.app).await {
         Ok(status) => Reply::v0(&status),
         Err(error) => Reply::refused(error),
     }
 }
 
 pub async fn quorum_info(call: Call) -> Reply {
-    match local_node::quorum_text(&call.app).await {
+    match node::quorum_text(&call.app).await {
         Ok(text) => Reply::text(text),
         // pcs's client compares this string.
         Err(EngineError::NotRunning) => Reply::text("Cannot initialize CMAP service\n"),
@@ -173,7 +174,7 @@ pub async fn remove_nodes_from_cib(call: Call) -> Result<Reply, Reply> {
         options: CommandOptions::default(),
     };
     let reports = Sink::default();
-    let (finish, _) = commands::run(call.app, call.user, command, reports.clone()).await;
+    let (finish, _) = crate::run::run(call.app, call.user, command, reports.clone()).await;
     let texts = reports.list().into_iter().map(|report| report.message.message).collect::<Vec<_>>();
     let code = if finish == TaskFinish::Success { "success" } else { "failed" };
     Ok(Reply::v0(&json!({"code": code, "message": texts.join("; ")})))

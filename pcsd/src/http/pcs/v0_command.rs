@@ -1,7 +1,8 @@
 //! Support for `/remote` routes that are aliases of a command. They call its function, under the route's permission.
 
-use crate::commands::{self, Ctx, Done, Sink, stop_unless};
+use crate::commands;
 use crate::http::{Call, Reply};
+use crate::run::{Ctx, Done, Sink, stop_unless};
 use rhapsody_ops::guards;
 use rhapsody_reports::Report;
 use rhapsody_reports::task::{Command, CommandOptions, TaskFinish};
@@ -15,7 +16,7 @@ pub fn context(call: &Call) -> Ctx {
 /// Runs a whole command, with its guards, its lock and its audit record.
 pub async fn run(ctx: &Ctx, name: &str, params: Value) -> Done {
     let command = Command { command_name: name.to_owned(), params, options: CommandOptions::default() };
-    let (finish, _) = commands::run(ctx.app.clone(), ctx.user.clone(), command, ctx.reports.clone()).await;
+    let (finish, _) = crate::run::run(ctx.app.clone(), ctx.user.clone(), command, ctx.reports.clone()).await;
     stop_unless(finish == TaskFinish::Success)
 }
 

@@ -1,9 +1,10 @@
 //! v0: the certificates and the client of a quorum device, and the service of a remote node.
 
 use super::v0_command::{context, reply, required, required_json};
-use crate::commands::{qdevice, services};
-use crate::daemons::Daemon;
+use crate::commands::quorum::qdevice;
+use crate::commands::services;
 use crate::http::{Call, Reply};
+use crate::local::daemons::Daemon;
 use indexmap::IndexMap;
 use rhapsody_requests::Nothing;
 use rhapsody_requests::daemons::{ImportCertificate, ServiceAction, SetupClient, SignRequest};

@@ -1,9 +1,9 @@
 //! v0: the files that other hosts write, remove and fetch on this one.
 
-use crate::backup::{Backup, Scope};
-use crate::cluster_files::{self, Overwrite, Target};
 use crate::commands::config::backup::restore_here;
 use crate::http::{Call, Reply};
+use crate::local::backup::{Backup, Scope};
+use crate::local::cluster_files::{self, Overwrite, Target};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use rhapsody_host::files;
 use serde_json::{Map, Value, json};
@@ -53,7 +53,7 @@ fn writable_target(file: &Value) -> Result<Target<'_>, String> {
         "pcs_disaster_recovery_conf" => Ok(Target::DisasterRecovery),
         kind @ ("booth_config" | "booth_authfile") => {
             let name = file["name"].as_str().unwrap_or_default();
-            crate::booth::check_name(name).map_err(|error| error.to_string())?;
+            crate::local::booth::check_name(name).map_err(|error| error.to_string())?;
             Ok(Target::Booth { name, is_key: kind == "booth_authfile" })
         }
         other => Err(format!("unsupported 'type' {other}")),
@@ -86,7 +86,7 @@ pub async fn remove_file(call: Call) -> Result<Reply, Reply> {
     let mut results = Map::new();
     for (label, target) in checked {
         if target == Target::Settings {
-            crate::permissions::forget(&call.app.paths);
+            crate::auth::permissions::forget(&call.app.paths);
         }
         let (code, message) = match files::remove(&target.path(&call.app)) {
             Ok(true) => ("deleted", String::new()),
@@ -120,7 +120,7 @@ fn invalid_file(label: &str, problem: &str) -> Reply {
 }
 
 pub async fn get_corosync_conf(call: Call) -> Reply {
-    match crate::corosync::text(&call.app.paths) {
+    match crate::local::corosync::text(&call.app.paths) {
         Ok(Some(text)) => Reply::text(text),
         _ => Reply::refused("Unable to read corosync.conf"),
     }

@@ -1,8 +1,10 @@
 //! v0: the list of permissions, and its synchronization between nodes.
 
 use super::v0_command::{context, reply, required_json};
-use crate::commands::{self, permissions, stop_unless, sync_options};
+use crate::commands;
+use crate::commands::access::{permissions, sync_options};
 use crate::http::{Call, Reply};
+use crate::run::stop_unless;
 use indexmap::IndexMap;
 use rhapsody_reports::task::{Command, CommandOptions, TaskFinish};
 use rhapsody_requests::permissions::{Entry, ReplacePermissions, SyncOptions};
@@ -74,7 +76,7 @@ pub async fn set(call: Call) -> Result<Reply, Reply> {
         options: CommandOptions::default(),
     };
     let ctx = context(&call);
-    let (finish, _) = commands::run(call.app, call.user, command, ctx.reports.clone()).await;
+    let (finish, _) = crate::run::run(call.app, call.user, command, ctx.reports.clone()).await;
     let result = stop_unless(finish == TaskFinish::Success);
     Ok(reply(&ctx, result.map(|()| "Permissions saved")))
 }

@@ -1,7 +1,8 @@
 //! v0: the routes with which other hosts check and configure sbd.
 
 use super::v0_command::{context, reply, required, required_json};
-use crate::commands::{sbd, services};
+use crate::commands::services;
+use crate::commands::stonith::sbd;
 use crate::http::{Call, Reply};
 use rhapsody_requests::Nothing;
 use rhapsody_requests::daemons::{CheckSbd, SbdConfig};

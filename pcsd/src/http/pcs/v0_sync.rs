@@ -1,16 +1,16 @@
 //! v0: the known hosts and the permissions, which the nodes synchronize with each other.
 
 use crate::app::App;
-use crate::cluster_files::{self, Outcome, Overwrite, Target};
+use crate::auth::permissions;
 use crate::http::{Call, Reply};
-use crate::known_hosts::{Host, HostsFile};
-use crate::permissions;
+use crate::local::cluster_files::{self, Outcome, Overwrite, Target};
+use crate::peers::known_hosts::{Host, HostsFile};
 use crate::replication::{self, Kind};
 use serde::Serialize;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 
-const KNOWN_HOSTS: &str = crate::known_hosts::FILE_NAME;
+const KNOWN_HOSTS: &str = crate::peers::known_hosts::FILE_NAME;
 const SETTINGS: &str = permissions::FILE_NAME;
 
 /// Edits the known hosts as `data_json={"known_hosts_add": {..}, "known_hosts_remove": {} or []}` specifies.
@@ -79,7 +79,9 @@ pub async fn get_configs(call: Call) -> Result<Reply, Reply> {
     });
     let mut response = json!({"status": "ok", "cluster_name": name, "configs": configs});
     // The members would otherwise send their tokens to a host whose join may still fail.
-    if !crate::commands::sync_options::is_on(&call.app.paths) || crate::commands::join::is_joining() {
+    if !crate::commands::access::sync_options::is_on(&call.app.paths)
+        || crate::commands::cluster::join::is_joining()
+    {
         response["paused"] = json!(true);
     }
     Ok(Reply::v0(&response))

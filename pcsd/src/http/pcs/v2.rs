@@ -1,7 +1,8 @@
 //! `/api/v2/task/*`, in the same format as in pcs.
 
-use crate::commands::{self, Sink};
+use crate::commands;
 use crate::http::{Call, JSON, Reply};
+use crate::run::Sink;
 use rhapsody_reports::task::{Command, CommandOptions, TaskResult};
 use rhapsody_reports::{Report, messages};
 use serde_json::{Value, json};
@@ -20,10 +21,10 @@ pub async fn run(call: Call) -> Reply {
         reports.push(Report::warning(messages::request_refused(text)));
     }
     let ident = uuid::Uuid::new_v4().to_string();
-    let redacted = commands::without_secrets(&command);
-    let is_read = commands::is_read(&command.command_name);
+    let redacted = crate::run::without_secrets(&command);
+    let is_read = crate::run::is_read(&command.command_name);
     let mut connected = call.connected;
-    let running = commands::run(call.app, call.user, command, reports.clone());
+    let running = crate::run::run(call.app, call.user, command, reports.clone());
     let (finish, result) = tokio::select! {
         done = running => done,
         // A read is cancelled when the client disconnects. A change continues.
@@ -32,7 +33,7 @@ pub async fn run(call: Call) -> Reply {
         }
     };
     let serialized = reports.serialized_result();
-    let response = commands::task_result(ident, redacted, reports, finish, result);
+    let response = crate::run::task_result(ident, redacted, reports, finish, result);
     match serialized {
         Some(json) => with_serialized_result(&response, &json),
         None => Reply::json(&response),

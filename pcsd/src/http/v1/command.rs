@@ -8,8 +8,9 @@ use super::problem::Problem;
 use super::query::{ASYNC, DRY_RUN, FORCE, YES};
 use super::route::{Body, Route, Run, Subject};
 use super::{body, reads, schema, tasks, view};
-use crate::admission::{self, MemoryPermit};
-use crate::commands::{self, Sink};
+use crate::commands;
+use crate::run::Sink;
+use crate::server::admission::{self, MemoryPermit};
 use axum::http::Method;
 use axum::response::Response;
 use futures_util::TryFutureExt;
@@ -50,7 +51,7 @@ pub async fn handle(call: Call, route: &'static Route, run: Run, stream: axum::b
     if is_async {
         return tasks::accepted(&call, tasks::start(&call, run.command, sink, work)?).await;
     }
-    let outcome = if commands::is_read(run.command) {
+    let outcome = if crate::run::is_read(run.command) {
         work.await?
     } else {
         // A change runs to its end even if the client disconnects.

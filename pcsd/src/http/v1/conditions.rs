@@ -8,7 +8,7 @@ use super::dispatch::{Call, HandlerResult};
 use super::problem::Problem;
 use super::route::{Action, Route};
 use super::{table, view};
-use crate::commands::{Sink, versions};
+use crate::run::{Sink, versions};
 use axum::body::Body;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
 use axum::response::Response;

@@ -5,11 +5,12 @@ use super::problem::Problem;
 use super::view;
 use crate::app::App;
 use crate::auth::User;
-use crate::commands::audit::refusals;
+use crate::auth::permissions;
 pub use crate::commands::preview::Preview;
 use crate::commands::resource::awaited::Expectation;
-use crate::commands::{self, Ctx, Sink, preview, repetition};
-use crate::permissions;
+use crate::commands::{self, preview, repetition};
+use crate::run::audit::refusals;
+use crate::run::{Ctx, Sink};
 use rhapsody_ops::Declaration;
 use rhapsody_reports::task::{Command, TaskFinish};
 use rhapsody_reports::{Report, messages};
@@ -42,7 +43,7 @@ pub async fn run(
     options: Options,
     sink: Sink,
 ) -> Result<Outcome, Problem> {
-    let command = commands::declaration(name).ok_or_else(|| messages::command_unknown(name))?;
+    let command = crate::run::declaration(name).ok_or_else(|| messages::command_unknown(name))?;
     if !permissions::may_run(&user, command, &app.paths) {
         Box::pin(refusals::log(&app, &user, &refusals::words(command, &params))).await;
         return Err(messages::not_authorized(&user.name, name).into());
@@ -99,7 +100,7 @@ impl Execution<'_> {
             fields.extend(wait_s.take().map(|seconds| ("wait".to_owned(), seconds.into())));
         }
         // A change of corosync.conf is detected by comparing the file. An unreadable one counts as a state of its own.
-        let read_conf = || crate::corosync::text(&self.app.paths).ok();
+        let read_conf = || crate::local::corosync::text(&self.app.paths).ok();
         let conf_before = (self.command.effect == Effect::Conf).then(read_conf);
         let is_fulfilled = self.is_fulfilled(&params).await;
         // An expectation in the sink signals to the command that its caller will wait. The command then replaces this
@@ -142,7 +143,7 @@ impl Execution<'_> {
     async fn run_command(&self, params: Value) -> Option<Value> {
         let command = Command { command_name: self.name.to_owned(), params, options: Default::default() };
         let running =
-            Box::pin(commands::run(self.app.clone(), self.user.clone(), command, self.sink.clone()));
+            Box::pin(crate::run::run(self.app.clone(), self.user.clone(), command, self.sink.clone()));
         let (finish, result) = running.await;
         if finish != TaskFinish::Success {
             return None;

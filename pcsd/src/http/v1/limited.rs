@@ -14,7 +14,7 @@ const OF_A_RESOURCE: [&str; 4] = ["get_resource", "get_group", "get_clone", "exp
 
 pub fn allows(route: &Route) -> bool {
     match route.action {
-        Action::Run(run) => commands::declaration(run.command).is_some_and(|it| it.is_for_limited_tokens()),
+        Action::Run(run) => crate::run::declaration(run.command).is_some_and(|it| it.is_for_limited_tokens()),
         _ => FOR_ANY_TOKEN.iter().chain(&OF_A_RESOURCE).any(|name| *name == route.name),
     }
 }
@@ -28,7 +28,7 @@ pub async fn check_path(call: &Call, route: &Route, line: &str) -> Result<(), Pr
     let view = view::get_part(&call.app, &call.user, view::Part::Objects).await?;
     let checked = limit.check(&view.cib, &[&call.id]);
     if checked.is_err() {
-        Box::pin(commands::audit::refusals::log(&call.app, &call.user, line)).await;
+        Box::pin(crate::run::audit::refusals::log(&call.app, &call.user, line)).await;
     }
     checked.map_err(|reason| messages::not_authorized_by_limit(&call.user.name, &limit.0, &reason).into())
 }

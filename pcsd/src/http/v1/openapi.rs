@@ -4,9 +4,9 @@ use super::dispatch::{Call, HandlerResult};
 use super::problem::{self, Problem};
 use super::route::{Action, Body, Route, declaration};
 use super::{cluster_file, events, examples, idempotency, schema, table, tasks::Task, view};
+use crate::auth::permissions::Access;
 use crate::commands::{self, repetition};
 use crate::http::{HTML, JSON};
-use crate::permissions::Access;
 use axum::http::Method;
 use schemars::transform::{RecursiveTransform, Transform};
 use schemars::{Schema, SchemaGenerator};
@@ -123,7 +123,7 @@ fn operation(route: &Route, generator: &mut SchemaGenerator) -> Value {
         Access::Token => {}
     }
     if let Action::Run(run) = route.action
-        && !commands::is_read(run.command)
+        && !crate::run::is_read(run.command)
     {
         operation["x-idempotent"] = repetition::is_idempotent(declaration(run.command)).into();
     }
@@ -158,7 +158,7 @@ fn parameters(route: &Route, generator: &mut SchemaGenerator) -> Vec<Value> {
     }
     parameters.extend(route.query.iter().map(|parameter| parameter.openapi(generator)));
     parameters.extend(headers.iter().map(|name| string_parameter(name, "header")));
-    if matches!(route.action, Action::Run(run) if !commands::is_read(run.command)) {
+    if matches!(route.action, Action::Run(run) if !crate::run::is_read(run.command)) {
         parameters.push(json!({
             "name": idempotency::HEADER,
             "in": "header",

@@ -18,7 +18,7 @@ pub async fn problems(call: Call) -> HandlerResult {
     let mut problems = json!(Vec::from_iter(
         crate::status::problems(&call.app, &call.user).await?.iter().map(Condition::to_problem)
     ));
-    crate::commands::scrub(&mut problems, &view.hidden_secrets);
+    crate::run::scrub(&mut problems, &view.hidden_secrets);
     Ok(view.mark_if_stale(call.json(200, &problems)))
 }
 

@@ -6,8 +6,8 @@ use super::problem::Problem;
 use super::query::{ASYNC, DRY_RUN, FORCE, Parameter, WAIT, YES};
 use super::schema::{self, SchemaFn};
 use super::{login, reads, view::View};
+use crate::auth::permissions::{Access, Permission};
 use crate::commands;
-use crate::permissions::{Access, Permission};
 use axum::http::Method;
 use rhapsody_ops::configuration::Configuration;
 use rhapsody_ops::objects::items::ItemKind;
@@ -114,7 +114,7 @@ impl Route {
     pub fn new(method: Method, path: &str, name: &str, summary: &str, action: Action) -> Route {
         let (access, query) = match action {
             Action::Run(run) => {
-                (commands::access(run.command).unwrap_or(Access::Needs(Permission::Superuser)), run.query())
+                (crate::run::access(run.command).unwrap_or(Access::Needs(Permission::Superuser)), run.query())
             }
             _ => (Access::Needs(Permission::Read), Vec::new()),
         };

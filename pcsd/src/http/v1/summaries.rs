@@ -14,7 +14,7 @@ pub fn of(command: &str) -> Option<&'static str> {
 
 #[test]
 fn the_openapi_document_has_a_summary_for_each_command() {
-    let is_listed = |name: &&str| crate::commands::declaration(name).is_some_and(|command| !command.internal);
+    let is_listed = |name: &&str| crate::run::declaration(name).is_some_and(|command| !command.internal);
     let names = super::route::all_commands().map(|command| command.name);
     let missing: Vec<&str> = names.filter(is_listed).filter(|name| of(name).is_none()).collect();
     assert!(

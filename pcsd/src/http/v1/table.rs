@@ -365,5 +365,5 @@ fn generic_command_routes() -> Vec<Route> {
         let route = Route::new(Method::POST, &path, &name, summaries::of(command).unwrap_or(command), action);
         Route { is_internal: declaration(command).internal, ..route }
     };
-    names.into_iter().filter(|command| crate::commands::access(command).is_some()).map(route).collect()
+    names.into_iter().filter(|command| crate::run::access(command).is_some()).map(route).collect()
 }

@@ -170,7 +170,7 @@ mod tests {
         let pcsd_commands = rhapsody_requests::COMMANDS.iter().map(|row| row.signature);
         let signatures =
             pcsd_commands.chain(rhapsody_ops::signatures()).chain(rhapsody_ops::conf::signatures());
-        for command in signatures.filter(|command| crate::commands::access(command.name).is_some()) {
+        for command in signatures.filter(|command| crate::run::access(command.name).is_some()) {
             let mut body = (command.blank)();
             // The unknown field must be the only error.
             body["no/such"] = json!(1);

@@ -2,11 +2,11 @@
 
 use super::lock;
 use super::problem::Problem;
-use crate::acl_filter;
 use crate::app::App;
 use crate::auth::User;
-use crate::commands::versions;
-use crate::time_rules::TimeRules;
+use crate::auth::acl_filter;
+use crate::run::versions;
+use crate::status::time_rules::TimeRules;
 use axum::body::Bytes;
 use axum::http::{HeaderName, HeaderValue};
 use axum::response::Response;
@@ -206,7 +206,7 @@ async fn compute(app: Arc<App>, user: User, with_secrets: bool, part: Part) -> R
     let computing = tokio::task::spawn_blocking(move || {
         let whole = Cib::parse(&snapshot.cib).map_err(messages::cib_load_error)?;
         let element_count = acl_filter::count_elements(&whole);
-        let fence_loops = crate::diagnosis::warnings::fence_loops::warnings(&app, &whole);
+        let fence_loops = crate::detectors::warnings::fence_loops::warnings(&app, &whole);
         let only_for = acl::enabled(&whole).then(|| user.clone());
         // Collect the secrets of the whole CIB, so that they can also be masked in events and in the output of agents.
         let needs_copy = !with_secrets && only_for.is_some();
@@ -223,17 +223,17 @@ async fn compute(app: Arc<App>, user: User, with_secrets: bool, part: Part) -> R
         let cluster = rhapsody_scheduler::unpack_for_display(&upgraded, now);
         let mut conditions = rhapsody_status::conditions(&upgraded, &cluster);
         conditions.extend(rhapsody_procedures::records::conditions(&cib));
-        conditions.extend(crate::diagnosis::unfinished_changes(&app));
+        conditions.extend(crate::detectors::unfinished_changes(&app));
         let is_partial = acl_filter::count_elements(&cib) < element_count;
         if is_partial {
             rhapsody_status::seen_in_part(&mut conditions);
         } else {
             conditions.extend(
-                crate::diagnosis::warnings::absent_nodes::warnings(&app, &cib).into_iter().chain(fence_loops),
+                crate::detectors::warnings::absent_nodes::warnings(&app, &cib).into_iter().chain(fence_loops),
             );
-            conditions.extend(crate::diagnosis::warnings::other_core::warning(&app, &cib));
+            conditions.extend(crate::detectors::warnings::other_core::warning(&app, &cib));
             conditions.extend(app.mirrors.problems());
-            crate::diagnosis::warnings::fence_loops::add_reasons(&app, &mut fencing, &hidden_secrets);
+            crate::detectors::warnings::fence_loops::add_reasons(&app, &mut fencing, &hidden_secrets);
         }
         let status = Status { fencing, ..Status::with_conditions(&upgraded, &cluster, now, &conditions) };
         let time_rules = TimeRules::of(&upgraded, &cluster);

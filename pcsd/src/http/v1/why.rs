@@ -3,7 +3,7 @@
 use super::dispatch::{Call, HandlerResult};
 use super::problem::Problem;
 use super::view::{self, View};
-use crate::commands::scrub;
+use crate::run::scrub;
 use rhapsody_ops::objects::Kind;
 use rhapsody_reports::messages;
 use rhapsody_scheduler::explain::explain;

@@ -2,10 +2,14 @@
 
 use super::fencing::{self, OnHarm};
 use super::run_on_copy;
+use crate::commands::cluster::lifecycle;
+use crate::commands::cluster::setup::check_hosts;
 use crate::commands::conf::{self, version};
-use crate::commands::setup::check_hosts;
-use crate::commands::{Ctx, Done, Stop, lifecycle, quorum_device, quorum_view, runner, sbd};
-use crate::known_hosts::Host;
+use crate::commands::quorum::{device, view};
+use crate::commands::runner;
+use crate::commands::stonith::sbd;
+use crate::peers::known_hosts::Host;
+use crate::run::{Ctx, Done, Stop};
 use rhapsody_cib::{Cib, ClusterOptions};
 use rhapsody_conf::Conf;
 use rhapsody_host::unix_seconds;
@@ -73,7 +77,7 @@ async fn check_and_run(ctx: &Ctx, ledger: Ledger, params: &AddNodes, new: &[Stri
     let admitted = ledger.admit(ctx).await?;
     let mut members = runner::nodes::query(ctx, &conf::names(&before), flags.skip_offline()).await?;
     check_hosts(ctx, new, &after, ctx.app.engine().capabilities().engine, forced).await?;
-    quorum_device::check_installed(ctx, &after, new).await?;
+    device::check_installed(ctx, &after, new).await?;
     let sbd_files = sbd::setup::plan_new_nodes(ctx, &params.nodes, !params.no_watchdog_validation).await?;
     let after = sbd::safety::guard_conf_change(ctx, &before, after, &members.running).await?;
     if !forced
@@ -110,7 +114,7 @@ async fn has_services_to_lose(ctx: &Ctx, running: &[String]) -> bool {
     let engine = ctx.app.engine();
     let is_quorate = match engine.quorum().await {
         Ok(quorum) => quorum.quorate,
-        Err(_) => quorum_view::query(ctx, running).await.iter().any(|view| view.is_quorate),
+        Err(_) => view::query(ctx, running).await.iter().any(|view| view.is_quorate),
     };
     if !is_quorate {
         return false;

@@ -1,6 +1,7 @@
 //! Checks that a longer node list takes no fence device from its node.
 
-use crate::commands::{Ctx, Done, conf, stop_unless};
+use crate::commands::conf;
+use crate::run::{Ctx, Done, stop_unless};
 use rhapsody_cib::Cib;
 use rhapsody_conf::Conf;
 use rhapsody_reports::{Report, messages};

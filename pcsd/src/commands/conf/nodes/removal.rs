@@ -1,10 +1,13 @@
 //! `cluster node remove` and `cluster node clear`.
 
 use super::run_on_copy;
-use crate::cluster_files;
+use crate::commands::cluster::{self, lifecycle};
 use crate::commands::conf::{self, version};
 use crate::commands::config::newest::Copies;
-use crate::commands::{Ctx, Done, Stop, cib, cluster, lifecycle, live, runner, sbd, stop_unless};
+use crate::commands::stonith::sbd;
+use crate::commands::{cib, live, runner};
+use crate::local::cluster_files;
+use crate::run::{Ctx, Done, Stop, stop_unless};
 use rhapsody_host::unix_seconds;
 use rhapsody_ops::cluster::{node_forget, nodes};
 use rhapsody_ops::conf::CLUSTER_NODE_REMOVE;

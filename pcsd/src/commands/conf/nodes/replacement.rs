@@ -1,7 +1,10 @@
 //! Gives a reinstalled host the files of the node whose name it takes. corosync.conf and the CIB stay as they are.
 
-use crate::commands::setup::check_hosts;
-use crate::commands::{Ctx, Done, conf, quorum_device, runner, sbd};
+use crate::commands::cluster::setup::check_hosts;
+use crate::commands::quorum::device;
+use crate::commands::stonith::sbd;
+use crate::commands::{conf, runner};
+use crate::run::{Ctx, Done};
 use rhapsody_conf::Conf;
 use rhapsody_procedures::files::{Ledger, Plan};
 use rhapsody_reports::messages;
@@ -14,7 +17,7 @@ pub(super) async fn check_and_run(ctx: &Ctx, ledger: Ledger, params: &AddNodes, 
     let mut nodes = runner::nodes::query(ctx, &others, params.force_flags.skip_offline()).await?;
     require_addresses(ctx, &conf, names).await?;
     check_hosts(ctx, names, &conf, ctx.app.engine().capabilities().engine, false).await?;
-    quorum_device::check_installed(ctx, &conf, names).await?;
+    device::check_installed(ctx, &conf, names).await?;
     let sbd_files = sbd::setup::plan_new_nodes(ctx, &params.nodes, !params.no_watchdog_validation).await?;
     nodes.reached.extend_from_slice(names);
     admitted.run(ctx, Plan::replacement(&conf, names, sbd_files), nodes).await

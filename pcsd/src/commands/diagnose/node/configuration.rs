@@ -3,9 +3,9 @@
 use super::disks::{has_our_paths, is_virtual};
 use super::output_of;
 use super::program::{Running, name_of};
-use crate::diagnosis::spares::files::{self, parent};
-use crate::diagnosis::spares::reader::Reader;
-use crate::diagnosis::spares::{processes, settings};
+use crate::detectors::spares::files::{self, parent};
+use crate::detectors::spares::reader::Reader;
+use crate::detectors::spares::{processes, settings};
 use std::collections::{BTreeSet, VecDeque};
 
 const FILES_MAX: usize = 60;

@@ -5,8 +5,8 @@
 use super::super::notes::{Notes, Step, Weight, size};
 use super::program::Running;
 use super::{Failure, announced_output_of, in_parallel};
-use crate::diagnosis::spares::files::{self, is_below};
-use crate::diagnosis::spares::processes;
+use crate::detectors::spares::files::{self, is_below};
+use crate::detectors::spares::processes;
 use procfs_core::FromBufRead;
 use procfs_core::process::{MountInfo, MountInfos};
 use rhapsody_requests::volume::VolumeSpace;

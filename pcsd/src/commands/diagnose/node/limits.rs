@@ -2,7 +2,7 @@
 
 use super::super::notes::{Notes, Step, Weight, size};
 use super::program::{Running, name_of};
-use crate::diagnosis::spares::files::text;
+use crate::detectors::spares::files::text;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 

@@ -12,9 +12,9 @@ pub mod sockets;
 pub mod words;
 
 use crate::app::App;
-use crate::cluster_files;
 use crate::commands::calls::Json;
-use crate::commands::{Ctx, Done};
+use crate::local::cluster_files;
+use crate::run::{Ctx, Done};
 use network::Check;
 use rhapsody_agents_run::exec::{self, Command, End};
 use serde::{Deserialize, Serialize};

@@ -2,7 +2,7 @@
 
 use super::{in_parallel, output_of};
 use crate::app::{App, agent_surroundings};
-use crate::diagnosis::spares::reader::{Miss, Reader};
+use crate::detectors::spares::reader::{Miss, Reader};
 use rhapsody_agents_catalog::AgentName;
 use rhapsody_agents_run::by_hand::Call;
 use rhapsody_agents_run::surroundings;

@@ -1,6 +1,6 @@
 //! The listening sockets with their queues. The limit of a queue is not in `/proc`, so this asks sock_diag(7).
 
-use crate::diagnosis::spares::network;
+use crate::detectors::spares::network;
 use rustix::net::{self, AddressFamily, RecvFlags, SendFlags, SocketFlags, SocketType, netlink, sockopt};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;

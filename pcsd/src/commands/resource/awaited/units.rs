@@ -2,10 +2,10 @@
 
 use super::Finding;
 use super::placement::Placement;
-use crate::commands::Ctx;
 use crate::commands::resource::Roles;
 use crate::commands::units::stay_up::{self, UnitOnNode};
 use crate::commands::units::unit_of;
+use crate::run::Ctx;
 use rhapsody_cib::Cib;
 use rhapsody_ops::awaited::{Awaited, Wish};
 use rhapsody_ops::resource::tree;

@@ -3,7 +3,7 @@
 use super::switchover::{POLL_INTERVAL, score_attribute};
 use crate::commands::cib::current;
 use crate::commands::resource::{Roles, nodes_in_roles};
-use crate::commands::{Ctx, Done};
+use crate::run::{Ctx, Done};
 use rhapsody_cib::Cib;
 use rhapsody_engine::node_state;
 use rhapsody_procedures::{Instance, View};

@@ -8,7 +8,7 @@ use super::{has_moved, nodes_of_moved_role};
 use crate::commands::cib::current;
 use crate::commands::resource::simulate;
 use crate::commands::resource::undo_log::UndoEntry;
-use crate::commands::{Ctx, Done};
+use crate::run::{Ctx, Done};
 use rhapsody_cib::{Cib, nvpair};
 use rhapsody_host::unix_seconds;
 use rhapsody_procedures::{Instance, View};

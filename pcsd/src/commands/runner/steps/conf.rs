@@ -1,11 +1,11 @@
 //! The steps that write corosync.conf on the nodes, and make the running cluster reload it.
 
 use super::Results;
-use crate::cluster_files::{self, NOT_NEWER};
-use crate::commands::Ctx;
-use crate::commands::hosts::unreachable_report;
+use crate::commands::access::hosts::unreachable_report;
 use crate::commands::runner::nodes::{QUERY_TIMEOUT, skippable};
+use crate::local::cluster_files::{self, NOT_NEWER};
 use crate::peers::{self, PeerError, PeerRequest};
+use crate::run::Ctx;
 use rhapsody_procedures::files::Outcome;
 use rhapsody_reports::{Report, messages};
 use serde_json::Value;

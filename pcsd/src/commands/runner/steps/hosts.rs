@@ -1,13 +1,15 @@
 //! The steps that make a host a node of the cluster, and take it out again.
 
 use super::send_each;
-use crate::cluster_files::Target;
-use crate::commands::hosts::unreachable_report;
-use crate::commands::setup::put_files;
-use crate::commands::{Ctx, Done, Stop, conf};
-use crate::known_hosts::Host;
+use crate::auth::permissions;
+use crate::commands::access::hosts::unreachable_report;
+use crate::commands::cluster::setup::put_files;
+use crate::commands::conf;
+use crate::local::cluster_files::Target;
+use crate::local::node;
+use crate::peers::known_hosts::Host;
 use crate::peers::{self, PeerRequest};
-use crate::{local_node, permissions};
+use crate::run::{Ctx, Done, Stop};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use rhapsody_conf::Conf;
 use rhapsody_procedures::files::Outcome;
@@ -38,7 +40,7 @@ pub async fn stop(ctx: &Ctx, nodes: &[String], forced: bool) -> Outcome {
     let request = PeerRequest::post("remote/cluster_stop", &ctx.user, form)
         .with_timeout(ctx.timeout_at_least(STOP_TIMEOUT));
     let judge = |text: &str| {
-        let is_confirmed = forced || text == local_node::ALL_STOPPED;
+        let is_confirmed = forced || text == node::ALL_STOPPED;
         is_confirmed
             .then_some(None)
             .ok_or_else(|| "it has not confirmed that all its resources have stopped".to_owned())
@@ -48,8 +50,8 @@ pub async fn stop(ctx: &Ctx, nodes: &[String], forced: bool) -> Outcome {
 
 pub async fn start(ctx: &Ctx, nodes: &[String]) -> Outcome {
     // A step returns nodes that its procedure has stopped, so it must not be refused.
-    let request =
-        crate::commands::lifecycle::start_request(ctx, true).with_timeout(ctx.timeout_at_least(STOP_TIMEOUT));
+    let request = crate::commands::cluster::lifecycle::start_request(ctx, true)
+        .with_timeout(ctx.timeout_at_least(STOP_TIMEOUT));
     send_each(
         ctx,
         nodes,
@@ -118,7 +120,7 @@ fn entries_for(names: &[String], known_hosts: &BTreeMap<String, Host>) -> Map<St
 
 /// Gives the new hosts the files that a node needs, except corosync.conf.
 async fn send_keys_and_permissions(ctx: &Ctx, new: &[String]) -> Done {
-    if let Some(damage) = crate::state_files::scan::key_damage(&ctx.app) {
+    if let Some(damage) = crate::detectors::state_files::scan::key_damage(&ctx.app) {
         let path = damage.path().display().to_string();
         return Err(ctx.stop(messages::file_distribution_error_unreadable(&path, damage.reason())));
     }

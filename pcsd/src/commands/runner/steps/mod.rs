@@ -6,11 +6,14 @@ mod hosts;
 pub use conf::RELOAD_TIMEOUT;
 pub use hosts::{add_known_hosts, introduce};
 
-use crate::commands::hosts::unreachable_report;
-use crate::commands::{Ctx, Done, quorum_device, services, setup};
-use crate::daemons::Daemon;
+use crate::commands::access::hosts::unreachable_report;
+use crate::commands::cluster::setup;
+use crate::commands::quorum::device;
+use crate::commands::services;
 use crate::http;
+use crate::local::daemons::Daemon;
 use crate::peers::{self, PeerError, PeerRequest};
+use crate::run::{Ctx, Done};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use conf::WriteMode;
 use rhapsody_conf::Conf;
@@ -116,13 +119,13 @@ pub async fn perform(ctx: &Ctx, order: Order<'_>) -> Outcome {
         },
 
         Action::PrepareDevice => {
-            as_a_whole(quorum_device::prepare(ctx, &parse(&plan.before), &parse(&plan.after), seen).await)
+            as_a_whole(device::prepare(ctx, &parse(&plan.before), &parse(&plan.after), seen).await)
         }
         Action::ActivateDevice => {
-            as_a_whole(quorum_device::activate(ctx, &parse(&plan.before), &parse(&plan.after), seen).await)
+            as_a_whole(device::activate(ctx, &parse(&plan.before), &parse(&plan.after), seen).await)
         }
         Action::CertifyForDevice => {
-            as_a_whole(quorum_device::distribute_certificate(ctx, &parse(&plan.after), nodes).await)
+            as_a_whole(device::distribute_certificate(ctx, &parse(&plan.after), nodes).await)
         }
 
         Action::RemoveWatchdogTimeout => {

@@ -1,8 +1,8 @@
 use crate::commands::volume::adopt::{DiskCopy, Files, Verdict, compare, layout, objections, with_volume};
 use crate::commands::volume::space::nearly_full;
-use crate::drbd::config::Config;
-use crate::drbd::metadata::Metadata;
-use crate::drbd::tests::{AFTER_SPLIT, BEFORE_SPLIT};
+use crate::local::drbd::config::Config;
+use crate::local::drbd::metadata::Metadata;
+use crate::local::drbd::tests::{AFTER_SPLIT, BEFORE_SPLIT};
 use rhapsody_cib::Cib;
 use rhapsody_ops::volume;
 use rhapsody_procedures::volume::{Disk, Facts, Signature, Stage};

@@ -2,7 +2,7 @@
 //! kernel with RAID or the device mapper.
 
 use crate::commands::volume::{disks, examination};
-use crate::drbd::config::Config;
+use crate::local::drbd::config::Config;
 use rhapsody_cib::Cib;
 use rhapsody_host::{Paths, files};
 use rhapsody_procedures::volume::{
@@ -333,7 +333,9 @@ async fn the_generations_of_each_version_are_read_without_a_write() {
         bench.shell(&format!("{meta} set-gi {line} {peer}"));
         let before = std::fs::read(bench.paths.at(&disk)).unwrap();
         let used = read().await.unwrap();
-        assert!(used.is_whole && used.generations == crate::drbd::state::Generations::parse(line).unwrap());
+        assert!(
+            used.is_whole && used.generations == crate::local::drbd::state::Generations::parse(line).unwrap()
+        );
         assert!(std::fs::read(bench.paths.at(&disk)).unwrap() == before);
     }
     let blank = Place { disk: "/dev/disk/by-id/blank".to_owned(), version: 8, peer_id: 1 };

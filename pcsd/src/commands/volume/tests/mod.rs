@@ -98,7 +98,8 @@ fn the_file_of_each_version_is_fenced_and_takes_another_disk() {
         let quorum = if version == 9 { "options { quorum majority; }" } else { "" };
         let common =
             format!("common {{ net {{ protocol A; after-sb-0pri discard-younger-primary; }} {quorum} }}\n");
-        let resource = &crate::drbd::config::Config::parse(&(common + &file)).unwrap().resources["data"];
+        let resource =
+            &crate::local::drbd::config::Config::parse(&(common + &file)).unwrap().resources["data"];
         assert!(resource.lack_of_fencing.is_none() && resource.discarding.is_empty());
         let [fence, unfence] = Handlers::of(version).commands();
         assert_eq!((&resource.fence_command, &resource.unfence_commands), (&Some(fence), &vec![unfence]));
@@ -130,7 +131,8 @@ fn drbdadm_accepts_the_file_of_each_version() {
         ]);
         let output = command.output().unwrap();
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-        let config = crate::drbd::config::Config::parse(&String::from_utf8_lossy(&output.stdout)).unwrap();
+        let config =
+            crate::local::drbd::config::Config::parse(&String::from_utf8_lossy(&output.stdout)).unwrap();
         let resource = &config.resources["data"];
         assert_eq!(
             (resource.host("n2").unwrap().volumes[0].minor, &resource.lack_of_fencing),
@@ -147,7 +149,8 @@ fn drbdadm_accepts_the_file_of_each_version() {
         std::fs::write(&file, text).unwrap();
         let output = command.output().unwrap();
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-        let advised = crate::drbd::config::Config::parse(&String::from_utf8_lossy(&output.stdout)).unwrap();
+        let advised =
+            crate::local::drbd::config::Config::parse(&String::from_utf8_lossy(&output.stdout)).unwrap();
         assert_eq!(
             advised.resources["data"].fence_command.as_ref(),
             Some(&Handlers::of(version).commands()[0])

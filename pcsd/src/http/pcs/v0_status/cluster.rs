@@ -2,8 +2,8 @@
 
 use super::resources::Operations;
 use super::{describe, merge, node_state};
-use crate::cluster_files;
 use crate::http::{Call, Reply};
+use crate::local::cluster_files;
 use crate::peers::{self, PeerRequest, Responses};
 use rhapsody_status::Status;
 use serde_json::{Value, json};

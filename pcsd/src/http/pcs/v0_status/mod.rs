@@ -8,7 +8,7 @@ use super::v0_command::context;
 use crate::app::App;
 use crate::commands::cib;
 use crate::http::{Call, Reply};
-use crate::{cluster_files, daemons, host_info};
+use crate::local::{cluster_files, daemons, host_info};
 use resources::Operations;
 use rhapsody_cib::Cib;
 use rhapsody_conf::Conf;
@@ -92,7 +92,7 @@ async fn cluster_fields(call: &Call, status: &Status) -> Value {
     let members = app.engine().quorum().await.map(|quorum| quorum.members).unwrap_or_default();
     let (online, offline): (Vec<_>, Vec<_>) =
         node_names.iter().partition(|name| members.iter().any(|member| member.name == **name));
-    let conf = Conf::parse(&crate::corosync::text(&app.paths).ok().flatten().unwrap_or_default())
+    let conf = Conf::parse(&crate::local::corosync::text(&app.paths).ok().flatten().unwrap_or_default())
         .unwrap_or_default();
     json!({
         "cluster_name": cluster_files::cluster_name(app).unwrap_or_default(),

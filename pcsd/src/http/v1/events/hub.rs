@@ -3,7 +3,7 @@
 use super::ClusterEvent;
 use super::log::Log;
 use crate::app::App;
-use crate::diagnosis::warnings::fence_loops::Record;
+use crate::detectors::warnings::fence_loops::Record;
 use crate::duties::{Id, Job, Next, Work, observer};
 use crate::http::v1::lock;
 use rhapsody_engine::Subscription;
@@ -117,7 +117,7 @@ impl Hub {
     fn publish(&self, mut event: Event) {
         // It is set first, so that an event which causes a panic is not replayed.
         *lock(&self.last) = Position::from(&event);
-        crate::event_filter::mask_attribute(&mut event);
+        crate::auth::event_filter::mask_attribute(&mut event);
         lock(&self.fencings).observe(&event);
         self.expire_failover(event.wall_ms);
         let failovers = self.track(event.wall_ms, |tracker| tracker.observe(&event));
@@ -159,7 +159,7 @@ impl Work for FollowEvents {
         // The first round reads the journal even while the cluster is stopped, because `Hub::get` waits for that.
         let is_first = !*hub.published.borrow();
         // A remote node reads the CIB only for someone who asks; see `observer`.
-        let is_remote = crate::cluster_files::is_remote_node(app);
+        let is_remote = crate::local::cluster_files::is_remote_node(app);
         if is_remote && hub.listener_count() == 0 {
             replay_journal(app);
             hub.published.send_replace(true);

@@ -5,7 +5,7 @@ use crate::app::App;
 use crate::auth::User;
 use crate::http::v1::lock;
 use crate::http::v1::problem::Problem;
-use crate::serve::Peer;
+use crate::server::Peer;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};

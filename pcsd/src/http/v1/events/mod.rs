@@ -18,7 +18,7 @@ use super::problem::Problem;
 use super::view;
 use crate::app::App;
 use crate::auth::User;
-use crate::permissions::{Access, Permission};
+use crate::auth::permissions::{Access, Permission};
 use rhapsody_event_log::failover::Failover;
 use rhapsody_reports::messages;
 use std::collections::BTreeSet;

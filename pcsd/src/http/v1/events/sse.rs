@@ -1,8 +1,8 @@
 //! `GET /v1/events`: a listener's events as server-sent events.
 
 use super::{EventKind, KEEP_ALIVE, Listener};
-use crate::admission::{self, header_text};
 use crate::http::v1::dispatch::{Call, HandlerResult};
+use crate::server::admission::{self, header_text};
 use axum::body::Body;
 use axum::http::{HeaderName, header};
 use axum::response::IntoResponse;

@@ -15,10 +15,11 @@ use super::lock;
 use super::problem::Problem;
 use super::query::DRY_RUN;
 use super::route::{Route, declaration};
-use crate::cluster_files;
+use crate::commands;
 use crate::commands::calls::{IDEMPOTENCY_PART, Json};
-use crate::commands::{self, Ctx, Done, on_nodes};
+use crate::local::cluster_files;
 use crate::peers::Responses;
+use crate::run::{Ctx, Done, on_nodes};
 use axum::http::{HeaderName, HeaderValue, header};
 use axum::response::{IntoResponse, Response};
 use rhapsody_reports::messages;
@@ -62,7 +63,7 @@ impl Key {
             let reason = format!("{HEADER} must be given once, with 1 to {BYTES_MAX} ASCII characters");
             return Err(Problem::refused(400, &reason));
         }
-        if commands::is_read(command) || call.query.is_set(DRY_RUN) {
+        if crate::run::is_read(command) || call.query.is_set(DRY_RUN) {
             return Ok(None);
         }
         let conditions = [header::IF_MATCH, header::IF_NONE_MATCH]

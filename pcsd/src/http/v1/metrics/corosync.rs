@@ -1,7 +1,7 @@
 //! The `ha_cluster_corosync_*` metrics of quorum and links, and our own metrics of links.
 
 use super::scrape::{Scrape, seconds};
-use crate::diagnosis::warnings::link_quality::LinkQuality;
+use crate::detectors::warnings::link_quality::LinkQuality;
 use rhapsody_engine::LinkState;
 use rhapsody_reports::core::Quorum;
 use rhapsody_requests::state::Members;

@@ -3,7 +3,7 @@
 
 use super::scrape::Scrape;
 use crate::app::App;
-use crate::diagnosis::probes::{host, latest};
+use crate::detectors::probes::{host, latest};
 use rhapsody_readiness::{Readiness, Scope, Verdict, text};
 use rhapsody_reports::tested::Checked;
 use serde_json::json;
