@@ -3,12 +3,12 @@
 
 mod output;
 
+use crate::client::Remote;
 use crate::failure::Failure;
-use crate::live::Remote;
 use crate::options::Options;
 use crate::output::reports;
+use crate::target::live::LiveTarget;
 use crate::target::{Response, Target};
-use crate::target_live::LiveTarget;
 use rhapsody_ops::Call;
 use rhapsody_ops::work::ForceFlags;
 use rhapsody_reports::messages;
@@ -42,7 +42,7 @@ pub struct Context {
     pub remote: Option<Remote>,
     /// `None` until the command first needs its target.
     pub(crate) target: Option<Target>,
-    /// The live cluster that a held copy of the CIB was read from and will be pushed to; see [`crate::hold`].
+    /// The live cluster that a held copy of the CIB was read from and will be pushed to; see [`crate::target::hold`].
     pub(crate) origin: Option<LiveTarget>,
     /// Values that are masked in all later output.
     pub(crate) secrets: BTreeSet<String>,

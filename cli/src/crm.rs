@@ -6,11 +6,12 @@ mod pcsd;
 mod sbd;
 mod secrets;
 
-use crate::compat::exit::{Exit, Outcome, Problem};
-use crate::compat::store::{Store, guards};
+use crate::client::Live;
 use crate::failure::Failure;
-use crate::live::Live;
-use crate::{compat, target_conf, target_file};
+use crate::target::{conf_file, file};
+use crate::tools;
+use crate::tools::exit::{Exit, Outcome, Problem};
+use crate::tools::store::{Store, guards};
 use pcsd::REQUEST_TIMEOUT;
 use rhapsody_agents_catalog::Agents;
 use rhapsody_cib::Cib;
@@ -38,7 +39,7 @@ const OVERRIDE: &str = "'crm --force'";
 /// Runs crm's command line. If `file` is given, it replaces the live cluster, as `CIB_file` does.
 pub fn run(file: Option<&str>, words: &[String]) -> u8 {
     let file = file.map(PathBuf::from).or_else(cib_file);
-    let (agents, is_reviewed) = (target_file::agents(), Cell::new(false));
+    let (agents, is_reviewed) = (file::agents(), Cell::new(false));
     let mut host =
         LocalHost { file: file.clone(), base_file: file, agents, is_reviewed, accepts_harm: false };
     rhapsody_crm::run(words, &mut host)
@@ -220,7 +221,7 @@ impl rhapsody_crm::Host for LocalHost {
     }
 
     fn nodes(&mut self) -> Result<Vec<Node>, String> {
-        let conf = target_conf::of_this_host().map_err(|failure| match failure {
+        let conf = conf_file::of_this_host().map_err(|failure| match failure {
             Failure::Message(text) => text,
             _ => "corosync.conf cannot be read".to_owned(),
         })?;
@@ -274,7 +275,7 @@ impl rhapsody_crm::Host for LocalHost {
             return self.run_tool_as_child(name, words, Stdio::inherit());
         }
         let words: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();
-        compat::run(name, &words).unwrap_or(1)
+        tools::run(name, &words).unwrap_or(1)
     }
 
     fn quietly(&mut self, name: &str, words: &[&str]) -> u8 {

@@ -6,7 +6,7 @@ use crate::commands::{Verb, cluster, status};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::reports;
-use crate::target_file::now;
+use crate::target::file::now;
 use crate::version::is_called_pcs;
 use rhapsody_cib::Cib;
 use rhapsody_ops::cib_diff;

@@ -1,6 +1,6 @@
 //! The error type of all commands.
 
-use crate::live::LiveError;
+use crate::client::LiveError;
 
 /// The reason why a command stopped. Only [`Failure::report`] prints it.
 #[derive(Debug)]

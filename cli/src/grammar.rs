@@ -126,7 +126,7 @@ pub fn operation(name: &str, options: Pairs) -> Pairs {
 
 /// Prepares an end, such as `18:00`, for pcsd, which may be in another time zone than the caller.
 pub fn end_time(text: &str, force: bool) -> Result<String, Failure> {
-    let now = crate::target_file::now();
+    let now = crate::target::file::now();
     let text = if force { time::input::forced(text, now, false) } else { text.to_owned() };
     time::input::for_any_zone(&text, now).map_err(Failure::Message)
 }

@@ -14,17 +14,16 @@
 //! - [`output`]: formats reports and results as text, JSON or commands
 //! - [`compat`]: `crm_mon`, `cibadmin` and the other tools of Pacemaker and Corosync
 
+mod agents;
+
 #[macro_use]
 mod say;
 
-mod agents_cache;
-mod agents_dir;
-mod agents_remote;
 mod cib_writer;
+mod client;
 mod colour;
 mod columns;
 mod commands;
-mod compat;
 mod completion;
 mod context;
 mod crm;
@@ -35,8 +34,6 @@ mod failure;
 mod grammar;
 mod habits;
 mod help;
-mod hold;
-mod live;
 mod misspelt;
 mod options;
 mod output;
@@ -47,14 +44,12 @@ mod property_tests;
 mod settings;
 mod shell;
 mod target;
-mod target_conf;
-mod target_file;
-mod target_live;
+mod tools;
 mod version;
 
+use crate::client::Selection;
 use context::Context;
 use failure::Failure;
-use live::Selection;
 use options::Options;
 use rhapsody_crm::suggest;
 use std::process::ExitCode;
@@ -69,12 +64,12 @@ fn main() -> ExitCode {
             return ExitCode::FAILURE;
         }
     };
-    if program == compat::store::audit::WRITER {
-        return compat::store::audit::append(&words);
+    if program == crate::tools::store::audit::WRITER {
+        return crate::tools::store::audit::append(&words);
     }
     warn_of_typographic_characters(&words);
     rhapsody_agents_run::assume_cluster_zone();
-    if let Some(code) = compat::run(&program, &words) {
+    if let Some(code) = crate::tools::run(&program, &words) {
         return unless_output_is_lost(code);
     }
     if words.first().is_some_and(|word| word == "lab") {

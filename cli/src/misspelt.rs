@@ -5,7 +5,7 @@
 use crate::context::Context;
 use crate::suggest;
 use crate::target::Target;
-use crate::target_live::LiveTarget;
+use crate::target::live::LiveTarget;
 use rhapsody_cib::Cib;
 use rhapsody_reports::{Message, Report, messages};
 use rhapsody_requests::CLUSTER_CIB;
@@ -43,7 +43,7 @@ pub fn in_reports(context: &Context, reports: &[Report]) {
             "UNABLE_TO_GET_AGENT_METADATA"
             | "AGENT_NAME_GUESS_FOUND_NONE"
             | "INVALID_RESOURCE_AGENT_NAME" => {
-                let installed = crate::agents_remote::of(context.remote.as_ref()).installed();
+                let installed = crate::agents::remote::of(context.remote.as_ref()).installed();
                 let installed: Vec<String> = installed.iter().map(ToString::to_string).collect();
                 for name in [texts(message, "agent"), texts(message, "name")].concat() {
                     let meant = nearest_agent(name, &installed);

@@ -7,8 +7,8 @@ mod awaited;
 
 pub use awaited::Awaited;
 
-use crate::live::{Live, Remote};
-use crate::target_file::now;
+use crate::client::{Live, Remote};
+use crate::target::file::now;
 use indicatif::{ProgressBar, ProgressStyle};
 use rhapsody_cib::Cib;
 use rhapsody_requests::cluster::Where;

@@ -1,8 +1,8 @@
 //! Where a command acts, and what follows from that for `--host` and `RHAPSODY_HOST`.
 
 use crate::Done;
+use crate::client::Remote;
 use crate::failure::Failure;
-use crate::live::Remote;
 use crate::options::Options;
 
 /// The place on which a command acts.

@@ -41,7 +41,7 @@ pub fn prompt_on_terminal(warning: &str, hint: &str) -> Result<bool, Failure> {
 
 /// Like [`prompt_on_terminal`], but reads the reply without checking for a terminal.
 pub fn prompt(warning: &str) -> Result<bool, Failure> {
-    if let Some(heading) = crate::live::selection::heading()? {
+    if let Some(heading) = crate::client::selection::heading()? {
         eprintln!("{heading}");
     }
     eprint!("{warning}\nType 'yes' or 'y' to proceed, anything else to cancel: ");

@@ -2,10 +2,10 @@
 
 use super::{Acts, Noun, Verb, no_arguments, usage};
 use crate::Done;
+use crate::client::memory::{ClusterContext, Memory};
+use crate::client::{contexts, selection};
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::live::memory::{ClusterContext, Memory};
-use crate::live::{contexts, selection};
 use crate::output::json;
 use rhapsody_text::printable;
 

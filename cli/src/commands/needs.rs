@@ -1,7 +1,7 @@
 //! What the host of a list must know for each command. One that is not named here needs the state of the whole cluster.
 
 use super::{find_noun, longest_match};
-use crate::live::Need;
+use crate::client::Need;
 use crate::options::Options;
 
 const EXCEPTIONS: &[(Need, &[&str])] = &[

@@ -5,8 +5,8 @@ use super::line::Line;
 use super::objects::Source;
 use super::parameters;
 use super::synopsis::{self, ACTIONS, ORDER_ACTIONS, ROLES, SCORES};
+use crate::client::{self, known_hosts};
 use crate::help::{self, Topic};
-use crate::live::{self, known_hosts};
 use rhapsody_cib::time::format_local;
 use rhapsody_requests::names::{Kind, NamesOf};
 use rhapsody_requests::{self as requests, Nothing};
@@ -178,10 +178,10 @@ impl<'a> Position<'a> {
             }
             "--host" | "<host>" | "<new node>" => self.hosts(),
             "--context" | "<context>" => {
-                live::contexts::names().into_iter().map(|name| Candidate::new(name, "context")).collect()
+                client::contexts::names().into_iter().map(|name| Candidate::new(name, "context")).collect()
             }
             "<unit>" => {
-                let agents = crate::agents_remote::of(self.source.remote.as_ref()).installed();
+                let agents = crate::agents::remote::of(self.source.remote.as_ref()).installed();
                 agents
                     .into_iter()
                     .filter(|name| name.standard == "systemd")
@@ -197,7 +197,7 @@ impl<'a> Position<'a> {
     /// The user's logins. Root on a node also has those of the machine.
     fn hosts(&self) -> Vec<Candidate> {
         let mut names = Vec::from_iter(known_hosts::load().unwrap_or_default().known_hosts.into_keys());
-        if self.source.remote.is_none() && live::is_root() && live::is_node() {
+        if self.source.remote.is_none() && client::is_root() && client::is_node() {
             names.extend(self.source.ask(requests::HOST_LIST, &Nothing {}).unwrap_or_default().into_keys());
         }
         names.into_iter().map(|name| Candidate::new(name, "host")).collect()

@@ -2,7 +2,7 @@
 
 use super::line::Line;
 use super::{REMOTE_TIMEOUT, TIMEOUT};
-use crate::live::{Live, Remote, Selection};
+use crate::client::{Live, Remote, Selection};
 use rhapsody_cib::Cib;
 use rhapsody_engine::session::Session;
 use rhapsody_reports::core::{Request, Response};
@@ -40,7 +40,7 @@ impl<'a> Source<'a> {
 
     /// The engine's socket works without pcsd, but only root may use it.
     fn cib_of_engine(&self) -> Option<String> {
-        if self.remote.is_some() || !crate::live::is_root() {
+        if self.remote.is_some() || !crate::client::is_root() {
             return None;
         }
         let mut core = Session::connect("rhapsody completion").ok()?;

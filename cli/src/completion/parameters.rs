@@ -47,7 +47,7 @@ const CHECK_OPTIONS: &[(&str, &[&str])] = &[
 /// Returns the candidates for the synopsis word `expected`, or `None` if it has no metadata. `current` is the text
 /// typed so far.
 pub fn from_metadata(expected: &str, line: &Line, current: &str, source: &Source) -> Option<Vec<Candidate>> {
-    let agents = crate::agents_remote::of(source.remote.as_ref());
+    let agents = crate::agents::remote::of(source.remote.as_ref());
     let agents = agents.as_ref();
     let typed = line.arguments();
     Some(match (expected, line.words.as_slice()) {

@@ -1,7 +1,7 @@
 //! `crm cluster copy` through pcsd. It asks nothing and overwrites any file, as scp does.
 
 use super::pcsd;
-use crate::live::Live;
+use crate::client::Live;
 use rhapsody_reports::task::TaskFinish;
 use rhapsody_requests::copy::CopyFiles;
 use rhapsody_requests::{CLUSTER_COPY, CLUSTER_COPY_PLAN};

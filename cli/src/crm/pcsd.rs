@@ -1,7 +1,7 @@
 //! Runs pcsd's commands for `crm`, with their reports in crmsh's format.
 
-use crate::live::known_hosts::{Destination, Host};
-use crate::live::{Live, PORT};
+use crate::client::known_hosts::{Destination, Host};
+use crate::client::{Live, PORT};
 use rhapsody_host::Paths;
 use rhapsody_ops::Call;
 use rhapsody_reports::report::Level;

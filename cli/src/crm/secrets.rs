@@ -1,6 +1,6 @@
 //! Finds the secrets that have to follow a renamed resource. Their files are named after the resource.
 
-use crate::target_file::now;
+use crate::target::file::now;
 use rhapsody_agents_run::local_secrets::PLACEHOLDER;
 use rhapsody_cib::Cib;
 use rhapsody_ops::resource::tree;

@@ -1,8 +1,8 @@
 //! Makes advice work where it is read. pcsd words its commands for a node, and a reader with `--host` is elsewhere.
 
+use crate::client::Remote;
 use crate::commands::Acts;
 use crate::context::Context;
-use crate::live::Remote;
 use rhapsody_reports::conditions::released::parse_advice;
 use rhapsody_reports::conditions::{Command, Condition};
 use rhapsody_reports::{Report, messages};

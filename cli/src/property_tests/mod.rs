@@ -7,13 +7,13 @@ mod json_diff;
 mod random;
 mod round_trip;
 
-use crate::agents_dir::RecordedAgents;
+use crate::agents::dir::RecordedAgents;
 use crate::commands::{batch, plan};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::options::Options;
 use crate::target::Target;
-use crate::target_file::FileTarget;
+use crate::target::file::FileTarget;
 use rhapsody_cib::Cib;
 use rhapsody_ops::plan::Wanted;
 use std::path::Path;

@@ -4,7 +4,6 @@
 use super::Sink;
 use crate::app::App;
 use crate::auth::User;
-use crate::commands;
 use rhapsody_reports::task::{Command, TaskFinish, TaskResult, TaskState};
 use serde_json::Value;
 use std::collections::HashMap;

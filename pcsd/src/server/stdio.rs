@@ -3,7 +3,6 @@
 
 use crate::app::App;
 use crate::auth::User;
-use crate::commands;
 use crate::local::pcs_files::PCS_DIRECTORY;
 use crate::local::settings::Settings;
 use crate::peers::known_hosts::KnownHosts;

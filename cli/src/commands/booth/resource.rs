@@ -109,7 +109,7 @@ mod tests {
     use super::*;
     use crate::options::Options;
     use crate::target::Target;
-    use crate::target_file::FileTarget;
+    use crate::target::file::FileTarget;
 
     const CIB: &str = r#"<cib epoch="1"><configuration><crm_config/><nodes/><resources>
         <group id="site">

@@ -5,10 +5,10 @@ use super::host::auth::{Hosts, log_in_as_user};
 use super::host::login::Login;
 use super::{Acts, Noun, Verb, usage};
 use crate::Done;
+use crate::client::PORT;
+use crate::client::known_hosts::Destination;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::live::PORT;
-use crate::live::known_hosts::Destination;
 
 pub const NOUN: Noun = Noun {
     name: "client",
@@ -28,7 +28,7 @@ fn local_auth(context: &mut Context, words: &[String]) -> Done {
         })?,
         _ => return Err(usage()),
     };
-    if crate::live::is_root() {
+    if crate::client::is_root() {
         return Err(Failure::message(
             "root needs no authentication to the local rhapsody-pcsd; run this command as another user",
         ));

@@ -8,8 +8,8 @@ use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::{advice, json};
-use crate::target_conf;
-use crate::target_live::LiveTarget;
+use crate::target::conf_file;
+use crate::target::live::LiveTarget;
 use rhapsody_cib::{Cib, needs_pacemaker};
 use rhapsody_engine::EngineKind;
 use rhapsody_engine::migration::saved;
@@ -60,7 +60,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
 
 /// Runs the check in pcsd, or with `-f` in this process.
 fn get_readiness(context: &mut Context, request: Check) -> Result<Checked, Failure> {
-    let conf = context.options.value("--corosync_conf").map(target_conf::read).transpose()?;
+    let conf = context.options.value("--corosync_conf").map(conf_file::read).transpose()?;
     if !context.options.has("-f") {
         if context.options.has("--engine") {
             return Err(Failure::message("--engine can only be used with -f"));

@@ -6,7 +6,7 @@ use crate::commands::usage;
 use crate::context::Context;
 use crate::grammar::{self, Groups};
 use crate::output::json;
-use crate::target_conf;
+use crate::target::conf_file;
 use rhapsody_ops::cluster::{config_update, uuid};
 use rhapsody_ops::conf;
 use rhapsody_requests as requests;
@@ -20,7 +20,7 @@ pub fn show(context: &mut Context, words: &[String]) -> Done {
         return Err(usage());
     }
     let format = context.format(&["cmd", "json", "text"])?;
-    let conf = target_conf::run(context, conf::CLUSTER_GET_COROSYNC_CONF_STRUCT, &Default::default())?;
+    let conf = conf_file::run(context, conf::CLUSTER_GET_COROSYNC_CONF_STRUCT, &Default::default())?;
     match format {
         "json" => context.line(json::line(&conf)),
         "cmd" => {
@@ -46,7 +46,7 @@ pub fn update(context: &mut Context, words: &[String]) -> Done {
         crypto_options: pairs_of("crypto")?,
         totem_options: pairs_of("totem")?,
     };
-    target_conf::run(context, conf::CLUSTER_CONFIG_UPDATE, &request)
+    conf_file::run(context, conf::CLUSTER_CONFIG_UPDATE, &request)
 }
 
 pub fn write(context: &mut Context, words: &[String]) -> Done {
@@ -61,5 +61,5 @@ pub fn uuid_generate(context: &mut Context, words: &[String]) -> Done {
         return Err(usage());
     }
     let request = uuid::Request { force_flags: context.force_flags() };
-    target_conf::run(context, conf::CLUSTER_GENERATE_CLUSTER_UUID, &request)
+    conf_file::run(context, conf::CLUSTER_GENERATE_CLUSTER_UUID, &request)
 }

@@ -5,7 +5,7 @@ use crate::Done;
 use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::target_conf;
+use crate::target::conf_file;
 use rhapsody_conf::Conf;
 use rhapsody_ops::cluster::config_replace;
 use rhapsody_ops::conf;
@@ -14,13 +14,13 @@ const COROSYNC_CONF: Subject = Subject { title: "corosync.conf", stem: "corosync
 
 pub fn get(context: &mut Context, words: &[String]) -> Done {
     let [path] = words else { return Err(usage()) };
-    let conf = parse_conf(&target_conf::text_of(context)?)?;
+    let conf = parse_conf(&conf_file::text_of(context)?)?;
     context.list(&Vec::from_iter(conf.values(path)))
 }
 
 pub fn set(context: &mut Context, words: &[String]) -> Done {
     let [path, value] = words else { return Err(usage()) };
-    let original = target_conf::text_of(context)?;
+    let original = conf_file::text_of(context)?;
     let mut conf = parse_conf(&original)?;
     conf.set_value(path, value).map_err(Failure::Message)?;
     replace(context, original, conf.to_text())
@@ -31,14 +31,14 @@ pub fn edit(context: &mut Context, words: &[String]) -> Done {
         return Err(usage());
     }
     let editor = Editor::from_env()?;
-    let original = target_conf::text_of(context)?;
+    let original = conf_file::text_of(context)?;
     editor.edit(&COROSYNC_CONF, &original, |edited| replace(context, original.clone(), edited))
 }
 
 /// Replaces corosync.conf on all nodes, or the file of `--corosync_conf`. A running cluster applies the new text.
 fn replace(context: &mut Context, original: String, text: String) -> Done {
     let request = config_replace::Request { text, was: original };
-    target_conf::run(context, conf::CLUSTER_CONFIG_REPLACE, &request)
+    conf_file::run(context, conf::CLUSTER_CONFIG_REPLACE, &request)
 }
 
 pub fn parse_conf(text: &str) -> Result<Conf, Failure> {

@@ -1,10 +1,10 @@
 //! `cluster destroy`: stops the cluster and removes its configuration, after a confirmation.
 
 use crate::Done;
+use crate::client::contexts;
 use crate::commands::{confirm, usage};
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::live::contexts;
 use rhapsody_requests as requests;
 use rhapsody_requests::cluster::Where;
 use std::io::IsTerminal;

@@ -5,7 +5,7 @@ use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::grammar::{self, Groups, Pairs};
-use crate::target_conf;
+use crate::target::conf_file;
 use rhapsody_ops::cluster::link;
 use rhapsody_ops::conf;
 
@@ -16,7 +16,7 @@ pub fn add(context: &mut Context, words: &[String]) -> Done {
     }
     let request =
         link::Add { node_addr_map: addresses, link_options: options, force_flags: context.force_flags() };
-    target_conf::run(context, conf::CLUSTER_LINK_ADD, &request)
+    conf_file::run(context, conf::CLUSTER_LINK_ADD, &request)
 }
 
 pub fn remove(context: &mut Context, words: &[String]) -> Done {
@@ -24,7 +24,7 @@ pub fn remove(context: &mut Context, words: &[String]) -> Done {
         return Err(usage());
     }
     let request = link::Remove { linknumber_list: words.to_vec() };
-    target_conf::run(context, conf::CLUSTER_LINK_REMOVE, &request)
+    conf_file::run(context, conf::CLUSTER_LINK_REMOVE, &request)
 }
 
 pub fn update(context: &mut Context, words: &[String]) -> Done {
@@ -39,7 +39,7 @@ pub fn update(context: &mut Context, words: &[String]) -> Done {
         link_options: options,
         force_flags: context.force_flags(),
     };
-    target_conf::run(context, conf::CLUSTER_LINK_UPDATE, &request)
+    conf_file::run(context, conf::CLUSTER_LINK_UPDATE, &request)
 }
 
 struct Link {

@@ -6,7 +6,7 @@ use crate::commands::host::forward;
 use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::target_conf;
+use crate::target::conf_file;
 use rhapsody_ops::cluster::nodes;
 use rhapsody_ops::conf;
 use rhapsody_requests as requests;
@@ -19,7 +19,7 @@ pub fn add(context: &mut Context, words: &[String]) -> Done {
     let force_flags = context.force_flags();
     if context.options.has("--dry-run") {
         let request = nodes::Add { nodes: vec![node.member()], force_flags };
-        return target_conf::run(context, conf::CLUSTER_NODE_ADD, &request);
+        return conf_file::run(context, conf::CLUSTER_NODE_ADD, &request);
     }
     let name = node.name.clone();
     let request = AddNodes {
@@ -35,7 +35,7 @@ pub fn add(context: &mut Context, words: &[String]) -> Done {
     // The host that has just added the node shares its context, even if it cannot confirm the node yet.
     let adder = context.remote.as_ref().and_then(|remote| remote.chosen()).map(|host| host.name());
     let hosts: Vec<&str> = [name.as_str()].into_iter().chain(adder.as_deref()).collect();
-    crate::live::contexts::accept(&hosts);
+    crate::client::contexts::accept(&hosts);
     Ok(())
 }
 
@@ -67,7 +67,7 @@ pub fn remove(context: &mut Context, words: &[String]) -> Done {
     }
     let request = nodes::Remove { node_list: words.to_vec(), force_flags: context.force_flags() };
     if context.options.has("--dry-run") {
-        return target_conf::run(context, conf::CLUSTER_NODE_REMOVE, &request);
+        return conf_file::run(context, conf::CLUSTER_NODE_REMOVE, &request);
     }
     context.run(requests::CLUSTER_REMOVE_NODES, &request)
 }

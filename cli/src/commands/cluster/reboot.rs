@@ -32,7 +32,7 @@ impl Script {
         if text.trim().is_empty() {
             return Err(Failure::message("--run needs a command"));
         }
-        Ok(Some(Script { text, local_node: local_node(context)?.filter(|_| crate::live::is_root()) }))
+        Ok(Some(Script { text, local_node: local_node(context)?.filter(|_| crate::client::is_root()) }))
     }
 
     /// Runs `text` on `node`: in a local shell if possible, or else through ssh.

@@ -7,7 +7,7 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::{json, reports};
 use crate::target::Response;
-use crate::target_file::now;
+use crate::target::file::now;
 use rhapsody_cib::Cib;
 use rhapsody_cib::time::format_utc;
 use rhapsody_requests as requests;

@@ -6,7 +6,7 @@ use crate::commands::log::time::{self, DAY_S, to_timestamp};
 use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::target_file::now;
+use crate::target::file::now;
 use rhapsody_requests as requests;
 use rhapsody_requests::journal::ReportOf;
 use std::path::Path;

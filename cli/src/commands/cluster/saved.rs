@@ -4,7 +4,7 @@ use crate::Done;
 use crate::commands::status::model;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::{target_conf, target_file};
+use crate::target::{conf_file, file};
 use rhapsody_conf::Conf;
 use rhapsody_engine::EngineKind;
 use rhapsody_engine::migration::saved::{self, Judgement, Verdict};
@@ -26,7 +26,7 @@ pub fn judge(context: &mut Context, path: &str, target: EngineKind) -> Done {
     if context.options.force() {
         return Err(Failure::message("--force does not change the verdict on a file; leave it out"));
     }
-    let cib = target_file::read_existing(path)?;
+    let cib = file::read_existing(path)?;
     let conf = context.options.value("--corosync_conf").map(read_conf).transpose()?;
     let judgement = saved::judge(&cib, conf.as_ref(), model::now())
         .map_err(|error| Failure::Message(format!("unable to simulate the state in '{path}': {error}")))?;
@@ -45,7 +45,7 @@ pub fn judge(context: &mut Context, path: &str, target: EngineKind) -> Done {
 
 /// A failed copy would give a verdict that means nothing.
 fn read_conf(path: &str) -> Result<Conf, Failure> {
-    let conf = target_conf::read(path)?;
+    let conf = conf_file::read(path)?;
     if conf.root().sections("totem").next().is_none() {
         return Err(Failure::Message(format!("'{path}' is not a corosync.conf: it has no section 'totem'")));
     }

@@ -3,14 +3,14 @@
 
 use super::lifecycle::check_wait_has_start;
 use crate::Done;
+use crate::client::{self, Live, Remote};
 use crate::commands::host::forward;
 use crate::commands::{Acts, usage};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::grammar::{self, Groups};
-use crate::live::{self, Live, Remote};
 use crate::options::Options;
-use crate::target_conf;
+use crate::target::conf_file;
 use rhapsody_ops::cluster::setup::{Node, Request};
 use rhapsody_ops::conf;
 use rhapsody_requests as requests;
@@ -80,7 +80,7 @@ fn set_up_nodes(context: &mut Context, mut request: Setup) -> Done {
     // The hosts of the variable may be of another cluster, which must not get control of these nodes.
     let goes_to_first_node = match &context.remote {
         Some(remote) => !remote.names_one_node(),
-        None => !live::is_node() || Live::local().is_err(),
+        None => !client::is_node() || Live::local().is_err(),
     };
     if goes_to_first_node {
         context.remote = Some(Remote::logged_in(nodes.first().ok_or_else(usage)?));
@@ -95,11 +95,12 @@ fn set_up_nodes(context: &mut Context, mut request: Setup) -> Done {
         response.reports = super::setup_summary::shorten(response.reports);
     }
     context.handle_response(response)?;
-    let new_context = live::contexts::accept(&nodes);
+    let new_context = client::contexts::accept(&nodes);
     let list = nodes.join(",");
-    if goes_to_first_node && live::environment::default_hosts().as_ref() != Some(&list) {
-        let can_choose = live::environment::applies() && live::selection::why_no_stored_choice().is_none();
-        let line = new_context.as_ref().filter(|_| can_choose).map(live::contexts::line_to_type);
+    if goes_to_first_node && client::environment::default_hosts().as_ref() != Some(&list) {
+        let can_choose =
+            client::environment::applies() && client::selection::why_no_stored_choice().is_none();
+        let line = new_context.as_ref().filter(|_| can_choose).map(client::contexts::line_to_type);
         eprintln!(
             "To work on this cluster from here: {}",
             line.unwrap_or_else(|| format!("export RHAPSODY_HOST={list}"))
@@ -128,13 +129,13 @@ fn write_conf_only(context: &mut Context, request: &Request, path: &str) -> Done
     }
     if !context.options.has("--overwrite") && std::path::Path::new(path).exists() {
         // Report errors in the request before the existing file.
-        target_conf::check_new(context, conf::CLUSTER_SETUP_FILE, request)?;
+        conf_file::check_new(context, conf::CLUSTER_SETUP_FILE, request)?;
         return Err(Failure::Message(format!(
             "Corosync configuration file '{path}' already exists, \
              use --overwrite to overwrite existing file(s)"
         )));
     }
-    target_conf::run_new(context, conf::CLUSTER_SETUP_FILE, request, path)
+    conf_file::run_new(context, conf::CLUSTER_SETUP_FILE, request, path)
 }
 
 /// Builds the request from the arguments. The caller adds the fields that come from options.

@@ -4,7 +4,7 @@ use crate::Done;
 use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::target_file::now;
+use crate::target::file::now;
 use crate::version::is_called_pcs;
 use rhapsody_cib::{Cib, constraints, needs_pacemaker};
 use rhapsody_scheduler::Options;

@@ -7,7 +7,7 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::options::Options;
 use crate::target::Target;
-use crate::target_file::FileTarget;
+use crate::target::file::FileTarget;
 use rhapsody_cib::time::format_local;
 use rhapsody_cib::{Cib, Version};
 use rhapsody_engine::saved_copy;

@@ -5,7 +5,7 @@ use crate::commands::{indented_list, missing, usage};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::target::Target;
-use crate::target_file::FileTarget;
+use crate::target::file::FileTarget;
 use rhapsody_ops::plan::{self, Export};
 use rhapsody_requests as requests;
 use rhapsody_requests::state::CibOf;

@@ -7,7 +7,7 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::constraints_text;
 use crate::output::nvset_text::{Ids, titled};
-use crate::target_conf;
+use crate::target::conf_file;
 use rhapsody_conf::Conf;
 use rhapsody_ops::configuration::Configuration;
 use rhapsody_ops::dto::resources::Resources;
@@ -84,10 +84,10 @@ fn tags_section(lines: Vec<String>) -> Vec<String> {
 /// If the cluster's file cannot be parsed, the result is `None`, so that the sections of the CIB are still shown.
 fn read_corosync_conf(context: &mut Context) -> Result<Option<Conf>, Failure> {
     if let Some(path) = context.options.value("--corosync_conf") {
-        return target_conf::read(path).map(Some);
+        return conf_file::read(path).map(Some);
     }
     if context.options.has("-f") {
-        return target_conf::of_this_host();
+        return conf_file::of_this_host();
     }
     let text = context.run(requests::CLUSTER_GET_COROSYNC_CONF, &Nothing {})?;
     Ok(Conf::parse(&text).ok())

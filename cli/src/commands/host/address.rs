@@ -1,7 +1,7 @@
 //! Parses the value of `addr=ADDRESS[:PORT]`: a name, an IPv4 address, or an IPv6 address with or without brackets.
 
-use crate::live::PORT;
-use crate::live::known_hosts::Destination;
+use crate::client::PORT;
+use crate::client::known_hosts::Destination;
 
 /// Parses an address with an optional port, which defaults to that of pcsd.
 pub fn parse(text: &str) -> Result<Destination, String> {

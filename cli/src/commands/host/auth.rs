@@ -3,12 +3,12 @@
 use super::login::Login;
 use super::{acts_for_machine, address};
 use crate::Done;
+use crate::client;
+use crate::client::known_hosts::{self, Destination};
+use crate::client::memory::NewLogins;
 use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::live;
-use crate::live::known_hosts::{self, Destination};
-use crate::live::memory::NewLogins;
 use indexmap::IndexMap;
 use rhapsody_requests as requests;
 use rhapsody_requests::hosts::{Addresses, Auth, AuthToken};
@@ -55,7 +55,7 @@ pub fn log_in_as_user(hosts: &Hosts, login: &Login, force: bool) -> Done {
     let (mut authorized, mut logins) = (Vec::new(), NewLogins::default());
     for (name, destinations) in hosts {
         let of_machine = known_hosts::of_machine(name)?;
-        if of_machine.is_some() && live::is_node() {
+        if of_machine.is_some() && client::is_node() {
             eprintln!(
                 "Warning: root uses this machine's token for {name}, which 'host auth' renews only without --host \
                  and RHAPSODY_HOST"
@@ -67,14 +67,14 @@ pub fn log_in_as_user(hosts: &Hosts, login: &Login, force: bool) -> Done {
             .or(of_machine.as_ref())
             .and_then(|host| host.cert_sha256.clone())
             .filter(|_| !force);
-        match live::login(name, destinations, pin.as_deref(), &login.username, &login.password) {
+        match client::login(name, destinations, pin.as_deref(), &login.username, &login.password) {
             Ok(host) => {
                 // Without `force`, the pin or the site's CA has vouched for the certificate.
                 let renewed = file.known_hosts.get(name).filter(|former| {
                     former.destinations(name) == host.destinations(name)
                         && (!force || former.cert_sha256 == host.cert_sha256)
                 });
-                match renewed.map(|former| live::contexts::is_recognized(name, former)) {
+                match renewed.map(|former| client::contexts::is_recognized(name, former)) {
                     None => logins.replaced.push(name),
                     Some(true) => logins.recognized.push(name),
                     Some(false) => logins.unrecognized.push(name),
@@ -89,7 +89,7 @@ pub fn log_in_as_user(hosts: &Hosts, login: &Login, force: bool) -> Done {
         }
     }
     known_hosts::save(file)?;
-    live::contexts::accept_logins(&authorized, &logins);
+    client::contexts::accept_logins(&authorized, &logins);
     if authorized.len() < hosts.len() { Err(Failure::Reported) } else { Ok(()) }
 }
 

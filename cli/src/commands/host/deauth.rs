@@ -2,10 +2,10 @@
 
 use super::acts_for_machine;
 use crate::Done;
+use crate::client::known_hosts;
 use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::live::known_hosts;
 use rhapsody_requests as requests;
 use rhapsody_requests::hosts::Deauth;
 

@@ -3,8 +3,8 @@
 
 use super::acts_for_machine;
 use crate::Done;
+use crate::client::{error_of, known_hosts};
 use crate::context::Context;
-use crate::live::{error_of, known_hosts};
 use rhapsody_requests::HOST_EXCHANGE_LOGINS;
 use rhapsody_requests::workstation::Logins;
 

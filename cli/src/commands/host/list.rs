@@ -2,11 +2,11 @@
 
 use super::acts_for_machine;
 use crate::Done;
+use crate::client::known_hosts::Destination;
+use crate::client::{LiveError, contexts};
 use crate::commands::no_arguments;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::live::known_hosts::Destination;
-use crate::live::{LiveError, contexts};
 use crate::output::json;
 use rhapsody_requests::{self as requests, Nothing};
 use rhapsody_text::printable;

@@ -1,7 +1,7 @@
 //! The user name and password for pcsd, from `-u` and `-p` or from standard input.
 
+use crate::client::known_hosts::Destination;
 use crate::failure::Failure;
-use crate::live::known_hosts::Destination;
 use crate::options::Options;
 use rhapsody_requests::hosts::Credentials;
 use std::io::{IsTerminal, Write};

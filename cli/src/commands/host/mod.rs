@@ -8,8 +8,8 @@ mod list;
 pub mod login;
 
 use super::{Acts, Noun, Verb};
+use crate::client;
 use crate::context::Context;
-use crate::live;
 
 pub const NOUN: Noun = Noun {
     name: "host",
@@ -23,5 +23,5 @@ pub const NOUN: Noun = Noun {
 /// Returns whether the command manages the machine's tokens, which pcsd stores and shares within the cluster. Otherwise
 /// it manages the calling user's own known-hosts file.
 fn acts_for_machine(context: &Context) -> bool {
-    live::is_root() && context.remote.is_none() && live::is_node()
+    client::is_root() && context.remote.is_none() && client::is_node()
 }

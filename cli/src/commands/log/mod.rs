@@ -4,12 +4,12 @@ mod source;
 pub mod time;
 
 use super::{Acts, Noun, Verb, no_arguments};
-use crate::compat::store::Store;
+use crate::client::Remote;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::live::Remote;
 use crate::options::Options;
-use crate::target_file::now;
+use crate::target::file::now;
+use crate::tools::store::Store;
 use crate::{Done, colour};
 use rhapsody_cib::Cib;
 use rhapsody_event_log::Story;

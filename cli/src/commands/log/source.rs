@@ -1,6 +1,6 @@
 //! The new events of one node, for `--follow`.
 
-use crate::live::{Live, Remote, error_of};
+use crate::client::{Live, Remote, error_of};
 use rhapsody_client::ClientError;
 use rhapsody_engine::session::Session;
 use rhapsody_reports::core::Event;

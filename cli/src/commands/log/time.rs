@@ -2,7 +2,7 @@
 
 use crate::failure::Failure;
 use crate::options::Options;
-use crate::target_file::now;
+use crate::target::file::now;
 use rhapsody_cib::time::input;
 
 pub const DAY_S: i64 = 86_400;

@@ -7,7 +7,7 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::nvset_text::{self, Ids, pair};
 use crate::output::{cmd, json};
-use crate::target_file::now;
+use crate::target::file::now;
 use crate::version::is_called_pcs;
 use rhapsody_cib::{Cib, ClusterOptions};
 use rhapsody_ops::dto::nvset::{Nvpair, Nvset};

@@ -3,14 +3,14 @@
 use crate::Done;
 use crate::commands::no_arguments;
 use crate::context::Context;
-use crate::target_conf;
+use crate::target::conf_file;
 use rhapsody_ops::conf;
 use rhapsody_ops::options::Options;
 use rhapsody_ops::quorum::config::Device;
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
-    let config = target_conf::run(context, conf::QUORUM_CONFIG, &Default::default())?;
+    let config = conf_file::run(context, conf::QUORUM_CONFIG, &Default::default())?;
     if context.wants_json() {
         return context.json(&config);
     }

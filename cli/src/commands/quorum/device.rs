@@ -6,7 +6,7 @@ use crate::commands::{no_arguments, usage};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::grammar::{self, Groups, Pairs};
-use crate::target_conf;
+use crate::target::conf_file;
 use rhapsody_ops::conf;
 use rhapsody_ops::quorum::device::{Add, Remove, Update};
 use rhapsody_requests::QUORUM_DEVICE_STATUS;
@@ -30,7 +30,7 @@ pub fn add(context: &mut Context, words: &[String]) -> Done {
     if let Some(host) = request.model_options.get("host") {
         forward::for_addition(context, host)?;
     }
-    target_conf::run(context, conf::QUORUM_DEVICE_ADD, &request)
+    conf_file::run(context, conf::QUORUM_DEVICE_ADD, &request)
 }
 
 pub fn update(context: &mut Context, words: &[String]) -> Done {
@@ -44,17 +44,17 @@ pub fn update(context: &mut Context, words: &[String]) -> Done {
         heuristics_options: grammar::pairs(&words_after(&groups, "heuristics")?)?,
         force_flags: context.force_flags(),
     };
-    target_conf::run(context, conf::QUORUM_DEVICE_UPDATE, &request)
+    conf_file::run(context, conf::QUORUM_DEVICE_UPDATE, &request)
 }
 
 pub fn remove(context: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
-    target_conf::run(context, conf::QUORUM_DEVICE_REMOVE, &Remove {})
+    conf_file::run(context, conf::QUORUM_DEVICE_REMOVE, &Remove {})
 }
 
 pub fn heuristics_remove(context: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
-    target_conf::run(context, conf::QUORUM_DEVICE_HEURISTICS_REMOVE, &Remove {})
+    conf_file::run(context, conf::QUORUM_DEVICE_HEURISTICS_REMOVE, &Remove {})
 }
 
 pub fn status(context: &mut Context, words: &[String]) -> Done {

@@ -3,7 +3,8 @@
 use crate::Done;
 use crate::commands::usage;
 use crate::context::Context;
-use crate::{grammar, target_conf};
+use crate::grammar;
+use crate::target::conf_file;
 use rhapsody_ops::conf;
 use rhapsody_ops::quorum::update::Request;
 
@@ -12,5 +13,5 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         return Err(usage());
     }
     let request = Request { quorum_options: grammar::pairs(words)? };
-    target_conf::run(context, conf::QUORUM_UPDATE, &request)
+    conf_file::run(context, conf::QUORUM_UPDATE, &request)
 }

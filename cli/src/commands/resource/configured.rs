@@ -1,9 +1,9 @@
 //! Looks up configured resources, for commands that must know what kind of resource an id names.
 
 use crate::Done;
+use crate::client::environment;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::live::environment;
 use rhapsody_ops::dto::resources::{Primitive, Resources};
 use rhapsody_ops::resource::tree;
 use rhapsody_ops::table;

@@ -8,10 +8,10 @@ mod source;
 pub use source::read_file;
 
 use crate::Done;
+use crate::client::Remote;
 use crate::commands::status::model;
-use crate::compat::exit::{Exit, Outcome, Problem};
 use crate::failure::Failure;
-use crate::live::Remote;
+use crate::tools::exit::{Exit, Outcome, Problem};
 use options::{Config, Format, USAGE};
 use rhapsody_cib::Cib;
 use rhapsody_scheduler::Issue;
@@ -53,7 +53,7 @@ pub fn as_tool(words: &[String]) -> Outcome {
         return Ok(Exit::Ok);
     };
     if let Some(profile) = &config.profile {
-        crate::compat::output_to::redirect(words)?;
+        crate::tools::output_to::redirect(words)?;
         return profile::run(profile).map(|()| Exit::Ok).map_err(into_problem);
     }
     let xml = config.source.read(None).map_err(into_problem)?;

@@ -2,7 +2,7 @@
 
 use super::profile::Profile;
 use super::source::Source;
-use crate::compat::args::{Arg, Args, NO_LETTER, Opt};
+use crate::tools::args::{Arg, Args, NO_LETTER, Opt};
 use rhapsody_scheduler::simulate::{Injections, OpSpec, Request};
 
 const OPTIONS: &[Opt] = &[

@@ -1,11 +1,11 @@
 //! Reads the CIB of a simulation from the live cluster, a file or stdin.
 
+use crate::client::Remote;
 use crate::commands::status::model;
-use crate::compat::store::{Store, shadow_path};
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::live::Remote;
 use crate::options::Options;
+use crate::tools::store::{Store, shadow_path};
 use rhapsody_text::input::{self, Kind};
 use std::path::Path;
 

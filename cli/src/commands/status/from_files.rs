@@ -5,7 +5,7 @@ use super::{glance, model, services};
 use crate::commands::cluster;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::target_conf;
+use crate::target::conf_file;
 use crate::version::is_called_pcs;
 use rhapsody_cib::{Cib, Element};
 use rhapsody_ops::nvset;
@@ -14,7 +14,7 @@ use rhapsody_reports::conditions::Kind;
 use rhapsody_status::{AgentStderr, PcsOptions, Status, Surroundings, Warning};
 
 pub fn status(context: &mut Context, options: PcsOptions) -> Result<Fetched, Failure> {
-    let membership = target_conf::membership(context)?;
+    let membership = conf_file::membership(context)?;
     let cib = model::cib(context)?;
     let mut status = Status::new(&cib, model::now());
     // The warnings of `cluster verify` replace the advice for a running cluster. Only misread settings remain.

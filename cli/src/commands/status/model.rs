@@ -13,7 +13,7 @@ pub fn get(context: &mut Context) -> Result<Status, Failure> {
 }
 
 /// Returns the CIB of the file (`-f`) or of the cluster, with its status section. During a batch or a dry run, that is
-/// the copy in memory; see [`crate::hold`].
+/// the copy in memory; see [`crate::target::hold`].
 pub fn cib(context: &mut Context) -> Result<Cib, Failure> {
     if let Some((_, copy)) = context.held() {
         return Ok(copy.clone());

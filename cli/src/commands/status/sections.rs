@@ -6,7 +6,7 @@ use crate::commands::cluster::upgrade_warnings;
 use crate::commands::{no_arguments, refuse_options, usage};
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::target_conf;
+use crate::target::conf_file;
 use rhapsody_ops::objects::Kind;
 use rhapsody_requests as requests;
 use rhapsody_requests::Nothing;
@@ -58,7 +58,7 @@ fn refuse_if_given(context: &Context, options: &[&str]) -> Done {
 /// Lists the nodes that corosync.conf names, and the cluster nodes that the CIB names.
 fn configured_nodes(context: &mut Context) -> Done {
     let corosync_nodes: Vec<String> = if context.options.has("-f") || context.options.has("--corosync_conf") {
-        target_conf::membership(context)?.map(|membership| membership.nodes).unwrap_or_default()
+        conf_file::membership(context)?.map(|membership| membership.nodes).unwrap_or_default()
     } else {
         let members = context.run(requests::CORE_MEMBERS, &Nothing {})?.members;
         members.into_iter().map(|member| member.name).collect()

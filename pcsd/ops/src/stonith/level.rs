@@ -42,7 +42,6 @@ impl Target {
             model::Target::Attribute(name, value) => {
                 Some(Target::Attribute(name.to_owned(), value.to_owned()))
             }
-            _ => None,
         }
     }
 

@@ -45,7 +45,6 @@ pub fn take(
         },
         Step::Install => install(tree, store, work),
         Step::Discard => Ok(()),
-        _ => return Err("this pcsd does not know the step".to_owned()),
     };
     // A late request must leave the files of a newer run alone.
     if store.state.staged_run == Some(work.run) {

@@ -1,7 +1,6 @@
 //! pcs's `/api/v1/NAME/v1`: the commands of `/api/v2` under other names, in an older envelope.
 
 use super::v0_command::{required, required_json};
-use crate::commands;
 use crate::http::{Call, Reply};
 use crate::run::Sink;
 use rhapsody_agents_catalog::{AgentName, Agents};

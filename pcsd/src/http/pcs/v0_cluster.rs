@@ -2,7 +2,6 @@
 
 use super::v0_command::{self, context, reply};
 use crate::app::App;
-use crate::commands;
 use crate::http::{Call, Form, Reply};
 use crate::local::{cluster_files, node};
 use crate::run::Sink;

@@ -1,6 +1,5 @@
 //! Support for `/remote` routes that are aliases of a command. They call its function, under the route's permission.
 
-use crate::commands;
 use crate::http::{Call, Reply};
 use crate::run::{Ctx, Done, Sink, stop_unless};
 use rhapsody_ops::guards;

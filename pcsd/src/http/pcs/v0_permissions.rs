@@ -1,7 +1,6 @@
 //! v0: the list of permissions, and its synchronization between nodes.
 
 use super::v0_command::{context, reply, required_json};
-use crate::commands;
 use crate::commands::access::{permissions, sync_options};
 use crate::http::{Call, Reply};
 use crate::run::stop_unless;

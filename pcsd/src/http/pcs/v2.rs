@@ -1,6 +1,5 @@
 //! `/api/v2/task/*`, in the same format as in pcs.
 
-use crate::commands;
 use crate::http::{Call, JSON, Reply};
 use crate::run::Sink;
 use rhapsody_reports::task::{Command, CommandOptions, TaskResult};

@@ -8,7 +8,6 @@ use super::problem::Problem;
 use super::query::{ASYNC, DRY_RUN, FORCE, YES};
 use super::route::{Body, Route, Run, Subject};
 use super::{body, reads, schema, tasks, view};
-use crate::commands;
 use crate::run::Sink;
 use crate::server::admission::{self, MemoryPermit};
 use axum::http::Method;

@@ -8,7 +8,7 @@ use crate::auth::User;
 use crate::auth::permissions;
 pub use crate::commands::preview::Preview;
 use crate::commands::resource::awaited::Expectation;
-use crate::commands::{self, preview, repetition};
+use crate::commands::{preview, repetition};
 use crate::run::audit::refusals;
 use crate::run::{Ctx, Sink};
 use rhapsody_ops::Declaration;

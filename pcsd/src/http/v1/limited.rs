@@ -4,7 +4,6 @@ use super::dispatch::Call;
 use super::problem::Problem;
 use super::route::{Action, Route};
 use super::view;
-use crate::commands;
 use rhapsody_reports::messages;
 
 /// The status, and the caller's own tasks.

@@ -5,7 +5,7 @@ use super::problem::{self, Problem};
 use super::route::{Action, Body, Route, declaration};
 use super::{cluster_file, events, examples, idempotency, schema, table, tasks::Task, view};
 use crate::auth::permissions::Access;
-use crate::commands::{self, repetition};
+use crate::commands::repetition;
 use crate::http::{HTML, JSON};
 use axum::http::Method;
 use schemars::transform::{RecursiveTransform, Transform};

@@ -7,7 +7,6 @@ use super::query::{ASYNC, DRY_RUN, FORCE, Parameter, WAIT, YES};
 use super::schema::{self, SchemaFn};
 use super::{login, reads, view::View};
 use crate::auth::permissions::{Access, Permission};
-use crate::commands;
 use axum::http::Method;
 use rhapsody_ops::configuration::Configuration;
 use rhapsody_ops::objects::items::ItemKind;

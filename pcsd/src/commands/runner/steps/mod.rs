@@ -144,7 +144,6 @@ pub async fn perform(ctx: &Ctx, order: Order<'_>) -> Outcome {
         Action::EnableSbd => control_sbd(ctx, nodes, ServiceAction::Enable).await,
         Action::DisableSbd => control_sbd(ctx, nodes, ServiceAction::Disable).await,
         Action::Restore => restore(ctx, nodes, &plan.content).await,
-        _ => as_a_whole(Err(ctx.stop(messages::internal_error()))),
     }
 }
 

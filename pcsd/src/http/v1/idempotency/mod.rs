@@ -15,7 +15,6 @@ use super::lock;
 use super::problem::Problem;
 use super::query::DRY_RUN;
 use super::route::{Route, declaration};
-use crate::commands;
 use crate::commands::calls::{IDEMPOTENCY_PART, Json};
 use crate::local::cluster_files;
 use crate::peers::Responses;
