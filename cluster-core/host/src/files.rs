@@ -4,7 +4,7 @@ use std::fs::{self, DirBuilder, File, OpenOptions, Permissions};
 use std::io::{self, Read, Write};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicU64, Ordering};
+use tempfile::NamedTempFile;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Durability {
@@ -37,39 +37,27 @@ fn write(path: &Path, bytes: &[u8], mode: u32, durability: Durability) -> io::Re
     if !directory.is_dir() {
         create_directories(directory, PUBLIC_DIRECTORY_MODE, durability)?;
     }
-    let temporary = temporary_path(path);
-    write_and_rename(&temporary, path, bytes, mode, durability).inspect_err(|_| {
-        let _ = fs::remove_file(&temporary);
-    })
-}
-
-/// A hidden name next to `path`, which no concurrent write uses, in this process or another.
-fn temporary_path(path: &Path) -> PathBuf {
-    static NEXT_NUMBER: AtomicU64 = AtomicU64::new(0);
-    let name = path.file_name().unwrap_or_default().to_string_lossy();
-    let number = NEXT_NUMBER.fetch_add(1, Ordering::Relaxed);
-    containing_directory(path).join(format!(".{name}.{}-{number}.new", std::process::id()))
-}
-
-fn write_and_rename(
-    temporary: &Path,
-    path: &Path,
-    bytes: &[u8],
-    mode: u32,
-    durability: Durability,
-) -> io::Result<()> {
-    let mut file = OpenOptions::new().write(true).create_new(true).mode(mode).open(temporary)?;
+    let temporary = temporary_beside(path, mode)?;
+    let mut file = temporary.as_file();
     // The umask has restricted the mode that `open` was given.
     file.set_permissions(Permissions::from_mode(mode))?;
     file.write_all(bytes)?;
     if durability == Durability::Synced {
         file.sync_all()?;
     }
-    fs::rename(temporary, path)?;
+    temporary.persist(path)?;
     if durability == Durability::Synced {
         sync_parent(path)?;
     }
     Ok(())
+}
+
+/// Creates a hidden file next to `path`, which is removed unless it is persisted.
+pub(crate) fn temporary_beside(path: &Path, mode: u32) -> io::Result<NamedTempFile> {
+    let prefix = format!(".{}.", path.file_name().unwrap_or_default().display());
+    // `tempfile_in` would hide the system's error code, and put the temporary name into the message.
+    let create = |name: &Path| OpenOptions::new().write(true).create_new(true).mode(mode).open(name);
+    tempfile::Builder::new().prefix(&prefix).suffix(".new").make_in(containing_directory(path), create)
 }
 
 /// The parent of `path`, or `.` if the path is only a file name.

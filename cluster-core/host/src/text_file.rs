@@ -1,6 +1,6 @@
 //! Reads and replaces text files that a user names. A replaced file keeps its owner, mode and links.
 
-use crate::files::containing_directory;
+use crate::files::{containing_directory, temporary_beside};
 use rhapsody_text::input::{self, Kind};
 use rustix::fs::{FlockOperation, OFlags};
 use std::fs::{self, File, Metadata};
@@ -52,6 +52,13 @@ enum Content {
     Private,
 }
 
+impl Content {
+    /// The mode of a new file, before the umask.
+    fn new_mode(self) -> u32 {
+        if self == Content::Private { PRIVATE_MODE } else { 0o666 }
+    }
+}
+
 fn replace_with(path: &Path, bytes: &[u8], content: Content) -> Result<()> {
     // These name a file that is already open, such as the one to which the shell has redirected the output.
     if ["/dev/stdout", "/dev/stderr", "/dev/fd", "/proc"].iter().any(|open| path.starts_with(open)) {
@@ -62,11 +69,7 @@ fn replace_with(path: &Path, bytes: &[u8], content: Content) -> Result<()> {
     if old.as_ref().is_some_and(|old| !old.is_file() || old.nlink() > 1 || old.len() == 0) {
         return write_in_place(&target, bytes, content);
     }
-    let temporary = temporary_path(&target);
-    let Err(error) = write_and_rename(&temporary, &target, bytes, old.as_ref(), content) else {
-        return Ok(());
-    };
-    let _ = fs::remove_file(&temporary);
+    let Err(error) = write_and_rename(&target, bytes, old.as_ref(), content) else { return Ok(()) };
     // A file that is mounted by itself, as in a container, is busy.
     let is_irreplaceable = matches!(error.kind(), ErrorKind::PermissionDenied | ErrorKind::ResourceBusy);
     if is_irreplaceable { write_in_place(&target, bytes, content) } else { Err(error) }
@@ -77,26 +80,16 @@ fn resolve_links(path: &Path) -> PathBuf {
     fs::canonicalize(path).unwrap_or_else(|_| path.to_owned())
 }
 
-fn temporary_path(target: &Path) -> PathBuf {
-    let mut name = target.file_name().unwrap_or_default().to_os_string();
-    name.push(format!(".{}.new", std::process::id()));
-    target.with_file_name(name)
-}
-
 /// `old` describes the file that is replaced, whose owner and mode the new one gets.
-fn write_and_rename(
-    temporary: &Path,
-    target: &Path,
-    bytes: &[u8],
-    old: Option<&Metadata>,
-    content: Content,
-) -> Result<()> {
-    let mut file = create_temporary(temporary, old.is_some() || content == Content::Private)?;
+fn write_and_rename(target: &Path, bytes: &[u8], old: Option<&Metadata>, content: Content) -> Result<()> {
+    // The replacement of a file is private until it gets that file's owner and mode, because the text may be secret.
+    let temporary = temporary_beside(target, if old.is_some() { PRIVATE_MODE } else { content.new_mode() })?;
+    let mut file = temporary.as_file();
     file.write_all(bytes)?;
     if let Some(old) = old {
         let new = file.metadata()?;
         if (new.uid(), new.gid()) != (old.uid(), old.gid()) {
-            fchown(&file, Some(old.uid()), Some(old.gid()))?;
+            fchown(file, Some(old.uid()), Some(old.gid()))?;
         }
         if content == Content::Ordinary {
             file.set_permissions(old.permissions())?;
@@ -105,13 +98,8 @@ fn write_and_rename(
     if content == Content::Private {
         file.sync_all()?;
     }
-    fs::rename(temporary, target)
-}
-
-/// The replacement of a file is private until it gets that file's owner and mode, because the text may be secret.
-fn create_temporary(path: &Path, is_private: bool) -> Result<File> {
-    let mode = if is_private { PRIVATE_MODE } else { 0o666 };
-    fs::OpenOptions::new().write(true).create_new(true).mode(mode).open(path)
+    temporary.persist(target)?;
+    Ok(())
 }
 
 /// Overwrites a file. The old content is restored if that fails, as on a full disk.
@@ -121,7 +109,9 @@ fn write_in_place(path: &Path, bytes: &[u8], content: Content) -> Result<()> {
     if content == Content::Private && old.is_some() {
         fs::set_permissions(path, fs::Permissions::from_mode(PRIVATE_MODE))?;
     }
-    fs::write(path, bytes).inspect_err(|_| {
+    let mut file =
+        fs::OpenOptions::new().write(true).create(true).truncate(true).mode(content.new_mode()).open(path)?;
+    file.write_all(bytes).inspect_err(|_| {
         if let Some(old) = &old {
             let _ = fs::write(path, old);
         }
@@ -182,13 +172,14 @@ mod tests {
     }
 
     #[test]
-    fn a_replacement_starts_private_and_a_new_file_has_the_default_mode() {
+    fn a_new_file_has_the_default_mode_unless_it_is_private() {
         let temp = tempfile::tempdir().unwrap();
         let path = |name: &str| temp.path().join(name);
         let mode = |name: &str| fs::metadata(path(name)).unwrap().permissions().mode() & 0o777;
         fs::write(path("default"), "text").unwrap();
-        create_temporary(&path("replacement"), true).unwrap();
-        assert_eq!(mode("replacement"), 0o600);
+        write_private(&path("renamed"), b"text", true).unwrap();
+        write_in_place(&path("in-place"), b"text", Content::Private).unwrap();
+        assert_eq!([mode("renamed"), mode("in-place")], [0o600; 2]);
         replace(&path("new"), "text").unwrap();
         assert_eq!(mode("new"), mode("default"));
     }
@@ -199,10 +190,11 @@ mod tests {
         let file = temp.path().join("backup");
         fs::write(&file, "old").unwrap();
         assert_eq!(write_private(&file, b"new", false).unwrap_err().kind(), ErrorKind::AlreadyExists);
-        fs::create_dir(temporary_path(&resolve_links(&file))).unwrap();
-        assert!(write_private(&file, b"new", true).is_err());
-        assert_eq!(fs::read(&file).unwrap(), b"old");
-        fs::remove_dir(temporary_path(&resolve_links(&file))).unwrap();
+        // The name of its temporary file is too long.
+        let long = temp.path().join("a".repeat(255));
+        fs::write(&long, "old").unwrap();
+        assert!(write_private(&long, b"new", true).is_err());
+        assert_eq!(fs::read(&long).unwrap(), b"old");
         write_private(&file, b"new", true).unwrap();
         assert_eq!(fs::read(&file).unwrap(), b"new");
         assert_eq!(fs::metadata(&file).unwrap().permissions().mode() & 0o777, 0o600);
