@@ -3,9 +3,10 @@
 use super::budget::Results;
 use super::cluster;
 use super::state::State;
+pub use rhapsody_host::now_ms;
 use std::fs;
 use std::path::PathBuf;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 /// All times count from 1970, and are 0 for "never".
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -25,10 +26,6 @@ pub struct Record {
     pub published_at_ms: u64,
     /// The published expiry of the service's certificate.
     pub expiry_s: u64,
-}
-
-pub fn now_ms() -> u64 {
-    SystemTime::UNIX_EPOCH.elapsed().map_or(0, |time| time.as_millis() as u64)
 }
 
 /// Whether `time_ms` is less than `span` away. That includes the future, so that a step of the clock delays nothing

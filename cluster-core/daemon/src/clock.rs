@@ -3,7 +3,7 @@
 //! The monotonic clock keeps running while the machine is suspended, so that the node notices the gap when it
 //! resumes.
 
-use std::time::{SystemTime, UNIX_EPOCH};
+pub use rhapsody_host::now_ms as wall_ms;
 
 /// Microseconds on the machine's monotonic clock (the same for all processes).
 pub fn mono_us() -> u64 {
@@ -13,11 +13,6 @@ pub fn mono_us() -> u64 {
 
 pub fn mono_ms() -> u64 {
     mono_us() / 1_000
-}
-
-/// Milliseconds since 1970 (UTC).
-pub fn wall_ms() -> u64 {
-    SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_millis() as u64)
 }
 
 /// Formats a time like `2026-11-20T21:16:00.123Z`.

@@ -25,6 +25,7 @@ mod paths;
 mod process;
 pub mod release;
 pub mod reset;
+pub mod rotation;
 pub mod shadow;
 pub mod state;
 pub mod system;
@@ -35,9 +36,12 @@ pub use paths::Paths;
 pub use process::ExitWatch;
 pub use process::Process;
 
-use std::time::{SystemTime, UNIX_EPOCH};
-
 /// Seconds since 1970, by the clock of this machine.
 pub fn unix_seconds() -> u64 {
-    SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |time| time.as_secs())
+    now_ms() / 1000
+}
+
+/// Milliseconds since 1970, by the clock of this machine.
+pub fn now_ms() -> u64 {
+    std::time::UNIX_EPOCH.elapsed().map_or(0, |time| time.as_millis() as u64)
 }

@@ -3,7 +3,7 @@
 //! It is a file of its own, because the journal exists only on the embedded engine and only while the cluster runs.
 //! pcsd and root's low-level tools append to it. Its lines are events, which [`merge`] puts among those of the journal.
 
-use rhapsody_host::Paths;
+use rhapsody_host::{Paths, now_ms, rotation};
 use rhapsody_reports::core::{ConfigVersion, Event, EventData, FenceAction, Request};
 use rustix::fs::{FlockOperation, flock};
 use serde_json::Value;
@@ -14,7 +14,6 @@ use std::ops::RangeInclusive;
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::{SystemTime, UNIX_EPOCH};
 
 /// At this size the file is rotated.
 const BYTES_MAX: u64 = 3 << 20;
@@ -59,16 +58,11 @@ impl Log {
         }
     }
 
-    /// The file after `age` rotations.
-    fn path(self, paths: &Paths, age: u32) -> PathBuf {
-        let mut path = match self {
-            Log::Commands => paths.audit_log().into_os_string(),
-            Log::Refusals => paths.refusals_log().into_os_string(),
-        };
-        if age > 0 {
-            path.push(format!(".{age}"));
+    fn path(self, paths: &Paths) -> PathBuf {
+        match self {
+            Log::Commands => paths.audit_log(),
+            Log::Refusals => paths.refusals_log(),
         }
-        path.into()
     }
 }
 
@@ -180,22 +174,15 @@ fn append_to(paths: &Paths, log: Log, line: &str) -> io::Result<File> {
     Ok(file)
 }
 
-fn now_ms() -> u64 {
-    SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |time| time.as_millis() as u64)
-}
-
 fn open(paths: &Paths, log: Log) -> io::Result<File> {
     rhapsody_host::files::private_folder(&paths.log())?;
-    OpenOptions::new().read(true).append(true).create(true).mode(0o640).open(log.path(paths, 0))
+    OpenOptions::new().read(true).append(true).create(true).mode(0o640).open(log.path(paths))
 }
 
 /// Rotates the full `file`, unless another writer does so or has done so. After a failure the next write tries again.
 fn rotate(paths: &Paths, log: Log, file: &File) {
-    let is_full = || log.path(paths, 0).metadata().is_ok_and(|current| current.len() >= BYTES_MAX);
-    if flock(file, FlockOperation::NonBlockingLockExclusive).is_ok() && is_full() {
-        for age in (0..log.rotated_files()).rev() {
-            let _ = std::fs::rename(log.path(paths, age), log.path(paths, age + 1));
-        }
+    if flock(file, FlockOperation::NonBlockingLockExclusive).is_ok() {
+        rotation::rotate(&log.path(paths), BYTES_MAX, log.rotated_files());
     }
 }
 
@@ -204,7 +191,7 @@ fn read(paths: &Paths, period: &RangeInclusive<u64>, gaps: &mut Vec<String>) -> 
     let mut by_id = HashMap::new();
     let mut count = 0_usize;
     for log in [Log::Commands, Log::Refusals] {
-        gaps.extend(crate::journal::visit(&log.path(paths, 0), period, &mut |event| {
+        gaps.extend(crate::journal::visit(&log.path(paths), period, &mut |event| {
             count += 1;
             by_id.insert(event.fields["id"].to_string(), (count, event));
         }));
@@ -334,7 +321,8 @@ mod tests {
         write("second");
         write("third");
         assert!(
-            Log::Commands.path(&paths, 1).exists() && paths.audit_log().metadata().unwrap().len() < BYTES_MAX
+            rotation::rotated_path(&paths.audit_log(), 1).exists()
+                && paths.audit_log().metadata().unwrap().len() < BYTES_MAX
         );
         assert_eq!(
             texts(&paths, Vec::new()),

@@ -21,7 +21,7 @@ use rhapsody_requests as requests;
 use rhapsody_requests::cluster::Holder;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 use tokio::sync::oneshot;
 
 const LEASE_DURATION: Duration = Duration::from_secs(15);
@@ -168,7 +168,7 @@ pub async fn take(
 
 /// Creates a holder whose id sorts by the time of its request.
 fn new_holder(description: String) -> Holder {
-    let requested_ms = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_millis();
+    let requested_ms = rhapsody_host::now_ms();
     Holder { id: format!("{requested_ms:016}-{}", uuid::Uuid::new_v4().simple()), what: Some(description) }
 }
 

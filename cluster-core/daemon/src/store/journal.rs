@@ -3,8 +3,9 @@
 //! The numbering continues across restarts as long as the file exists. The file is rotated by size, and the last few
 //! are kept. If the disk is full, lines are missing from the file, but subscribers still get the events.
 
-use super::log_file::{LogFile, rotated_path};
+use super::log_file::LogFile;
 use super::old_events;
+use rhapsody_host::rotation::rotated_path;
 use rhapsody_protocol::Event;
 use std::collections::VecDeque;
 use std::fs::File;

@@ -1,5 +1,6 @@
 //! An append-only file that is rotated by size, and created again if it was deleted or renamed.
 
+use rhapsody_host::rotation::rotate;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
@@ -53,24 +54,6 @@ impl LogFile {
     }
 }
 
-/// The path of the `n`th rotated file, such as `core.log.1`.
-pub fn rotated_path(path: &Path, n: u32) -> PathBuf {
-    let mut name = path.as_os_str().to_owned();
-    name.push(format!(".{n}"));
-    PathBuf::from(name)
-}
-
-/// Renames a file that is longer than `bytes_max`, and keeps at most `rotated_files` renamed ones.
-pub fn rotate(path: &Path, bytes_max: u64, rotated_files: u32) {
-    if !fs::metadata(path).is_ok_and(|metadata| metadata.len() > bytes_max) {
-        return;
-    }
-    for n in (1..rotated_files).rev() {
-        let _ = fs::rename(rotated_path(path, n), rotated_path(path, n + 1));
-    }
-    let _ = fs::rename(path, rotated_path(path, 1));
-}
-
 fn open(path: &Path) -> io::Result<File> {
     path.parent().map_or(Ok(()), fs::create_dir_all)?;
     let mut file = OpenOptions::new().read(true).append(true).create(true).mode(0o640).open(path)?;
@@ -89,6 +72,7 @@ fn open(path: &Path) -> io::Result<File> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use rhapsody_host::rotation::rotated_path;
 
     /// A log that is rotated above 10 bytes, and keeps two rotated files.
     fn small_log(path: &Path) -> LogFile {

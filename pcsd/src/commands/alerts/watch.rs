@@ -13,6 +13,7 @@ use crate::local::cluster_files;
 use rhapsody_agents_run::alerts::Target;
 use rhapsody_cib::Cib;
 use rhapsody_engine::{VersionKey, node_state};
+use rhapsody_host::now_ms;
 use rhapsody_procedures::records;
 use rhapsody_readiness::{Scope, text};
 use std::sync::Arc;
@@ -180,10 +181,6 @@ async fn inspect(app: &App, cib: Option<&Cib>, epochs: (u64, u64)) -> Inspection
         None => None,
     };
     Inspection { epochs, repeat_at: interval.map(|interval| Instant::now() + interval) }
-}
-
-fn now_ms() -> u64 {
-    std::time::UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as u64
 }
 
 async fn parse(text: Arc<str>) -> Option<Cib> {

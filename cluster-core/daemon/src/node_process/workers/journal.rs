@@ -2,8 +2,8 @@
 
 use super::STACK_BYTES;
 use crate::store::event_log::EventLog;
+use crate::store::fence_history;
 use crate::store::journal::Writer;
-use crate::store::{fence_history, log_file};
 use crate::{log, threads};
 use rhapsody_host::Paths;
 use rhapsody_protocol::{Event, EventData};
@@ -54,7 +54,11 @@ impl Worker {
         loop {
             if Instant::now() >= rotate_at {
                 // Agents open the file for each line, so it can be renamed at any time.
-                log_file::rotate(&self.agents_log, AGENTS_LOG_BYTES_MAX, AGENTS_LOG_ROTATED_FILES);
+                rhapsody_host::rotation::rotate(
+                    &self.agents_log,
+                    AGENTS_LOG_BYTES_MAX,
+                    AGENTS_LOG_ROTATED_FILES,
+                );
                 rotate_at = Instant::now() + ROTATION_INTERVAL;
             }
             match events.recv_timeout(rotate_at.saturating_duration_since(Instant::now())) {

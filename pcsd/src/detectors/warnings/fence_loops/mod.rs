@@ -16,6 +16,7 @@ use crate::duties::{Next, Work};
 use crate::http::v1::events::Hub;
 use record::FailedStop;
 use rhapsody_cib::Cib;
+use rhapsody_host::now_ms;
 use rhapsody_ops::plan::FENCING_BAN_PREFIX;
 use rhapsody_reports::conditions::Condition;
 use rhapsody_reports::core::{FenceEvent, FenceState};
@@ -64,10 +65,6 @@ impl WatchFencings {
 
 fn failed_stops(app: &App) -> Vec<FailedStop> {
     app.v1.events.read_fencings(|record| record.failed_stops().to_vec())
-}
-
-fn now_ms() -> u64 {
-    std::time::UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as u64
 }
 
 /// Whether [`notices`] may have changed without a change of the configuration.

@@ -8,6 +8,7 @@ use crate::duties::{Id, Job, Next, Work, observer};
 use crate::http::v1::lock;
 use rhapsody_engine::Subscription;
 use rhapsody_event_log::failover::{Failover, Tracker};
+use rhapsody_host::now_ms;
 use rhapsody_reports::core::Event;
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -140,10 +141,6 @@ impl Hub {
             }
         }
     }
-}
-
-fn now_ms() -> u64 {
-    std::time::UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as u64
 }
 
 /// Feeds the hub from the journal and the engine, and subscribes again whenever the engine restarts.
