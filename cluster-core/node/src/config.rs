@@ -1,5 +1,7 @@
 //! The settings that a node is started with.
 
+mod from_file;
+
 use crate::format::Versions;
 use crate::{Incarnation, NodeId};
 use serde::{Deserialize, Serialize};

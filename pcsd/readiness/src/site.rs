@@ -2,7 +2,7 @@
 
 use crate::tested::{FencingRecord, LastRuns};
 use rhapsody_conf::{Conf, Severity};
-use rhapsody_node::config::{CorosyncConf, TieBreaker};
+use rhapsody_node::config::CorosyncConf;
 use rhapsody_node::{Peer, QuorumConfig};
 use rhapsody_reports::conditions::Kind;
 use rhapsody_reports::conditions::released::Sources;
@@ -109,47 +109,10 @@ fn node_named_as_witness(conf: &Conf) -> Option<String> {
 /// Extracts the settings that determine quorum and its timing.
 fn corosync_settings(conf: &Conf) -> CorosyncConf {
     let settings = conf.settings();
-    let quorum = &settings.quorum;
-    let has_provider = quorum.provider.is_some();
-    let peer = |node: &rhapsody_conf::Node| Peer { id: node.id, name: node.name.clone(), votes: node.votes };
     CorosyncConf {
-        nodes: settings.nodes.iter().map(peer).collect(),
+        nodes: settings.nodes.iter().map(Peer::from).collect(),
         token_ms: settings.token_ms,
-        quorum: QuorumConfig {
-            // Without a quorum provider, one vote is enough.
-            unasked: !has_provider,
-            expected_votes: if has_provider { quorum.expected_votes } else { 1 },
-            two_node: quorum.two_node,
-            wait_for_all: Some(quorum.wait_for_all),
-            last_man_standing: quorum.last_man_standing,
-            last_man_standing_window_ms: quorum.last_man_standing_window_ms,
-            auto_tie_breaker: quorum.auto_tie_breaker.is_some(),
-            auto_tie_breaker_node: match quorum.auto_tie_breaker.clone().unwrap_or_default() {
-                rhapsody_conf::TieBreaker::Lowest => TieBreaker::Lowest,
-                rhapsody_conf::TieBreaker::Highest => TieBreaker::Highest,
-                rhapsody_conf::TieBreaker::Nodes(ids) => TieBreaker::List(ids),
-            },
-            device: witness_settings(conf, settings.token_ms),
-        },
+        quorum: QuorumConfig::from(conf),
         ..CorosyncConf::default()
     }
-}
-
-/// The settings of the quorum device that a prediction needs. The others keep their defaults.
-fn witness_settings(conf: &Conf, token_ms: u64) -> Option<rhapsody_witness::Settings> {
-    let witness = conf.witness()?;
-    Some(rhapsody_witness::Settings {
-        lease_ms: witness.lease_ms(),
-        vote_wait_ms: witness.vote_wait_ms(token_ms),
-        votes: witness.votes,
-        tie_breaker: match &witness.tie_breaker {
-            rhapsody_conf::TieBreaker::Lowest => rhapsody_witness::TieBreaker::Lowest,
-            rhapsody_conf::TieBreaker::Highest => rhapsody_witness::TieBreaker::Highest,
-            rhapsody_conf::TieBreaker::Nodes(ids) => {
-                ids.first().copied().map(rhapsody_witness::TieBreaker::Node).unwrap_or_default()
-            }
-        },
-        host: witness.host,
-        ..rhapsody_witness::Settings::default()
-    })
 }

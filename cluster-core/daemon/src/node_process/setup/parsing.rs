@@ -4,7 +4,6 @@ use super::Setup;
 use crate::links::LINKS_MAX;
 use anyhow::bail;
 use rhapsody_conf::{Conf, Settings, Severity, defaults};
-use rhapsody_node::config::TieBreaker;
 use rhapsody_node::links::{LinkMode, Routing};
 use rhapsody_node::{Peer, QuorumConfig};
 
@@ -20,8 +19,6 @@ pub fn parse(text: &str) -> anyhow::Result<Setup> {
     let conf = Conf::parse(text)?;
     refuse_errors(&conf)?;
     let settings = conf.settings();
-    let nodes = settings.nodes.iter();
-    let witness = conf.witness().map(|witness| crate::witness::settings(witness, settings.token_ms));
     Ok(Setup {
         version: settings.config_version,
         text: text.to_owned(),
@@ -38,8 +35,8 @@ pub fn parse(text: &str) -> anyhow::Result<Setup> {
         witness_problem: conf.witness_problem().map(|problem| problem.to_string()),
         ip_version: settings.ip_version.clone(),
         routing: routing(&settings),
-        nodes: nodes.map(|node| Peer { id: node.id, name: node.name.clone(), votes: node.votes }).collect(),
-        quorum: quorum(&settings.quorum, witness),
+        nodes: settings.nodes.iter().map(Peer::from).collect(),
+        quorum: QuorumConfig::from(&conf),
         written: settings.nodes.iter().map(|node| (node.id, addresses_by_link(node))).collect(),
         ports: ports(&settings),
     })
@@ -86,25 +83,4 @@ fn routing(settings: &Settings) -> Routing {
         _ => LinkMode::Passive,
     };
     Routing::new(mode, |link| settings.link(link as u8).map_or(0, |link| link.priority))
-}
-
-fn quorum(quorum: &rhapsody_conf::Quorum, device: Option<rhapsody_witness::Settings>) -> QuorumConfig {
-    let tie_breaker = quorum.auto_tie_breaker.clone();
-    QuorumConfig {
-        // Without a `provider`, quorum is not required.
-        unasked: quorum.provider.is_none(),
-        // Members that run an older version ignore `unasked`. One expected vote makes them always quorate too.
-        expected_votes: if quorum.provider.is_some() { quorum.expected_votes } else { 1 },
-        device,
-        two_node: quorum.two_node,
-        wait_for_all: Some(quorum.wait_for_all),
-        last_man_standing: quorum.last_man_standing,
-        last_man_standing_window_ms: quorum.last_man_standing_window_ms,
-        auto_tie_breaker: tie_breaker.is_some(),
-        auto_tie_breaker_node: match tie_breaker.unwrap_or_default() {
-            rhapsody_conf::TieBreaker::Lowest => TieBreaker::Lowest,
-            rhapsody_conf::TieBreaker::Highest => TieBreaker::Highest,
-            rhapsody_conf::TieBreaker::Nodes(ids) => TieBreaker::List(ids),
-        },
-    }
 }
