@@ -45,10 +45,10 @@ const READERS: [(&str, &str); 5] = [
 ];
 
 #[test]
-fn every_reader_accepts_boms_utf_16_and_any_line_end() {
+fn every_reader_accepts_boms_utf_16_and_crlf() {
     for (line, text) in READERS {
         for bytes in [
-            format!("\u{feff}{}", text.replace('\n', "\r")).into_bytes(),
+            format!("\u{feff}{text}").into_bytes(),
             format!("\u{feff}{}", text.replace('\n', "\r\n"))
                 .encode_utf16()
                 .flat_map(u16::to_le_bytes)
@@ -57,6 +57,23 @@ fn every_reader_accepts_boms_utf_16_and_any_line_end() {
             let dir = TestDir::new();
             let output = run(&dir, line, &bytes);
             assert!(dir.text().contains("value=\"Zürich\""), "{line}: {}", stderr(&output));
+        }
+    }
+}
+
+#[test]
+fn every_reader_names_utf_16_without_a_mark_and_a_bare_cr() {
+    for (line, text) in READERS {
+        let unmarked: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        let mut inputs = vec![(unmarked, "without a byte order mark")];
+        if !text.contains("<?xml") {
+            inputs.push((text.replace('\n', "\r").into_bytes(), "without a line feed"));
+        }
+        for (bytes, cause) in inputs {
+            let dir = TestDir::new();
+            let message = stderr(&run(&dir, line, &bytes));
+            assert!(message.contains(cause), "{line}: {message}");
+            assert_eq!(dir.text(), CIB);
         }
     }
 }
@@ -148,7 +165,9 @@ fn corosync_conf_may_be_old_or_saved_by_another_editor() {
             .output()
             .unwrap()
     };
-    let old = show(b"\xef\xbb\xbfcompatibility: whitetank\r# Z\xfcrich\rtotem {\rcluster_name: shop\r}\r");
+    let old = show(
+        b"\xef\xbb\xbfcompatibility: whitetank\r\n# Z\xfcrich\r\ntotem {\r\ncluster_name: shop\r\n}\r\n",
+    );
     assert!(String::from_utf8_lossy(&old.stdout).contains("shop"), "{}", stderr(&old));
     let pasted = stderr(&show("totem {\n cluster_name: “shop”\n}\n".as_bytes()));
     assert!(pasted.contains("line 2") && pasted.contains("column 16 has the typographic quote"), "{pasted}");

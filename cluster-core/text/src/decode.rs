@@ -1,76 +1,77 @@
 //! Decodes the bytes of an input file to UTF-8.
 //!
-//! The encoding comes from a byte order mark, the zero bytes of UTF-16 or an XML declaration, in that
-//! order; the default is UTF-8. An undeclared legacy encoding is ambiguous, so it is accepted only in
-//! `#` comments, where a wrong guess changes no value.
+//! The encoding comes from a byte order mark or else an XML declaration; the default is UTF-8. An undeclared legacy
+//! encoding is ambiguous, so it is accepted only in `#` comments, where a wrong guess changes no value.
 
-use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
+use encoding_rs::{Encoding, UTF_8, WINDOWS_1252};
 use memchr::{memchr, memchr_iter};
 use std::ops::Range;
 
-/// The error message for binary input.
-pub const NO_TEXT: &str = "it is no text";
+const NO_TEXT: &str = "it is no text";
 
-/// The byte order mark, as a character and in UTF-8.
+/// The byte order mark.
 pub(crate) const BOM: char = '\u{feff}';
-const UTF_8_BOM: &[u8] = b"\xef\xbb\xbf";
-/// UTF-16 and UTF-32 are recognized from this many bytes.
-const DETECTION_BYTES: usize = 4;
 /// An XML declaration ends within this many bytes.
 const DECLARATION_BYTES_MAX: usize = 256;
 
-/// Decodes a whole input. The error is a message for the user.
+/// Decodes a whole input, whose zero bytes [`check_zero_bytes`] has accepted. The error is a message for the user.
 ///
-/// The text is also normalized: a bare CR becomes LF, byte order marks are removed (except UTF-8's before XML), and
-/// an XML declaration is moved to the very start and made to declare UTF-8.
-pub fn text(mut bytes: Vec<u8>) -> Result<String, String> {
-    if is_utf_32(&bytes) {
-        return Err("it is UTF-32; save it as UTF-8".to_owned());
-    }
-    let has_bom = bytes.starts_with(UTF_8_BOM);
-    let mut text = if let Some(encoding) = detect_utf_16(&bytes) {
-        convert(encoding, &bytes)?
-    } else if !has_bom && let Some(encoding) = declared_encoding(&bytes)? {
-        convert(encoding, &bytes)?
-    } else {
-        if has_bom {
-            bytes.drain(..UTF_8_BOM.len());
-        }
+/// Byte order marks are removed, except UTF-8's before XML. An XML declaration is moved to the very start and made to
+/// declare UTF-8.
+pub(crate) fn text(mut bytes: Vec<u8>) -> Result<String, String> {
+    let mark = Encoding::for_bom(&bytes);
+    let (encoding, mark_length) = match mark {
+        Some(mark) => mark,
+        None => (declared_encoding(&bytes)?.unwrap_or(UTF_8), 0),
+    };
+    bytes.drain(..mark_length);
+    let mut text = if encoding == UTF_8 {
         String::from_utf8(bytes).or_else(|error| decode_with_legacy_comments(error.as_bytes()))?
+    } else {
+        convert(encoding, &bytes)?
     };
     if memchr(0, text.as_bytes()).is_some() {
         return Err(NO_TEXT.to_owned());
     }
     // A file that was converted more than once has several marks.
     text.drain(..text.len() - text.trim_start_matches(BOM).len());
-    let mut text = without_bare_cr(text);
+    // XML defines a bare CR as a line end, so its parser reads that.
+    if !is_xml(text.as_bytes()) {
+        refuse_bare_cr(&text)?;
+    }
     fix_declaration(&mut text);
-    if has_bom && text.starts_with('<') {
+    if mark.is_some() && encoding == UTF_8 && text.starts_with('<') {
         // The XML parser keeps the mark, so that a file that is written back still has it.
         text.insert(0, BOM);
     }
     Ok(text)
 }
 
-/// Whether an input in which the caller has found a zero byte is binary. `start` is what has been read so far.
-///
-/// Zero bytes are normal only in UTF-16 and UTF-32, so any other input is binary. The result is false while `start` is
-/// too short to recognize these encodings.
-pub fn is_binary(start: &[u8]) -> bool {
-    start.len() >= DETECTION_BYTES && detect_utf_16(start).is_none() && !is_utf_32(start)
-}
-
-fn is_utf_32(bytes: &[u8]) -> bool {
-    bytes.starts_with(b"\xff\xfe\0\0") || bytes.starts_with(b"\0\0\xfe\xff")
-}
-
-/// Without a byte order mark, UTF-16 is recognized by the zero bytes of the first two characters, which are ASCII.
-fn detect_utf_16(bytes: &[u8]) -> Option<&'static Encoding> {
-    match bytes {
-        [0xff, 0xfe, ..] | [1..=0x7f, 0, 1..=0x7f, 0, ..] => Some(UTF_16LE),
-        [0xfe, 0xff, ..] | [0, 1..=0x7f, 0, 1..=0x7f, ..] => Some(UTF_16BE),
-        _ => None,
+/// Refuses an input in which the caller has found a zero byte, unless it has the mark of UTF-16. `start` is what has
+/// been read so far.
+pub(crate) fn check_zero_bytes(start: &[u8]) -> Result<(), &'static str> {
+    match start {
+        [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..] => Err("it is UTF-32; save it as UTF-8"),
+        [0xff, 0xfe, ..] | [0xfe, 0xff, ..] => Ok(()),
+        [1..=0x7f, 0, 1..=0x7f, 0, ..] | [0, 1..=0x7f, 0, 1..=0x7f, ..] => {
+            Err("it looks like UTF-16 without a byte order mark; save it as UTF-8")
+        }
+        _ => Err(NO_TEXT),
     }
+}
+
+fn is_xml(bytes: &[u8]) -> bool {
+    bytes.trim_ascii_start().starts_with(b"<")
+}
+
+/// A parser would take the lines around a bare CR for one, so that a comment would hide all that follows.
+fn refuse_bare_cr(text: &str) -> Result<(), String> {
+    let bare = memchr_iter(b'\r', text.as_bytes()).find(|at| !text[at + 1..].starts_with('\n'));
+    let Some((line, column)) = bare.map(|at| crate::position(&text[..at])) else { return Ok(()) };
+    Err(format!(
+        "it has a carriage return (CR) without a line feed at line {line}, column {column}; \
+         save it with LF or CRLF line ends"
+    ))
 }
 
 /// The encoding that the XML declaration names, or `None` if the bytes are to be read as UTF-8.
@@ -125,7 +126,7 @@ fn fix_declaration(text: &mut String) {
 }
 
 fn convert(encoding: &'static Encoding, bytes: &[u8]) -> Result<String, String> {
-    let (text, malformed) = encoding.decode_with_bom_removal(bytes);
+    let (text, malformed) = encoding.decode_without_bom_handling(bytes);
     if malformed {
         let (line, column) = crate::position(&text[..text.find(char::REPLACEMENT_CHARACTER).unwrap_or(0)]);
         return Err(format!("it is not valid {} at line {line}, column {column}", encoding.name()));
@@ -136,14 +137,14 @@ fn convert(encoding: &'static Encoding, bytes: &[u8]) -> Result<String, String> 
 /// Decodes bytes that are not valid UTF-8. Invalid bytes are read as Windows-1252 in a `#` comment, and refused
 /// elsewhere.
 fn decode_with_legacy_comments(bytes: &[u8]) -> Result<String, String> {
-    let is_xml = bytes.trim_ascii_start().starts_with(b"<");
+    let is_xml = is_xml(bytes);
     let mut text = String::with_capacity(bytes.len());
     for line in bytes.split_inclusive(|byte| matches!(byte, b'\n' | b'\r')) {
         let Some(first) = line.utf8_chunks().next() else { continue };
         text.push_str(first.valid());
         let Some(byte) = first.invalid().first() else { continue };
         if is_xml || !ends_in_comment(first.valid()) {
-            let (line, column) = crate::position(&without_bare_cr(text));
+            let (line, column) = crate::position(&text);
             let declare = if is_xml { " or declare its encoding" } else { "" };
             return Err(format!(
                 "it is not UTF-8: byte 0x{byte:02X} at line {line}, column {column}; \
@@ -171,23 +172,15 @@ fn ends_in_comment(line: &str) -> bool {
     false
 }
 
-/// Replaces each bare CR with LF. CR CR LF, which a repeated conversion leaves, counts as one line end.
-fn without_bare_cr(text: String) -> String {
-    if memchr_iter(b'\r', text.as_bytes()).all(|at| text[at + 1..].starts_with('\n')) {
-        return text;
-    }
-    let text = text.replace("\r\r\n", "\r\n");
-    text.split("\r\n").map(|part| part.replace('\r', "\n")).collect::<Vec<_>>().join("\r\n")
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::input::{self, Kind};
     use proptest::prelude::*;
 
     /// The decoded text, or the error message.
     fn read(bytes: &[u8]) -> String {
-        text(bytes.to_vec()).unwrap_or_else(|problem| problem)
+        input::stream(bytes, Kind::Settings).unwrap_or_else(|problem| problem.to_string())
     }
 
     #[test]
@@ -204,10 +197,29 @@ mod tests {
     fn undeclared_legacy_bytes_are_accepted_only_in_comments() {
         assert_eq!(read(b"# Z\xfcrich\na: 'b' # K\xf6ln\n"), "# Zürich\na: 'b' # Köln\n");
         assert_eq!(
-            read(b"a\rb 'c #\xfc'"),
+            read(b"a\nb 'c #\xfc'"),
             "it is not UTF-8: byte 0xFC at line 2, column 7; save it as UTF-8"
         );
         assert!(read(b"<a> #\xfc</a>").ends_with("or declare its encoding"));
+    }
+
+    #[test]
+    fn wide_text_is_read_only_as_utf_16_with_a_mark() {
+        assert_eq!(read(b"\xff\xfea\0b\0"), "ab");
+        for unmarked in [b"a\0b\0", b"\0a\0b"] {
+            assert_eq!(read(unmarked), "it looks like UTF-16 without a byte order mark; save it as UTF-8");
+        }
+        assert_eq!(read(b"\xff\xfe\0\0a\0\0\0"), "it is UTF-32; save it as UTF-8");
+        assert_eq!(read(b"\xff\xfea\0\0\0"), NO_TEXT);
+        assert_eq!(read(b"\xff\xfea\0\0\xd8b\0"), "it is not valid UTF-16LE at line 1, column 2");
+    }
+
+    #[test]
+    fn a_bare_cr_is_refused_except_in_xml() {
+        for bytes in [&b"a\r\n# b\rc\n"[..], b"a\n# b\r\r\n", b"a\n# \xfc\r"] {
+            assert!(read(bytes).contains("(CR) without a line feed at line 2, column 4"), "{}", read(bytes));
+        }
+        assert_eq!(read(b"<a>\r</a>\r"), "<a>\r</a>\r");
     }
 
     proptest! {
@@ -220,14 +232,15 @@ mod tests {
         #[test]
         fn every_way_to_save_a_text_reads_the_same(
             lines in prop::collection::vec("[a-z]{2}[ -~äß€😀]{0,20}", 1..5),
-            end in prop::sample::select(vec!["\n", "\r\n", "\r", "\r\r\n"]),
+            end in prop::sample::select(vec!["\n", "\r\n"]),
             mark in prop::sample::select(vec!["", "\u{feff}"]),
         ) {
             let saved = format!("{mark}{}", lines.join(end));
+            let marked = format!("{BOM}{saved}");
             for bytes in [
-                saved.clone().into_bytes(),
-                saved.encode_utf16().flat_map(u16::to_le_bytes).collect(),
-                saved.encode_utf16().flat_map(u16::to_be_bytes).collect(),
+                saved.into_bytes(),
+                marked.encode_utf16().flat_map(u16::to_le_bytes).collect(),
+                marked.encode_utf16().flat_map(u16::to_be_bytes).collect(),
             ] {
                 prop_assert_eq!(read(&bytes).lines().map(str::to_owned).collect::<Vec<_>>(), lines.clone());
             }

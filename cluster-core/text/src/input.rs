@@ -149,9 +149,9 @@ fn read_bounded(
             return Err(too_large(bytes_max));
         }
         // Stops at the first block of a disk image or of /dev/zero instead of reading up to the limit.
-        if content == Content::Text && memchr(0, &bytes[chunk_start..]).is_some() && decode::is_binary(&bytes)
-        {
-            return Err(Error::new(ErrorKind::InvalidData, decode::NO_TEXT));
+        if content == Content::Text && memchr(0, &bytes[chunk_start..]).is_some() {
+            decode::check_zero_bytes(&bytes)
+                .map_err(|problem| Error::new(ErrorKind::InvalidData, problem))?;
         }
         // A terminal would wait for more input if it were read again after its end.
         if (received as u64) < CHUNK_BYTES {

@@ -138,8 +138,9 @@ pub fn named_devices(paths: &Paths) -> Option<Vec<String>> {
 /// For a report: the configuration without its secrets, if the host has one. The agent logs a secret when a command
 /// fails, so they are added to `secrets`. The files are read too, because one bad file makes drbdadm fail.
 pub async fn report(paths: &Paths, secrets: &mut BTreeSet<String>) -> Option<Result<String, String>> {
-    let texts = files(paths).filter_map(|path| rhapsody_host::text_file::read_settings(&path).ok());
-    let texts: Vec<String> = texts.collect();
+    // DRBD also reads bytes that we refuse as text, and the secrets of such a file must be masked too.
+    let contents = files(paths).filter_map(|path| rhapsody_host::files::read_optional(&path).ok()?);
+    let texts: Vec<String> = contents.map(|bytes| String::from_utf8_lossy(&bytes).into_owned()).collect();
     texts.iter().for_each(|text| secrets.extend(config::secrets(text)));
     if !texts.iter().any(|text| config::has_resource(text)) {
         return None;
