@@ -3,6 +3,7 @@
 use crate::host::Node;
 use crate::shell::{CommandResult, Failure, Shell};
 use crate::{difference, say, ssh};
+use rhapsody_reports::conditions::quote;
 use std::path::Path;
 use std::process::Output;
 
@@ -52,7 +53,7 @@ pub fn diff(shell: &mut Shell, words: &[String]) -> CommandResult {
 }
 
 fn print_checksums(nodes: &[Node], path: &str) -> CommandResult {
-    let (outputs, result) = collect_stdout(nodes, &format!("md5sum < {}", shell_quoted(path)));
+    let (outputs, result) = collect_stdout(nodes, &format!("md5sum < {}", quote(path)));
     for (node, output) in &outputs {
         let output = String::from_utf8_lossy(output);
         say::line(format!("{node}: {}", output.split_whitespace().next().unwrap_or_default()));
@@ -66,7 +67,7 @@ fn print_differences(shell: &mut Shell, mut nodes: Vec<Node>, path: &str) -> Com
         let local = shell.host.nodes()?.into_iter().find(|node| node.is_here);
         nodes.insert(0, local.ok_or("this host is not a node of the cluster; name two")?);
     }
-    let (files, result) = collect_stdout(&nodes, &format!("cat < {}", shell_quoted(path)));
+    let (files, result) = collect_stdout(&nodes, &format!("cat < {}", quote(path)));
     difference::print_diffs(&files).and(result)
 }
 
@@ -100,8 +101,4 @@ fn select_nodes(shell: &mut Shell, names: &[String]) -> Result<Vec<Node>, Failur
 fn absolute_path(file: &str) -> Result<String, Failure> {
     let path = std::path::absolute(file).map_err(|error| format!("{file}: {error}"))?;
     Ok(path.to_string_lossy().into_owned())
-}
-
-fn shell_quoted(text: &str) -> String {
-    format!("'{}'", text.replace('\'', r"'\''"))
 }

@@ -6,6 +6,7 @@ use super::survey::{Survey, pairs};
 use super::{Live, LiveError, known_hosts};
 use rhapsody_cib::secrets::HIDDEN;
 use rhapsody_ops::cib_diff::masked;
+use rhapsody_reports::conditions::quote;
 
 /// The names of the contexts. No host is asked.
 pub fn names() -> Vec<String> {
@@ -121,12 +122,6 @@ pub fn typed_line_with(context: &ClusterContext) -> String {
         line += &format!("    # with your value in place of {HIDDEN}");
     }
     line
-}
-
-fn quote(word: &str) -> String {
-    let is_plain =
-        !word.is_empty() && word.chars().all(|c| c.is_ascii_alphanumeric() || "@=,:./_-".contains(c));
-    if is_plain { word.to_owned() } else { shlex::try_quote(word).unwrap_or_default().into_owned() }
 }
 
 /// Names the contexts that may be parts of one cluster, and how to join them.

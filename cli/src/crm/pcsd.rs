@@ -73,5 +73,5 @@ fn local_certificate() -> Result<CertificateDer<'static>, String> {
 fn new_token() -> Result<String, String> {
     let mut random = [0u8; TOKEN_BYTES];
     getrandom::fill(&mut random).map_err(|error| format!("cannot generate a token: {error}"))?;
-    Ok(rhapsody_tls::hex(&random))
+    Ok(hex::encode(random))
 }

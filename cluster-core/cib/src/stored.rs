@@ -116,7 +116,7 @@ fn checksum(meta: &[u8], xml: &str) -> String {
     hash.update((meta.len() as u64).to_be_bytes());
     hash.update(meta);
     hash.update(xml.as_bytes());
-    hash.finalize().iter().map(|byte| format!("{byte:02x}")).collect()
+    hex::encode(hash.finalize())
 }
 
 #[cfg(test)]

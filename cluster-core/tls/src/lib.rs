@@ -11,8 +11,7 @@ mod x509;
 
 pub use authority::Authority;
 pub use failure::{cause, is_wrong_pin, untrusted};
-pub use x509::names_as_issuer;
-pub use x509::{public_key, validity};
+pub use x509::{key_bits, names_as_issuer, public_key, requested_key_info, subject, validity};
 
 use rustls::crypto::CryptoProvider;
 use sha2::{Digest, Sha256};
@@ -30,16 +29,7 @@ pub fn provider() -> Arc<CryptoProvider> {
 
 /// SHA-256 of a certificate (DER), in lower-case hexadecimal.
 pub fn fingerprint(certificate: &[u8]) -> String {
-    hex(&Sha256::digest(certificate))
-}
-
-/// Formats bytes as lower-case hexadecimal.
-pub fn hex(bytes: &[u8]) -> String {
-    use std::fmt::Write;
-    bytes.iter().fold(String::with_capacity(bytes.len() * 2), |mut text, byte| {
-        let _ = write!(text, "{byte:02x}");
-        text
-    })
+    hex::encode(Sha256::digest(certificate))
 }
 
 /// The fingerprint of the certificate that the server presented in the last handshake. Clones share it.

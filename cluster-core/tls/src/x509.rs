@@ -1,4 +1,4 @@
-//! The public key and the dates of a certificate of any X.509 version.
+//! Single fields of a certificate of any X.509 version, and of a request for one.
 //!
 //! rustls parses only version 3, while `openssl x509 -req` makes version 1 unless it is given extensions. Pinning
 //! needs nothing of a certificate but its key.
@@ -28,7 +28,23 @@ pub fn validity(certificate: &[u8]) -> Option<(i64, i64)> {
 
 /// Whether the issuer of `certificate` is the subject of `other`. No signature is checked.
 pub fn names_as_issuer(certificate: &[u8], other: &[u8]) -> bool {
-    field(certificate, ISSUER_FIELD).is_some_and(|issuer| Some(issuer) == field(other, SUBJECT_FIELD))
+    field(certificate, ISSUER_FIELD).is_some_and(|issuer| Some(issuer) == subject(other))
+}
+
+/// The subject of a certificate in DER.
+pub fn subject(certificate: &[u8]) -> Option<Vec<u8>> {
+    field(certificate, SUBJECT_FIELD)
+}
+
+/// The `subjectPublicKeyInfo` of a PKCS#10 request.
+pub fn requested_key_info(request: &[u8]) -> Option<Vec<u8>> {
+    // RFC 2986: in the signed part, the key follows the version and the subject.
+    elements(elements(request).ok()?.first()?).ok()?.into_iter().nth(2)
+}
+
+/// The key in a `subjectPublicKeyInfo`, where it follows its algorithm.
+pub fn key_bits(key_info: &[u8]) -> Option<Vec<u8>> {
+    yasna::parse_der(elements(key_info).ok()?.get(1)?, |reader| Ok(reader.read_bitvec_bytes()?.0)).ok()
 }
 
 /// Parses a time, which is a `UTCTime` until 2049 and a `GeneralizedTime` after that.

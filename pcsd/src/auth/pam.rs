@@ -6,7 +6,6 @@
 use crate::local::site::kept;
 use libloading::Library;
 use rhapsody_host::Paths;
-use rhapsody_tls::hex;
 use sha2::{Digest, Sha256};
 use std::ffi::{CStr, CString, c_char, c_int, c_void};
 use std::io;
@@ -127,7 +126,7 @@ fn services(ours: io::Result<Vec<u8>>, of_pcs: io::Result<Vec<u8>>) -> &'static 
 
 /// Whether `/etc/pam.d/pcsd` is the distribution's own.
 pub fn is_file_of_pcs(rules: &[u8]) -> bool {
-    FILES_OF_PCS.contains(&hex(&Sha256::digest(rules)).as_str())
+    FILES_OF_PCS.contains(&hex::encode(Sha256::digest(rules)).as_str())
 }
 
 /// Our service file, as `packaging/node/adapt` writes it for each distribution.

@@ -44,7 +44,7 @@ pub fn age_tokens(path: PathBuf) {
     for token in file["tokens"].as_array_mut().unwrap() {
         token["created"] = json!(1_000_000);
     }
-    file["sha256"] = json!(rhapsody_tls::hex(&sha2::Sha256::digest(file["tokens"].to_string())));
+    file["sha256"] = json!(hex::encode(sha2::Sha256::digest(file["tokens"].to_string())));
     fs::write(path, file.to_string()).unwrap();
 }
 

@@ -10,6 +10,7 @@ use super::memory::ClusterContext;
 use super::{Live, LiveError, Need, choice, contexts, environment, survey};
 use rhapsody_host::default_host::VARIABLE;
 use rhapsody_ops::Claim;
+use rhapsody_reports::conditions::quote;
 use rhapsody_reports::task::{CommandOptions, TaskResult};
 use rhapsody_requests::{self as requests, Call, Effect, Waits};
 use serde::Serialize;
@@ -171,7 +172,7 @@ impl Remote {
         match self.source {
             Source::HostOption => Some(format!("--host {}", self.list)),
             Source::ContextOption => {
-                Some(format!("--context {}", shlex::try_quote(&self.state().context.as_ref()?.name).ok()?))
+                Some(format!("--context {}", quote(&self.state().context.as_ref()?.name)))
             }
             Source::Variable | Source::StoredChoice => None,
         }

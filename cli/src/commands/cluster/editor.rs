@@ -72,7 +72,7 @@ fn write_copy(subject: &Subject, text: &str) -> Result<PathBuf, Failure> {
     let mut random = [0u8; 8];
     getrandom::fill(&mut random)
         .map_err(|error| Failure::Message(format!("unable to generate a random file name: {error}")))?;
-    let random: String = random.iter().map(|byte| format!("{byte:02x}")).collect();
+    let random = hex::encode(random);
     let path = std::env::temp_dir().join(format!("{}-{random}.{}", subject.stem, subject.extension));
     OpenOptions::new()
         .write(true)

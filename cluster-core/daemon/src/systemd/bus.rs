@@ -95,7 +95,7 @@ impl Bus {
         let mut bus = Bus { stream, serial: 0, descriptors: Vec::new() };
         // EXTERNAL authentication takes the decimal uid, encoded in hex.
         let uid = rustix::process::geteuid().as_raw().to_string();
-        let user: String = uid.bytes().map(|digit| format!("{digit:02x}")).collect();
+        let user = hex::encode(uid);
         // The lines are sent together, because systemd would ignore a first call that arrived along with a separate
         // BEGIN.
         let greeting = format!("\0AUTH EXTERNAL {user}\r\nNEGOTIATE_UNIX_FD\r\nBEGIN\r\n");

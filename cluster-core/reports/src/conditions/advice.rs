@@ -98,8 +98,12 @@ impl fmt::Display for Advice {
     }
 }
 
-/// Quotes a word for a shell.
+/// Quotes a word for a shell, if that is necessary.
 pub fn quote(word: &str) -> String {
+    // shlex would also quote `n1,n2` and `name=value`.
+    if !word.is_empty() && word.chars().all(|c| c.is_alphanumeric() || "@=,:./_-+".contains(c)) {
+        return word.to_owned();
+    }
     // Only a NUL cannot be quoted, and XML has none.
     shlex::try_quote(word).unwrap_or_default().into_owned()
 }

@@ -2,6 +2,7 @@
 
 use crate::{Ctx, comma_list};
 use futures_util::future::join_all;
+use rhapsody_reports::conditions::quote;
 use rhapsody_requests::copy::CopyFiles;
 use rhapsody_text::printable;
 use serde::{Deserialize, Serialize};
@@ -44,10 +45,6 @@ pub struct Unfinished {
 
 /// Formats `rhapsody cluster copy` with these arguments for a shell.
 pub fn command_line<'a>(arguments: impl IntoIterator<Item = &'a str>) -> String {
-    let quote = |word: &str| {
-        let is_plain = word.chars().all(|c| c.is_alphanumeric() || "/.,-_@+:".contains(c));
-        if is_plain { word.to_owned() } else { shlex::try_quote(word).unwrap_or_default().into_owned() }
-    };
     let words: Vec<String> = arguments.into_iter().map(quote).collect();
     printable::line(&format!("rhapsody cluster copy {}", words.join(" "))).into_owned()
 }

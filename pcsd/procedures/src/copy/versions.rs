@@ -137,7 +137,7 @@ pub(super) struct Kept {
 pub struct Index(pub(super) BTreeMap<String, Kept>);
 
 pub fn digest(bytes: &[u8]) -> String {
-    Sha256::digest(bytes).iter().map(|byte| format!("{byte:02x}")).collect()
+    hex::encode(Sha256::digest(bytes))
 }
 
 impl Content {

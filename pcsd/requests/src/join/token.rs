@@ -68,8 +68,7 @@ impl Token {
             (field, bytes) = rest.split_at_checked(usize::from(*length))?;
             Some(field)
         };
-        let hex = |field: &[u8]| field.iter().map(|byte| format!("{byte:02x}")).collect();
-        let (node, pin) = (str::from_utf8(next()?).ok()?.to_owned(), hex(next()?));
+        let (node, pin) = (str::from_utf8(next()?).ok()?.to_owned(), hex::encode(next()?));
         let (mut member, mut links) = (Vec::new(), Vec::new());
         while let field @ [high, low, rest @ ..] = next()? {
             match address(field) {
@@ -77,7 +76,7 @@ impl Token {
                 None => member.push(SocketAddr::new(address(rest)?, u16::from_be_bytes([*high, *low]))),
             }
         }
-        let secret = hex(next()?);
+        let secret = hex::encode(next()?);
         bytes.is_empty().then_some(Token { node, member, links, pin, secret })
     }
 

@@ -6,7 +6,6 @@ use crate::local::settings;
 use anyhow::Context;
 use rhapsody_host::state::{Damage, StateFile};
 use rhapsody_host::{Paths, files, format, unix_seconds};
-use rhapsody_tls::hex;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use std::path::Path;
@@ -100,7 +99,7 @@ pub(super) fn to_stored(by_hash: &ByHash) -> Vec<StoredToken> {
     by_hash
         .iter()
         .map(|(hash, token)| StoredToken {
-            sha256: hex(hash),
+            sha256: hex::encode(hash),
             user: token.user.to_string(),
             created: token.created,
             standing: token.standing.clone(),
@@ -117,7 +116,7 @@ pub(super) fn write(path: &Path, mut tokens: Vec<StoredToken>) -> anyhow::Result
 }
 
 fn checksum(tokens: &[StoredToken]) -> anyhow::Result<String> {
-    Ok(hex(&Sha256::digest(serde_json::to_vec(tokens)?)))
+    Ok(hex::encode(Sha256::digest(serde_json::to_vec(tokens)?)))
 }
 
 /// Migrates tokens of format 0, which neither expire nor depend on a password. Their lifetime starts at the migration.

@@ -11,7 +11,6 @@ use crate::local::settings;
 use anyhow::Context;
 use rhapsody_host::state::{self, Damage};
 use rhapsody_host::{Paths, unix_seconds};
-use rhapsody_tls::hex;
 use sha2::{Digest, Sha256};
 use std::collections::HashMap;
 use std::path::PathBuf;
@@ -236,7 +235,7 @@ fn evict_least_recently_used(by_hash: &mut ByHash) {
 pub fn random_hex() -> anyhow::Result<String> {
     let mut bytes = [0; 32];
     getrandom::fill(&mut bytes).context("cannot get random numbers from the kernel")?;
-    Ok(hex(&bytes))
+    Ok(hex::encode(bytes))
 }
 
 fn hash(token: &str) -> TokenHash {

@@ -98,7 +98,7 @@ fn carry_out(app: &App, request: Request) -> anyhow::Result<Response> {
 /// A value that is the same on hosts with the same key, and that does not reveal it. `None` without a key.
 pub fn key_proof(app: &App, nonce: &str) -> Option<String> {
     let key = hmac::Key::new(hmac::HMAC_SHA256, &files::read_optional(&app.paths.pacemaker_authkey()).ok()??);
-    Some(rhapsody_tls::hex(hmac::sign(&key, format!("rhapsody-pcsd remote key {nonce}").as_bytes()).as_ref()))
+    Some(hex::encode(hmac::sign(&key, format!("rhapsody-pcsd remote key {nonce}").as_bytes())))
 }
 
 #[cfg(test)]

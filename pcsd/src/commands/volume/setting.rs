@@ -32,7 +32,7 @@ pub async fn gather(ctx: &Ctx, request: &CreateVolume) -> Done<Setting> {
         links(&settings, request).len() == 1,
         obstacles(&view, request, rhapsody_host::unix_seconds() as i64),
         uuid::Uuid::new_v4().to_string(),
-        secret.iter().map(|byte| format!("{byte:02x}")).collect(),
+        hex::encode(secret),
     ))
 }
 

@@ -109,7 +109,7 @@ pub fn digest(text: &str) -> String {
 }
 
 pub fn digest_bytes(bytes: &[u8]) -> String {
-    Sha256::digest(bytes).iter().take(DIGEST_BYTES).map(|byte| format!("{byte:02x}")).collect()
+    hex::encode(&Sha256::digest(bytes)[..DIGEST_BYTES])
 }
 
 #[cfg(test)]

@@ -39,7 +39,7 @@ impl Session {
 
     /// The value that each form must send back. It is derived from the session's token, so it need not be stored.
     pub fn csrf_token(&self) -> String {
-        rhapsody_tls::hex(&Sha256::digest(format!("csrf:{}", self.token)))
+        hex::encode(Sha256::digest(format!("csrf:{}", self.token)))
     }
 
     /// Reads a form, which must come from the console and have this session's CSRF token.

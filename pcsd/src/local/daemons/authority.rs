@@ -1,6 +1,6 @@
 //! The certificate authority of our witness. Its names are those that corosync-qdevice expects.
 
-use super::{der, nss};
+use super::nss;
 use anyhow::{Context, Result};
 use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer,
@@ -89,8 +89,8 @@ impl PublicKeyData for PublicKey {
 
 /// Extracts the key of a request. Its algorithm is the one with which the key is encoded as in the request.
 fn requested_key(request: &[u8]) -> Option<PublicKey> {
-    let key_info = der::requested_key_info(request)?;
-    let bits = der::key_bits(&key_info)?;
+    let key_info = rhapsody_tls::requested_key_info(request)?;
+    let bits = rhapsody_tls::key_bits(&key_info)?;
     [&rcgen::PKCS_RSA_SHA256, &rcgen::PKCS_ECDSA_P256_SHA256, &rcgen::PKCS_ECDSA_P384_SHA384]
         .into_iter()
         .map(|algorithm| PublicKey { bits: bits.clone(), algorithm })

@@ -4,7 +4,6 @@
 //! connects to another host: validation and distribution are in `commands`.
 
 mod authority;
-mod der;
 pub mod node_certificates;
 mod nss;
 pub mod qdevice;

@@ -2,7 +2,7 @@
 //!
 //! One has the certificate of the witness's authority. The other is the identity: the cluster's certificate and its key.
 
-use super::{authority, der, nss, tool};
+use super::{authority, nss, tool};
 use anyhow::{Context, Result, anyhow, ensure};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use rcgen::KeyPair;
@@ -71,7 +71,7 @@ async fn pkcs12_to_pem(paths: &Paths, bundle: &[u8]) -> Result<Vec<u8>> {
 pub fn read(paths: &Paths, cluster: &str) -> Option<(Vec<u8>, Vec<u8>)> {
     let ca = std::fs::read(paths.qdevice_ca()).ok()?;
     let identity = std::fs::read(paths.qdevice_identity()).ok()?;
-    let subject = der::subject(&CertificateDer::from_pem_slice(&identity).ok()?)?;
+    let subject = rhapsody_tls::subject(&CertificateDer::from_pem_slice(&identity).ok()?)?;
     // The subject ends with the common name, which follows one byte with its length.
     let length = subject.strip_suffix(cluster.as_bytes())?.last()?;
     (usize::from(*length) == cluster.len()).then_some((ca, identity))

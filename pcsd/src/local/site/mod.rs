@@ -105,7 +105,7 @@ impl List {
             "goes on with its last copy"
         };
         let restart = if file == PAM_FILE { "" } else { " && systemctl restart rhapsody-pcsd" };
-        let word = shlex::try_quote(&copy).unwrap_or_default();
+        let word = rhapsody_reports::conditions::quote(&copy);
         self.ignored.push(Ignored {
             subject: file.to_owned(),
             text: format!("{file} is missing, so pcsd {result}"),

@@ -77,7 +77,7 @@ fn digest(reader: &Reader, path: &str) -> Option<String> {
         Err(miss) => (miss == Miss::Absent).then(String::new),
         Ok(file) if file.is_file() && file.len() <= FILE_BYTES_MAX => {
             let digest = Sha256::digest(reader.head(path, FILE_BYTES_MAX)?);
-            Some(digest.iter().map(|byte| format!("{byte:02x}")).collect())
+            Some(hex::encode(digest))
         }
         Ok(_) => None,
     }

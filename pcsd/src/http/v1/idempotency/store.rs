@@ -89,8 +89,8 @@ impl Store {
             *purged_at = Some(Instant::now());
             self.purge(&directory);
         }
-        let user = rhapsody_tls::hex(&id.user);
-        let path = directory.join(format!("{user}-{}.json", rhapsody_tls::hex(&id.key)));
+        let user = hex::encode(id.user);
+        let path = directory.join(format!("{user}-{}.json", hex::encode(id.key)));
         let count = || names_in(&directory).iter().filter(|name| name.starts_with(&user)).count();
         let written = match (order, self.read(&path, &record)) {
             (Order::Claim, None) if count() >= PER_USER_MAX => return Err(Refusal::Full),
