@@ -148,7 +148,7 @@ fn run_pcs_command(words: Vec<String>, has_defaults: bool) -> Done {
     let remote =
         Selection { host: options.value("--host"), context: options.value("--context"), has_defaults }
             .for_command();
-    let need = commands::needs::for_reader(&words, &options);
+    let need = commands::need_of(&words, &options);
     let mut context = Context::new(options);
     context.remote = remote.map(|remote| remote.avoiding(&words).needing(need));
     let result = commands::dispatch(&mut context, &words);

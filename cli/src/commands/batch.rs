@@ -16,12 +16,8 @@ const BATCH_OPTIONS: &[&str] = &["-f", "--host", "--context", "--dry-run", "--wa
 
 pub const NOUN: Noun = Noun {
     name: "batch",
-    verbs: &[Verb {
-        words: "",
-        acts: Acts::Cluster,
-        options: &["-f", "--dry-run", "--force", "--wait"],
-        run,
-    }],
+    verbs: &[Verb::new("", Acts::Cluster, &["-f", "--dry-run", "--force", "--wait"], run)
+        .says("Applied the batch")],
 };
 
 fn run(context: &mut Context, words: &[String]) -> Done {

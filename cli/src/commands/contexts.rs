@@ -12,10 +12,10 @@ use rhapsody_text::printable;
 pub const NOUN: Noun = Noun {
     name: "context",
     verbs: &[
-        Verb { words: "", acts: Acts::Own, options: &["--output-format"], run: list },
-        Verb { words: "list", acts: Acts::Own, options: &["--output-format"], run: list },
-        Verb { words: "use", acts: Acts::Own, options: &[], run: choose },
-        Verb { words: "unset", acts: Acts::Own, options: &[], run: unset },
+        Verb::new("", Acts::Own, &["--output-format"], list),
+        Verb::new("list", Acts::Own, &["--output-format"], list),
+        Verb::new("use", Acts::Own, &[], choose),
+        Verb::new("unset", Acts::Own, &[], unset),
     ],
 };
 

@@ -9,10 +9,8 @@ use crate::output::json;
 use crate::suggest;
 use serde_json::{Value, json};
 
-pub const NOUN: Noun = Noun {
-    name: "explain",
-    verbs: &[Verb { words: "", acts: Acts::Own, options: &["--list", "--output-format"], run }],
-};
+pub const NOUN: Noun =
+    Noun { name: "explain", verbs: &[Verb::new("", Acts::Own, &["--list", "--output-format"], run)] };
 
 /// The width of the column of codes in `--list`.
 const CODE_WIDTH: usize = 58;

@@ -22,7 +22,6 @@ pub mod host;
 pub mod lab;
 pub mod log;
 pub mod missing;
-pub mod needs;
 pub mod node;
 pub mod pcsd;
 pub mod permission;
@@ -42,9 +41,12 @@ pub mod wait;
 pub use acts::Acts;
 
 use crate::Done;
+use crate::client::Need;
 use crate::context::Context;
 use crate::failure::Failure;
+use crate::help::groups::Heading;
 use crate::help::{Topic, text};
+use crate::options::Options;
 use rhapsody_text::printable;
 
 /// One command. Its synopsis, description and examples are in `cli/help/NOUN.txt`, under `## WORDS`.
@@ -58,16 +60,45 @@ pub struct Verb {
     pub options: &'static [&'static str],
     /// Runs the command with the arguments that follow its words.
     pub run: fn(&mut Context, &[String]) -> Done,
+    /// What the host of a list must know to run the command.
+    pub need: Need,
+    /// The heading in the noun's `--help`, and the command's place there. Equal places keep the order of the help file.
+    pub heading: (Heading, u8),
+    /// What the command has done, as a template of [`crate::output::result_line`]. A change without one gets a general
+    /// line if it has printed nothing.
+    pub result: Option<&'static str>,
 }
 
 impl Verb {
+    /// A command that needs the state of the whole cluster, and has no heading and no result line of its own.
+    const fn new(
+        words: &'static str,
+        acts: Acts,
+        options: &'static [&'static str],
+        run: fn(&mut Context, &[String]) -> Done,
+    ) -> Verb {
+        Verb { words, acts, options, run, need: Need::Cluster, heading: (Heading::Commands, 0), result: None }
+    }
+
+    const fn needs(self, need: Need) -> Verb {
+        Verb { need, ..self }
+    }
+
+    const fn under(self, heading: Heading, place: u8) -> Verb {
+        Verb { heading: (heading, place), ..self }
+    }
+
+    const fn says(self, result: &'static str) -> Verb {
+        Verb { result: Some(result), ..self }
+    }
+
     /// Whether the command acts on a CIB alone, so that it can run on a copy.
     pub fn works_on_cib(&self) -> bool {
         self.options.contains(&"-f") && !self.judges_files()
     }
 
     /// Whether a guard can refuse the command, which `--force` overrides. On a file, pcs's commands are not refused.
-    fn can_be_refused(&self, options: &crate::options::Options) -> bool {
+    fn can_be_refused(&self, options: &Options) -> bool {
         let is_change = self.works_on_cib() && self.options.contains(&"--dry-run");
         is_change && !(options.has("-f") && crate::version::is_called_as_original())
     }
@@ -236,6 +267,20 @@ pub fn find(words: &[String]) -> Option<&'static Verb> {
     longest_match(find_noun(name)?, rest).map(|(verb, _)| verb)
 }
 
+/// The noun and the verb that the words begin with, in their first spelling.
+pub fn command_of(words: &[String]) -> Option<String> {
+    Some(find(words)?.command(find_noun(words.first()?)?))
+}
+
+/// What the host of a list must know to run the command that the words name.
+pub fn need_of(words: &[String], options: &Options) -> Need {
+    // The table of the status has the quorum in its first line, so it needs no note about its node unless that is in doubt.
+    if words == ["status"] && status::glance::is_wanted(options) {
+        return Need::View;
+    }
+    find(words).map_or(Need::Cluster, |verb| verb.need)
+}
+
 fn find_noun(name: &str) -> Option<&'static Noun> {
     offered_nouns().find(|noun| noun.name == name)
 }
@@ -280,4 +325,12 @@ pub fn no_arguments(words: &[String]) -> Done {
 /// Formats a list for the end of a message, with each item on a new, indented line.
 fn indented_list(items: &[String]) -> String {
     items.iter().map(|item| format!("\n  {}", printable::line(item))).collect()
+}
+
+#[test]
+fn a_command_for_scripts_needs_the_whole_cluster() {
+    for line in ["status query resource a exists", "status wait", "config export", "cluster cib", "plan a"] {
+        let words: Vec<String> = line.split(' ').map(str::to_owned).collect();
+        assert_eq!(need_of(&words, &Options::default()), Need::Cluster, "{line}");
+    }
 }

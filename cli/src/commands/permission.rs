@@ -10,10 +10,10 @@ use rhapsody_requests::permissions::Entry;
 pub const NOUN: Noun = Noun {
     name: "permission",
     verbs: &[
-        Verb { words: "", acts: Acts::Cluster, options: &["--json"], run: config },
-        Verb { words: "config", acts: Acts::Cluster, options: &["--json"], run: config },
-        Verb { words: "set", acts: Acts::Cluster, options: &[], run: set },
-        Verb { words: "remove", acts: Acts::Cluster, options: &[], run: remove },
+        Verb::new("", Acts::Cluster, &["--json"], config),
+        Verb::new("config", Acts::Cluster, &["--json"], config),
+        Verb::new("set", Acts::Cluster, &[], set).says("Set the permissions of {1}"),
+        Verb::new("remove", Acts::Cluster, &[], remove).says("Removed the permissions of {1}"),
     ],
 };
 

@@ -26,22 +26,17 @@ const NO_CHANGE: &str = "Nothing to change: the configuration is what the file s
 
 pub const PLAN: Noun = Noun {
     name: "plan",
-    verbs: &[Verb {
-        words: "",
-        acts: Acts::Cluster,
-        options: &["-f", "--exit-code", "--force", "--output-format"],
-        run: show,
-    }],
+    verbs: &[Verb::new("", Acts::Cluster, &["-f", "--exit-code", "--force", "--output-format"], show)],
 };
 
 pub const APPLY: Noun = Noun {
     name: "apply",
-    verbs: &[Verb {
-        words: "",
-        acts: Acts::Cluster,
-        options: &["-f", "--dry-run", "--force", "--output-format", "--wait", "--yes"],
-        run: apply,
-    }],
+    verbs: &[Verb::new(
+        "",
+        Acts::Cluster,
+        &["-f", "--dry-run", "--force", "--output-format", "--wait", "--yes"],
+        apply,
+    )],
 };
 
 /// The JSON output.

@@ -12,10 +12,10 @@ use rhapsody_requests::tokens::{NewToken, Revoke, Scope, Token};
 pub const NOUN: Noun = Noun {
     name: "token",
     verbs: &[
-        Verb { words: "", acts: Acts::Cluster, options: &["--output-format"], run: list },
-        Verb { words: "list", acts: Acts::Cluster, options: &["--output-format"], run: list },
-        Verb { words: "create", acts: Acts::Cluster, options: &["--output-format"], run: create },
-        Verb { words: "revoke", acts: Acts::Cluster, options: &[], run: revoke },
+        Verb::new("", Acts::Cluster, &["--output-format"], list),
+        Verb::new("list", Acts::Cluster, &["--output-format"], list),
+        Verb::new("create", Acts::Cluster, &["--output-format"], create),
+        Verb::new("revoke", Acts::Cluster, &[], revoke).says("Revoked the token {ids}"),
     ],
 };
 

@@ -17,18 +17,13 @@ const WRITING: &[&str] = &["--dry-run", "--yes", "--force"];
 pub const NOUN: Noun = Noun {
     name: "volume",
     verbs: &[
-        Verb { words: "", acts: Acts::Cluster, options: &["--json"], run: list },
-        Verb { words: "list", acts: Acts::Cluster, options: &["--json"], run: list },
-        Verb { words: "create", acts: Acts::Cluster, options: WRITING, run: create },
-        Verb { words: "attach", acts: Acts::Cluster, options: WRITING, run: attach },
-        Verb { words: "promote", acts: Acts::Cluster, options: WRITING, run: promote },
-        Verb { words: "adopt", acts: Acts::Cluster, options: WRITING, run: adopt },
-        Verb {
-            words: "abandon",
-            acts: Acts::Cluster,
-            options: &["--dry-run", "--skip-offline"],
-            run: abandon,
-        },
+        Verb::new("", Acts::Cluster, &["--json"], list),
+        Verb::new("list", Acts::Cluster, &["--json"], list),
+        Verb::new("create", Acts::Cluster, WRITING, create),
+        Verb::new("attach", Acts::Cluster, WRITING, attach),
+        Verb::new("promote", Acts::Cluster, WRITING, promote),
+        Verb::new("adopt", Acts::Cluster, WRITING, adopt),
+        Verb::new("abandon", Acts::Cluster, &["--dry-run", "--skip-offline"], abandon),
     ],
 };
 

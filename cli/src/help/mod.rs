@@ -4,7 +4,7 @@
 //! The texts are in `cli/help` ([`source`]). Which options a command takes comes from its table row, so
 //! that help cannot disagree with the parser.
 
-mod groups;
+pub mod groups;
 pub mod man;
 #[cfg(test)]
 mod reference;

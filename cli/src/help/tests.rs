@@ -106,8 +106,9 @@ fn a_long_list_begins_with_ten_commands_and_groups_all_others() {
     for noun in NOUNS.iter().filter(|noun| ["resource", "cluster"].contains(&noun.name)) {
         let words =
             topics(noun).into_iter().filter_map(|it| Some(it.command.splitn(3, ' ').nth(2)?.to_owned()));
-        let groups = groups::sort(noun.name, words.map(|words| (words, String::new())).collect());
-        assert_eq!((groups[0].1.len(), &groups[groups.len() - 1].1), (10, &Vec::new()), "{}", noun.name);
+        let groups = groups::sort(noun, words.map(|words| (words, String::new())).collect());
+        assert_eq!(groups[&groups::Heading::EveryDay].len(), 10, "{}", noun.name);
+        assert_eq!(groups.get(&groups::Heading::Commands), None, "{}", noun.name);
     }
 }
 

@@ -1,5 +1,6 @@
 //! Help as plain text, wrapped for a terminal.
 
+use super::groups::{self, Heading};
 use super::{Topic, about, first_words, global_options, self_parsing_commands, topics};
 use crate::commands::{self, Noun};
 use std::fmt::Write;
@@ -101,10 +102,10 @@ fn command_list(noun: &Noun, words: &[&str]) -> String {
     let mut text = usage_line(&format!("{prefix} <command> ..."));
     add_paragraph(&mut text, &format!("{}.", about(noun)));
     let is_grouped = prefix == format!("rhapsody {}", noun.name) && !crate::version::is_called_pcs();
-    for (heading, rows) in
-        super::groups::sort(if is_grouped { noun.name } else { "" }, subcommands(noun, &prefix))
-    {
-        add_section(&mut text, heading, &rows);
+    let rows = subcommands(noun, &prefix);
+    let sections = if is_grouped { groups::sort(noun, rows) } else { [(Heading::Commands, rows)].into() };
+    for (heading, rows) in sections {
+        add_section(&mut text, heading.title(), &rows);
     }
     add_paragraph(&mut text, &format!("'{prefix} <command> --help' shows the arguments and examples."));
     if let Some(topic) = topics(noun).into_iter().find(|topic| topic.command == prefix) {

@@ -4,70 +4,9 @@
 //! password.
 
 use super::reports;
-use crate::commands::{self, Acts, needs::command_of};
+use crate::commands::{self, Acts, command_of};
 use crate::context::Context;
 use rhapsody_text::printable;
-
-/// Commands, and what they did. [`deed`] fills in the placeholders. Any other change gets a general line if it has
-/// printed nothing.
-const DEEDS: &[(&str, &str)] = &[
-    ("resource create|stonith create|resource bundle create", "Created {0}"),
-    ("resource create-service", "Created the service {0}"),
-    ("resource update|resource meta|resource bundle update|stonith update|stonith meta", "Updated {0}"),
-    ("resource delete|stonith delete|constraint remove|constraint location remove", "Deleted {ids}"),
-    ("resource enable|stonith enable", "Enabled {ids}"),
-    ("resource disable|resource safe-disable|stonith disable", "Disabled {ids}"),
-    ("resource manage", "Made {ids} managed"),
-    ("resource unmanage", "Made {ids} unmanaged"),
-    ("resource check add|resource check steer", "Added a health check to {0}"),
-    ("resource op add|stonith op add", "Added the operation {1} to {0}"),
-    ("resource op delete|stonith op delete", "Removed an operation"),
-    ("resource clone", "Cloned {0}"),
-    ("resource promotable", "Made a promotable clone of {0}"),
-    ("resource unclone", "Removed the clone of {0}"),
-    ("resource group add", "Added {rest} to the group {0}"),
-    ("resource group remove|resource ungroup", "Took resources out of the group {0}"),
-    ("resource ban", "Added a ban for {0}"),
-    ("resource move-with-constraint", "Added a constraint to move {0}"),
-    ("resource description|stonith description", "Updated the description of {0}"),
-    ("resource defaults|resource defaults update|stonith defaults", "Updated the resource defaults {names}"),
-    (
-        "resource op defaults|resource op defaults update|stonith op defaults",
-        "Updated the operation defaults {names}",
-    ),
-    ("resource utilization|node utilization", "Updated the utilization {names}"),
-    ("constraint location|constraint location add", "Added a location constraint"),
-    (
-        "constraint colocation|constraint colocation add|constraint colocation set",
-        "Added the colocation '{words}'",
-    ),
-    ("constraint colocation remove", "Removed the colocation of {ids}"),
-    ("constraint order|constraint order set", "Added the order '{words}'"),
-    ("constraint order remove", "Removed {ids} from the orders"),
-    ("constraint ticket add|constraint ticket set", "Added a ticket constraint"),
-    ("node standby", "Set standby for {nodes}"),
-    ("node unstandby", "Ended the standby of {nodes}"),
-    ("node maintenance", "Set maintenance for {nodes}"),
-    ("node unmaintenance", "Ended the maintenance of {nodes}"),
-    ("node attribute", "Updated {names} of {0}"),
-    ("property set", "Updated {names}"),
-    ("property unset", "Unset {ids}"),
-    ("stonith level add", "Added the fencing level {0}"),
-    ("stonith level delete|stonith level clear", "Removed fencing levels"),
-    ("alert create", "Created an alert"),
-    ("alert update", "Updated the alert {0}"),
-    ("alert delete", "Deleted the alert {ids}"),
-    ("alert recipient add", "Added a recipient to the alert {0}"),
-    ("tag create", "Created the tag {0}"),
-    ("tag update", "Updated the tag {0}"),
-    ("tag delete", "Deleted the tag {ids}"),
-    ("token revoke", "Revoked the token {ids}"),
-    ("permission set", "Set the permissions of {1}"),
-    ("permission remove", "Removed the permissions of {1}"),
-    ("acl enable", "Enabled the ACLs"),
-    ("acl disable", "Disabled the ACLs"),
-    ("batch", "Applied the batch"),
-];
 
 /// Ends a command that has succeeded.
 pub fn print(context: &Context, words: &[String]) {
@@ -77,8 +16,8 @@ pub fn print(context: &Context, words: &[String]) {
     }
     let Some((verb, command)) = commands::find(words).zip(command_of(words)) else { return };
     let arguments = &words[command.split(' ').count()..];
-    let deed = match deed(&command, arguments, context.options.has("--all")) {
-        Some(deed) => deed,
+    let deed = match verb.result {
+        Some(template) => deed(template, arguments, context.options.has("--all")),
         None if context.has_output || reports::has_told_a_result() || !matches!(verb.acts, Acts::Cluster) => {
             return;
         }
@@ -87,8 +26,8 @@ pub fn print(context: &Context, words: &[String]) {
     eprintln!("{}", printable::line(&format!("{deed} in {}", place(context))));
 }
 
-fn deed(command: &str, arguments: &[String], is_for_all: bool) -> Option<String> {
-    let (_, template) = DEEDS.iter().find(|(commands, _)| commands.split('|').any(|it| it == command))?;
+/// Fills in the placeholders of a verb's result line.
+fn deed(template: &str, arguments: &[String], is_for_all: bool) -> String {
     let ids = Vec::from_iter(arguments.iter().map(String::as_str).filter(|word| !word.contains('=')));
     let names = Vec::from_iter(arguments.iter().filter_map(|word| Some(word.split_once('=')?.0)));
     let fill = |name: &str| match name {
@@ -104,7 +43,7 @@ fn deed(command: &str, arguments: &[String], is_for_all: bool) -> Option<String>
         }
     };
     let parts = template.split(['{', '}']).enumerate();
-    Some(parts.map(|(number, part)| if number % 2 == 1 { fill(part) } else { part.to_owned() }).collect())
+    parts.map(|(number, part)| if number % 2 == 1 { fill(part) } else { part.to_owned() }).collect()
 }
 
 fn place(context: &Context) -> String {
@@ -133,13 +72,6 @@ mod tests {
     }
 
     #[test]
-    fn each_row_names_commands() {
-        for command in DEEDS.iter().flat_map(|(commands, _)| commands.split('|')) {
-            assert_eq!(command_of(&words(command)).as_deref(), Some(command));
-        }
-    }
-
-    #[test]
     fn a_deed_has_the_ids_and_no_values() {
         for (command, arguments, expected) in [
             ("stonith create", "power fence_ipmilan password=secret", "Created power"),
@@ -148,7 +80,8 @@ mod tests {
             ("constraint order", "vip then web kind=Optional", "Added the order 'vip then web'"),
             ("node standby", "reason=disk", "Set standby for the local node"),
         ] {
-            assert_eq!(deed(command, &words(arguments), false).unwrap(), expected);
+            let template = commands::find(&words(command)).unwrap().result.unwrap();
+            assert_eq!(deed(template, &words(arguments), false), expected);
         }
     }
 }

@@ -15,50 +15,22 @@ const CHANGE: &[&str] = &["-f", "--dry-run"];
 pub const NOUN: Noun = Noun {
     name: "acl",
     verbs: &[
-        Verb { words: "", acts: Acts::Cluster, options: &["-f", "--output-format"], run: config::run },
-        Verb {
-            words: "config|list",
-            acts: Acts::Cluster,
-            options: &["-f", "--output-format"],
-            run: config::run,
-        },
-        Verb {
-            words: "enable",
-            acts: Acts::Cluster,
-            options: CHANGE,
-            run: |context, words| set_enabled(context, words, true),
-        },
-        Verb {
-            words: "disable",
-            acts: Acts::Cluster,
-            options: CHANGE,
-            run: |context, words| set_enabled(context, words, false),
-        },
-        Verb { words: "role create", acts: Acts::Cluster, options: CHANGE, run: role::create },
-        Verb {
-            words: "role delete|remove",
-            acts: Acts::Cluster,
-            options: &["-f", "--autodelete", "--dry-run"],
-            run: role::remove,
-        },
-        Verb { words: "role assign", acts: Acts::Cluster, options: CHANGE, run: role::assign },
-        Verb {
-            words: "role unassign",
-            acts: Acts::Cluster,
-            options: &["-f", "--autodelete", "--dry-run"],
-            run: role::unassign,
-        },
-        Verb { words: "user create", acts: Acts::Cluster, options: CHANGE, run: create_user },
-        Verb { words: "user delete|remove", acts: Acts::Cluster, options: CHANGE, run: remove_user },
-        Verb { words: "group create", acts: Acts::Cluster, options: CHANGE, run: create_group },
-        Verb { words: "group delete|remove", acts: Acts::Cluster, options: CHANGE, run: remove_group },
-        Verb { words: "permission add", acts: Acts::Cluster, options: CHANGE, run: role::add_permission },
-        Verb {
-            words: "permission delete|remove",
-            acts: Acts::Cluster,
-            options: CHANGE,
-            run: remove_permission,
-        },
+        Verb::new("", Acts::Cluster, &["-f", "--output-format"], config::run),
+        Verb::new("config|list", Acts::Cluster, &["-f", "--output-format"], config::run),
+        Verb::new("enable", Acts::Cluster, CHANGE, |context, words| set_enabled(context, words, true))
+            .says("Enabled the ACLs"),
+        Verb::new("disable", Acts::Cluster, CHANGE, |context, words| set_enabled(context, words, false))
+            .says("Disabled the ACLs"),
+        Verb::new("role create", Acts::Cluster, CHANGE, role::create),
+        Verb::new("role delete|remove", Acts::Cluster, &["-f", "--autodelete", "--dry-run"], role::remove),
+        Verb::new("role assign", Acts::Cluster, CHANGE, role::assign),
+        Verb::new("role unassign", Acts::Cluster, &["-f", "--autodelete", "--dry-run"], role::unassign),
+        Verb::new("user create", Acts::Cluster, CHANGE, create_user),
+        Verb::new("user delete|remove", Acts::Cluster, CHANGE, remove_user),
+        Verb::new("group create", Acts::Cluster, CHANGE, create_group),
+        Verb::new("group delete|remove", Acts::Cluster, CHANGE, remove_group),
+        Verb::new("permission add", Acts::Cluster, CHANGE, role::add_permission),
+        Verb::new("permission delete|remove", Acts::Cluster, CHANGE, remove_permission),
     ],
 };
 

@@ -18,26 +18,17 @@ const FORCEABLE_CHANGE: &[&str] = &["-f", "--dry-run", "--force"];
 pub const NOUN: Noun = Noun {
     name: "alert",
     verbs: &[
-        Verb { words: "", acts: Acts::Cluster, options: CONFIG, run: config::run },
-        Verb { words: "config", acts: Acts::Cluster, options: CONFIG, run: config::run },
-        Verb { words: "show", acts: Acts::Cluster, options: CONFIG, run: config::run },
-        Verb { words: "create", acts: Acts::Cluster, options: CHANGE, run: create },
-        Verb { words: "update", acts: Acts::Cluster, options: CHANGE, run: update },
-        Verb { words: "delete|remove", acts: Acts::Cluster, options: CHANGE, run: remove },
-        Verb { words: "test", acts: Acts::Cluster, options: &["--request-timeout"], run: test },
-        Verb { words: "recipient add", acts: Acts::Cluster, options: FORCEABLE_CHANGE, run: recipient_add },
-        Verb {
-            words: "recipient update",
-            acts: Acts::Cluster,
-            options: FORCEABLE_CHANGE,
-            run: recipient_update,
-        },
-        Verb {
-            words: "recipient delete|remove",
-            acts: Acts::Cluster,
-            options: CHANGE,
-            run: recipient_remove,
-        },
+        Verb::new("", Acts::Cluster, CONFIG, config::run),
+        Verb::new("config", Acts::Cluster, CONFIG, config::run),
+        Verb::new("show", Acts::Cluster, CONFIG, config::run),
+        Verb::new("create", Acts::Cluster, CHANGE, create).says("Created an alert"),
+        Verb::new("update", Acts::Cluster, CHANGE, update).says("Updated the alert {0}"),
+        Verb::new("delete|remove", Acts::Cluster, CHANGE, remove).says("Deleted the alert {ids}"),
+        Verb::new("test", Acts::Cluster, &["--request-timeout"], test),
+        Verb::new("recipient add", Acts::Cluster, FORCEABLE_CHANGE, recipient_add)
+            .says("Added a recipient to the alert {0}"),
+        Verb::new("recipient update", Acts::Cluster, FORCEABLE_CHANGE, recipient_update),
+        Verb::new("recipient delete|remove", Acts::Cluster, CHANGE, recipient_remove),
     ],
 };
 

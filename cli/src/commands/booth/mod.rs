@@ -26,68 +26,46 @@ const ON_FILES: Acts =
 pub const NOUN: Noun = Noun {
     name: "booth",
     verbs: &[
-        Verb { words: "setup", acts: ON_FILES, options: FILES, run: config::setup },
-        Verb { words: "config", acts: Acts::Nodes, options: &["--name"], run: config::show },
-        Verb { words: "ticket add", acts: ON_FILES, options: FILES, run: config::ticket_add },
-        Verb { words: "ticket delete|remove", acts: ON_FILES, options: FILES, run: config::ticket_remove },
-        Verb { words: "enable-authfile", acts: ON_FILES, options: FILES, run: config::enable_authfile },
-        Verb {
-            words: "clean-enable-authfile",
-            acts: ON_FILES,
-            options: FILES,
-            run: config::clean_enable_authfile,
-        },
-        Verb {
-            words: "create",
-            acts: Acts::Cluster,
-            options: &["-f", "--dry-run", "--name", "--force"],
-            run: resource::create,
-        },
-        Verb {
-            words: "delete|remove",
-            acts: Acts::Cluster,
-            options: &["-f", "--dry-run", "--name", "--force", "--no-stop"],
-            run: resource::remove,
-        },
-        Verb { words: "restart", acts: Acts::Cluster, options: &["--name"], run: resource::restart },
-        Verb { words: "pull", acts: Acts::Node, options: &["--name"], run: nodes::pull },
-        Verb { words: "sync", acts: Acts::Node, options: &["--name", "--skip-offline"], run: nodes::sync },
-        Verb { words: "destroy", acts: Acts::Machine, options: &["--name", "--force"], run: destroy::run },
-        Verb { words: "status", acts: Acts::Machine, options: &["--name", "--json"], run: service::status },
-        Verb { words: "ticket grant", acts: Acts::Machine, options: &["--name"], run: service::grant },
-        Verb { words: "ticket revoke", acts: Acts::Machine, options: &["--name"], run: service::revoke },
-        Verb { words: "ticket standby", acts: Acts::Cluster, options: &[], run: tickets::standby },
-        Verb { words: "ticket unstandby", acts: Acts::Cluster, options: &[], run: tickets::unstandby },
-        Verb {
-            words: "ticket cleanup",
-            acts: Acts::Depends(|_, ticket| if ticket.is_empty() { Acts::Node } else { Acts::Cluster }),
-            options: &["--name"],
-            run: tickets::cleanup,
-        },
-        Verb {
-            words: "enable",
-            acts: Acts::Machine,
-            options: &["--name"],
-            run: |context, words| service::control(context, words, UnitAction::Enable),
-        },
-        Verb {
-            words: "disable",
-            acts: Acts::Machine,
-            options: &["--name"],
-            run: |context, words| service::control(context, words, UnitAction::Disable),
-        },
-        Verb {
-            words: "start",
-            acts: Acts::Machine,
-            options: &["--name"],
-            run: |context, words| service::control(context, words, UnitAction::Start),
-        },
-        Verb {
-            words: "stop",
-            acts: Acts::Machine,
-            options: &["--name"],
-            run: |context, words| service::control(context, words, UnitAction::Stop),
-        },
+        Verb::new("setup", ON_FILES, FILES, config::setup),
+        Verb::new("config", Acts::Nodes, &["--name"], config::show),
+        Verb::new("ticket add", ON_FILES, FILES, config::ticket_add),
+        Verb::new("ticket delete|remove", ON_FILES, FILES, config::ticket_remove),
+        Verb::new("enable-authfile", ON_FILES, FILES, config::enable_authfile),
+        Verb::new("clean-enable-authfile", ON_FILES, FILES, config::clean_enable_authfile),
+        Verb::new("create", Acts::Cluster, &["-f", "--dry-run", "--name", "--force"], resource::create),
+        Verb::new(
+            "delete|remove",
+            Acts::Cluster,
+            &["-f", "--dry-run", "--name", "--force", "--no-stop"],
+            resource::remove,
+        ),
+        Verb::new("restart", Acts::Cluster, &["--name"], resource::restart),
+        Verb::new("pull", Acts::Node, &["--name"], nodes::pull),
+        Verb::new("sync", Acts::Node, &["--name", "--skip-offline"], nodes::sync),
+        Verb::new("destroy", Acts::Machine, &["--name", "--force"], destroy::run),
+        Verb::new("status", Acts::Machine, &["--name", "--json"], service::status),
+        Verb::new("ticket grant", Acts::Machine, &["--name"], service::grant),
+        Verb::new("ticket revoke", Acts::Machine, &["--name"], service::revoke),
+        Verb::new("ticket standby", Acts::Cluster, &[], tickets::standby),
+        Verb::new("ticket unstandby", Acts::Cluster, &[], tickets::unstandby),
+        Verb::new(
+            "ticket cleanup",
+            Acts::Depends(|_, ticket| if ticket.is_empty() { Acts::Node } else { Acts::Cluster }),
+            &["--name"],
+            tickets::cleanup,
+        ),
+        Verb::new("enable", Acts::Machine, &["--name"], |context, words| {
+            service::control(context, words, UnitAction::Enable)
+        }),
+        Verb::new("disable", Acts::Machine, &["--name"], |context, words| {
+            service::control(context, words, UnitAction::Disable)
+        }),
+        Verb::new("start", Acts::Machine, &["--name"], |context, words| {
+            service::control(context, words, UnitAction::Start)
+        }),
+        Verb::new("stop", Acts::Machine, &["--name"], |context, words| {
+            service::control(context, words, UnitAction::Stop)
+        }),
     ],
 };
 

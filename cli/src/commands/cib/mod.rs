@@ -8,12 +8,7 @@ use rhapsody_ops::table;
 
 pub const NOUN: Noun = Noun {
     name: "cib",
-    verbs: &[Verb {
-        words: "element description",
-        acts: Acts::Cluster,
-        options: &["-f", "--dry-run", "--json"],
-        run: description,
-    }],
+    verbs: &[Verb::new("element description", Acts::Cluster, &["-f", "--dry-run", "--json"], description)],
 };
 
 pub fn description(context: &mut Context, words: &[String]) -> Done {

@@ -12,12 +12,7 @@ use crate::failure::Failure;
 
 pub const NOUN: Noun = Noun {
     name: "client",
-    verbs: &[Verb {
-        words: "local-auth",
-        acts: Acts::Own,
-        options: &["-u", "-p", "--force"],
-        run: local_auth,
-    }],
+    verbs: &[Verb::new("local-auth", Acts::Own, &["-u", "-p", "--force"], local_auth)],
 };
 
 fn local_auth(context: &mut Context, words: &[String]) -> Done {

@@ -29,7 +29,7 @@ mod sync;
 mod uidgid;
 mod verify;
 
-use super::{Acts, Noun, Verb, pcsd, status};
+use super::{Acts, Heading, Need, Noun, Verb, pcsd, status};
 
 pub use check::regressions;
 pub use cib::cib_text;
@@ -44,104 +44,87 @@ pub const ENGINE_SWITCH: &str = "engine switch";
 pub const NOUN: Noun = Noun {
     name: "cluster",
     verbs: &[
-        Verb { words: "setup", acts: Acts::Depends(setup::acts), options: setup::OPTIONS, run: setup::run },
-        Verb { words: "init", acts: Acts::Node, options: &["--engine"], run: join::init },
-        Verb { words: "join", acts: Acts::Node, options: &["--force"], run: join::join },
-        Verb {
-            words: "join-token create",
-            acts: Acts::Node,
-            options: &["--no-watchdog-validation", "--output-format", "--skip-offline"],
-            run: join::create_token,
-        },
-        Verb {
-            words: "join-token list",
-            acts: Acts::Node,
-            options: &["--output-format"],
-            run: join::list_tokens,
-        },
-        Verb { words: "join-token revoke", acts: Acts::Node, options: &[], run: join::revoke_token },
-        Verb {
-            words: "start",
-            acts: Acts::Nodes,
-            options: &["--all", "--force", "--wait"],
-            run: lifecycle::start,
-        },
-        Verb {
-            words: "stop",
-            acts: Acts::Nodes,
-            options: &["--all", "--corosync", "--dry-run", "--force", "--pacemaker", "--wait"],
-            run: lifecycle::stop,
-        },
-        Verb { words: "enable", acts: Acts::Nodes, options: &["--all"], run: lifecycle::enable },
-        Verb { words: "disable", acts: Acts::Nodes, options: &["--all", "--wait"], run: lifecycle::disable },
-        Verb {
-            words: "destroy",
-            acts: Acts::Depends(|options, _| if options.has("--all") { Acts::Cluster } else { Acts::Node }),
-            options: &["--all", "--force", "--yes"],
-            run: destroy::run,
-        },
-        Verb { words: "engine", acts: Acts::Cluster, options: &["--json"], run: engine::show },
-        Verb {
-            words: ENGINE_SWITCH,
-            acts: Acts::Cluster,
-            options: &["-f", "--corosync_conf", "--dry-run", "--force"],
-            run: engine::switch,
-        },
-        Verb { words: "auth", acts: Acts::Cluster, options: &["-u", "-p", "--force"], run: auth::run },
-        Verb { words: "cib", acts: Acts::Cluster, options: &["-f", "--config"], run: cib::show },
-        Verb {
-            words: "cib-push",
-            acts: Acts::Cluster,
-            options: &["-f", "--config", "--dry-run", "--wait", "--force", "--data-restored"],
-            run: cib::push,
-        },
-        Verb {
-            words: "edit",
-            acts: Acts::Cluster,
-            options: &["-f", "--config", "--dry-run", "--wait"],
-            run: edit::run,
-        },
-        Verb {
-            words: "report",
-            acts: Acts::Cluster,
-            options: &["--force", "--from", "--overwrite", "--to"],
-            run: report::run,
-        },
-        Verb {
-            words: "config",
-            acts: Acts::Cluster,
-            options: &["--output-format", "--corosync_conf"],
-            run: config::show,
-        },
-        Verb {
-            words: "config show",
-            acts: Acts::Cluster,
-            options: &["--output-format", "--corosync_conf"],
-            run: config::show,
-        },
-        Verb { words: "config update", acts: Acts::Cluster, options: CONF_CHANGE, run: config::update },
-        Verb {
-            words: "config get",
-            acts: Acts::Cluster,
-            options: &["--corosync_conf", "--json"],
-            run: config_text::get,
-        },
-        Verb { words: "config set", acts: Acts::Cluster, options: CONF_CHANGE, run: config_text::set },
-        Verb { words: "config edit", acts: Acts::Cluster, options: CONF_CHANGE, run: config_text::edit },
-        Verb { words: "config write", acts: Acts::Cluster, options: &[], run: config::write },
-        Verb {
-            words: "config uuid generate",
-            acts: Acts::Cluster,
-            options: FORCEABLE_CONF_CHANGE,
-            run: config::uuid_generate,
-        },
-        Verb { words: "link add", acts: Acts::Cluster, options: FORCEABLE_CONF_CHANGE, run: link::add },
-        Verb { words: "link delete|remove", acts: Acts::Cluster, options: CONF_CHANGE, run: link::remove },
-        Verb { words: "link update", acts: Acts::Cluster, options: FORCEABLE_CONF_CHANGE, run: link::update },
-        Verb {
-            words: "node add-remote",
-            acts: Acts::Cluster,
-            options: &[
+        Verb::new("setup", Acts::Depends(setup::acts), setup::OPTIONS, setup::run)
+            .under(Heading::EveryDay, 9),
+        Verb::new("init", Acts::Node, &["--engine"], join::init).under(Heading::Lifecycle, 1),
+        Verb::new("join", Acts::Node, &["--force"], join::join).under(Heading::Lifecycle, 2),
+        Verb::new(
+            "join-token create",
+            Acts::Node,
+            &["--no-watchdog-validation", "--output-format", "--skip-offline"],
+            join::create_token,
+        )
+        .under(Heading::Lifecycle, 3),
+        Verb::new("join-token list", Acts::Node, &["--output-format"], join::list_tokens)
+            .under(Heading::Lifecycle, 3),
+        Verb::new("join-token revoke", Acts::Node, &[], join::revoke_token).under(Heading::Lifecycle, 3),
+        Verb::new("start", Acts::Nodes, &["--all", "--force", "--wait"], lifecycle::start)
+            .needs(Need::Nodes)
+            .under(Heading::EveryDay, 3),
+        Verb::new(
+            "stop",
+            Acts::Nodes,
+            &["--all", "--corosync", "--dry-run", "--force", "--pacemaker", "--wait"],
+            lifecycle::stop,
+        )
+        .needs(Need::Nodes)
+        .under(Heading::EveryDay, 4),
+        Verb::new("enable", Acts::Nodes, &["--all"], lifecycle::enable)
+            .needs(Need::Nodes)
+            .under(Heading::Lifecycle, 4),
+        Verb::new("disable", Acts::Nodes, &["--all", "--wait"], lifecycle::disable)
+            .needs(Need::Nodes)
+            .under(Heading::Lifecycle, 5),
+        Verb::new(
+            "destroy",
+            Acts::Depends(|options, _| if options.has("--all") { Acts::Cluster } else { Acts::Node }),
+            &["--all", "--force", "--yes"],
+            destroy::run,
+        )
+        .under(Heading::Lifecycle, 8),
+        Verb::new("engine", Acts::Cluster, &["--json"], engine::show)
+            .needs(Need::View)
+            .under(Heading::Daemons, 1),
+        Verb::new(
+            ENGINE_SWITCH,
+            Acts::Cluster,
+            &["-f", "--corosync_conf", "--dry-run", "--force"],
+            engine::switch,
+        )
+        .under(Heading::Daemons, 1),
+        Verb::new("auth", Acts::Cluster, &["-u", "-p", "--force"], auth::run).under(Heading::Lifecycle, 6),
+        Verb::new("cib", Acts::Cluster, &["-f", "--config"], cib::show).under(Heading::Cib, 1),
+        Verb::new(
+            "cib-push",
+            Acts::Cluster,
+            &["-f", "--config", "--dry-run", "--wait", "--force", "--data-restored"],
+            cib::push,
+        )
+        .under(Heading::Cib, 2),
+        Verb::new("edit", Acts::Cluster, &["-f", "--config", "--dry-run", "--wait"], edit::run)
+            .under(Heading::Cib, 4),
+        Verb::new("report", Acts::Cluster, &["--force", "--from", "--overwrite", "--to"], report::run)
+            .needs(Need::View)
+            .under(Heading::EveryDay, 8),
+        Verb::new("config", Acts::Cluster, &["--output-format", "--corosync_conf"], config::show)
+            .under(Heading::Conf, 1),
+        Verb::new("config show", Acts::Cluster, &["--output-format", "--corosync_conf"], config::show)
+            .under(Heading::Conf, 1),
+        Verb::new("config update", Acts::Cluster, CONF_CHANGE, config::update).under(Heading::Conf, 1),
+        Verb::new("config get", Acts::Cluster, &["--corosync_conf", "--json"], config_text::get)
+            .under(Heading::Conf, 1),
+        Verb::new("config set", Acts::Cluster, CONF_CHANGE, config_text::set).under(Heading::Conf, 1),
+        Verb::new("config edit", Acts::Cluster, CONF_CHANGE, config_text::edit).under(Heading::Conf, 1),
+        Verb::new("config write", Acts::Cluster, &[], config::write).under(Heading::Conf, 1),
+        Verb::new("config uuid generate", Acts::Cluster, FORCEABLE_CONF_CHANGE, config::uuid_generate)
+            .under(Heading::Conf, 1),
+        Verb::new("link add", Acts::Cluster, FORCEABLE_CONF_CHANGE, link::add).under(Heading::Nodes, 2),
+        Verb::new("link delete|remove", Acts::Cluster, CONF_CHANGE, link::remove).under(Heading::Nodes, 2),
+        Verb::new("link update", Acts::Cluster, FORCEABLE_CONF_CHANGE, link::update).under(Heading::Nodes, 2),
+        Verb::new(
+            "node add-remote",
+            Acts::Cluster,
+            &[
                 "-f",
                 "--dry-run",
                 "--corosync_conf",
@@ -150,30 +133,34 @@ pub const NOUN: Noun = Noun {
                 "--wait",
                 "--skip-offline",
             ],
-            run: remote::add_remote,
-        },
-        Verb {
-            words: "node delete-remote|remove-remote",
-            acts: Acts::Cluster,
-            options: &["-f", "--dry-run", "--corosync_conf", "--force", "--no-stop", "--skip-offline"],
-            run: remote::remove_remote,
-        },
-        Verb {
-            words: "node add-guest",
-            acts: Acts::Cluster,
-            options: &["-f", "--dry-run", "--corosync_conf", "--force", "--wait", "--skip-offline"],
-            run: remote::add_guest,
-        },
-        Verb {
-            words: "node delete-guest|remove-guest",
-            acts: Acts::Cluster,
-            options: &["-f", "--dry-run", "--corosync_conf", "--force", "--wait", "--skip-offline"],
-            run: remote::remove_guest,
-        },
-        Verb {
-            words: "node add",
-            acts: Acts::Cluster,
-            options: &[
+            remote::add_remote,
+        )
+        .under(Heading::Nodes, 1),
+        Verb::new(
+            "node delete-remote|remove-remote",
+            Acts::Cluster,
+            &["-f", "--dry-run", "--corosync_conf", "--force", "--no-stop", "--skip-offline"],
+            remote::remove_remote,
+        )
+        .under(Heading::Nodes, 1),
+        Verb::new(
+            "node add-guest",
+            Acts::Cluster,
+            &["-f", "--dry-run", "--corosync_conf", "--force", "--wait", "--skip-offline"],
+            remote::add_guest,
+        )
+        .under(Heading::Nodes, 1),
+        Verb::new(
+            "node delete-guest|remove-guest",
+            Acts::Cluster,
+            &["-f", "--dry-run", "--corosync_conf", "--force", "--wait", "--skip-offline"],
+            remote::remove_guest,
+        )
+        .under(Heading::Nodes, 1),
+        Verb::new(
+            "node add",
+            Acts::Cluster,
+            &[
                 "--dry-run",
                 "--enable",
                 "--force",
@@ -182,54 +169,41 @@ pub const NOUN: Noun = Noun {
                 "--start",
                 "--wait",
             ],
-            run: node::add,
-        },
-        Verb {
-            words: "node delete|remove",
-            acts: Acts::Cluster,
-            options: &["--dry-run", "--force", "--skip-offline"],
-            run: node::remove,
-        },
-        Verb { words: "node clear", acts: Acts::Cluster, options: &["--force"], run: node::clear },
-        Verb {
-            words: "node rename-corosync",
-            acts: Acts::Cluster,
-            options: &["--dry-run", "--force", "--skip-offline"],
-            run: rename::node_in_corosync,
-        },
-        Verb {
-            words: "rename",
-            acts: Acts::Cluster,
-            options: &["--dry-run", "--force", "--skip-offline"],
-            run: rename::cluster,
-        },
-        Verb { words: "sync", acts: Acts::Node, options: &["--force", "--skip-offline"], run: sync::run },
-        Verb {
-            words: "sync corosync",
-            acts: Acts::Node,
-            options: &["--force", "--skip-offline"],
-            run: sync::run,
-        },
-        Verb { words: "reload corosync", acts: Acts::Node, options: &[], run: sync::reload },
-        Verb {
-            words: "authkey corosync",
-            acts: Acts::Cluster,
-            options: &["--force", "--skip-offline"],
-            run: sync::authkey,
-        },
-        Verb { words: "kill", acts: Acts::Node, options: &[], run: lifecycle::kill },
-        Verb {
-            words: "node rename-cib",
-            acts: Acts::Cluster,
-            options: &["-f", "--dry-run", "--force"],
-            run: rename::node_in_cib,
-        },
-        Verb { words: "cib-upgrade", acts: Acts::Cluster, options: &["-f", "--dry-run"], run: cib::upgrade },
-        Verb { words: "verify", acts: Acts::Cluster, options: &["-f", "--full", "--json"], run: verify::run },
-        Verb {
-            words: "check",
-            acts: Acts::Cluster,
-            options: &[
+            node::add,
+        )
+        .under(Heading::EveryDay, 10),
+        Verb::new(
+            "node delete|remove",
+            Acts::Cluster,
+            &["--dry-run", "--force", "--skip-offline"],
+            node::remove,
+        )
+        .under(Heading::Nodes, 1),
+        Verb::new("node clear", Acts::Cluster, &["--force"], node::clear).under(Heading::Nodes, 1),
+        Verb::new(
+            "node rename-corosync",
+            Acts::Cluster,
+            &["--dry-run", "--force", "--skip-offline"],
+            rename::node_in_corosync,
+        )
+        .under(Heading::Nodes, 1),
+        Verb::new("rename", Acts::Cluster, &["--dry-run", "--force", "--skip-offline"], rename::cluster)
+            .under(Heading::Lifecycle, 7),
+        Verb::new("sync", Acts::Node, &["--force", "--skip-offline"], sync::run).under(Heading::Conf, 3),
+        Verb::new("sync corosync", Acts::Node, &["--force", "--skip-offline"], sync::run)
+            .under(Heading::Conf, 3),
+        Verb::new("reload corosync", Acts::Node, &[], sync::reload).under(Heading::Conf, 4),
+        Verb::new("authkey corosync", Acts::Cluster, &["--force", "--skip-offline"], sync::authkey)
+            .under(Heading::Nodes, 3),
+        Verb::new("kill", Acts::Node, &[], lifecycle::kill).under(Heading::Daemons, 3),
+        Verb::new("node rename-cib", Acts::Cluster, &["-f", "--dry-run", "--force"], rename::node_in_cib)
+            .under(Heading::Nodes, 1),
+        Verb::new("cib-upgrade", Acts::Cluster, &["-f", "--dry-run"], cib::upgrade).under(Heading::Cib, 3),
+        Verb::new("verify", Acts::Cluster, &["-f", "--full", "--json"], verify::run).under(Heading::Cib, 5),
+        Verb::new(
+            "check",
+            Acts::Cluster,
+            &[
                 "-f",
                 "--corosync_conf",
                 "--engine",
@@ -239,24 +213,18 @@ pub const NOUN: Noun = Noun {
                 "--output-format",
                 "--strict",
             ],
-            run: check::run,
-        },
-        Verb {
-            words: "check acknowledge",
-            acts: Acts::Cluster,
-            options: &["-f", "--dry-run", "--force"],
-            run: check::acknowledge,
-        },
-        Verb {
-            words: "check unacknowledge",
-            acts: Acts::Cluster,
-            options: &["-f", "--dry-run"],
-            run: check::unacknowledge,
-        },
-        Verb {
-            words: "reboot",
-            acts: Acts::Cluster,
-            options: &[
+            check::run,
+        )
+        .needs(Need::View)
+        .under(Heading::EveryDay, 2),
+        Verb::new("check acknowledge", Acts::Cluster, &["-f", "--dry-run", "--force"], check::acknowledge)
+            .under(Heading::PlannedWork, 2),
+        Verb::new("check unacknowledge", Acts::Cluster, &["-f", "--dry-run"], check::unacknowledge)
+            .under(Heading::PlannedWork, 2),
+        Verb::new(
+            "reboot",
+            Acts::Cluster,
+            &[
                 "--accept-standby",
                 "--accept-unchecked-replicas",
                 "--dry-run",
@@ -266,20 +234,18 @@ pub const NOUN: Noun = Noun {
                 "--watch",
                 "--yes",
             ],
-            run: reboot::start,
-        },
-        Verb {
-            words: "reboot status",
-            acts: Acts::Cluster,
-            options: &["--output-format"],
-            run: reboot::status,
-        },
-        Verb { words: "reboot resume", acts: Acts::Cluster, options: &["--run"], run: reboot::resume },
-        Verb { words: "reboot cancel", acts: Acts::Cluster, options: &[], run: reboot::cancel },
-        Verb {
-            words: "rehearse",
-            acts: Acts::Cluster,
-            options: &[
+            reboot::start,
+        )
+        .under(Heading::EveryDay, 5),
+        Verb::new("reboot status", Acts::Cluster, &["--output-format"], reboot::status)
+            .needs(Need::View)
+            .under(Heading::PlannedWork, 1),
+        Verb::new("reboot resume", Acts::Cluster, &["--run"], reboot::resume).under(Heading::PlannedWork, 1),
+        Verb::new("reboot cancel", Acts::Cluster, &[], reboot::cancel).under(Heading::PlannedWork, 1),
+        Verb::new(
+            "rehearse",
+            Acts::Cluster,
+            &[
                 "--accept-unchecked-replicas",
                 "--dry-run",
                 "--end",
@@ -289,39 +255,33 @@ pub const NOUN: Noun = Noun {
                 "--watch",
                 "--yes",
             ],
-            run: rehearse::run,
-        },
-        Verb {
-            words: "copy",
-            acts: Acts::Depends(|options, _| if options.has("--from") { Acts::Cluster } else { Acts::Node }),
-            options: &[
-                "--delete",
-                "--dry-run",
-                "--exclude",
-                "--force",
-                "--from",
-                "--skip-offline",
-                "--to",
-                "--yes",
-            ],
-            run: copy::run,
-        },
-        Verb {
-            words: "copy undo",
-            acts: Acts::Node,
-            options: &["--dry-run", "--exclude", "--force", "--skip-offline", "--to", "--yes"],
-            run: copy::undo,
-        },
-        Verb { words: "uidgid", acts: Acts::Machine, options: &["--json"], run: uidgid::list },
-        Verb { words: "uidgid add", acts: Acts::Machine, options: &["--dry-run"], run: uidgid::add },
-        Verb {
-            words: "uidgid delete|remove",
-            acts: Acts::Machine,
-            options: &["--dry-run"],
-            run: uidgid::remove,
-        },
-        Verb { words: "corosync", acts: Acts::Cluster, options: &[], run: corosync::run },
-        Verb { words: "status", acts: Acts::Cluster, options: &["-f", "--json"], run: status::cluster },
-        Verb { words: "pcsd-status", acts: Acts::Cluster, options: &["--json"], run: pcsd::status },
+            rehearse::run,
+        )
+        .under(Heading::EveryDay, 6),
+        Verb::new(
+            "copy",
+            Acts::Depends(|options, _| if options.has("--from") { Acts::Cluster } else { Acts::Node }),
+            &["--delete", "--dry-run", "--exclude", "--force", "--from", "--skip-offline", "--to", "--yes"],
+            copy::run,
+        )
+        .under(Heading::EveryDay, 7),
+        Verb::new(
+            "copy undo",
+            Acts::Node,
+            &["--dry-run", "--exclude", "--force", "--skip-offline", "--to", "--yes"],
+            copy::undo,
+        )
+        .under(Heading::PlannedWork, 3),
+        Verb::new("uidgid", Acts::Machine, &["--json"], uidgid::list).under(Heading::Conf, 5),
+        Verb::new("uidgid add", Acts::Machine, &["--dry-run"], uidgid::add).under(Heading::Conf, 5),
+        Verb::new("uidgid delete|remove", Acts::Machine, &["--dry-run"], uidgid::remove)
+            .under(Heading::Conf, 5),
+        Verb::new("corosync", Acts::Cluster, &[], corosync::run).under(Heading::Conf, 2),
+        Verb::new("status", Acts::Cluster, &["-f", "--json"], status::cluster)
+            .needs(Need::View)
+            .under(Heading::EveryDay, 1),
+        Verb::new("pcsd-status", Acts::Cluster, &["--json"], pcsd::status)
+            .needs(Need::View)
+            .under(Heading::Daemons, 2),
     ],
 };

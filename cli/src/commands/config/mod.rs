@@ -10,53 +10,33 @@ mod restore;
 mod show;
 pub mod tarball;
 
-use super::{Acts, Noun, Verb};
+use super::{Acts, Need, Noun, Verb};
 
 const SHOW: &[&str] = &["-f", "--corosync_conf", "--output-format", "--show-secrets"];
 
 pub const NOUN: Noun = Noun {
     name: "config",
     verbs: &[
-        Verb { words: "", acts: Acts::Cluster, options: SHOW, run: export::run },
-        Verb { words: "show", acts: Acts::Cluster, options: SHOW, run: export::run },
-        Verb {
-            words: "export",
-            acts: Acts::Cluster,
-            options: &["-f", "--show-secrets"],
-            run: cluster_file::run,
-        },
-        Verb { words: "import-keepalived", acts: Acts::Own, options: &["--force"], run: keepalived::run },
-        Verb {
-            words: "backup",
-            acts: Acts::Cluster,
-            options: &["--force", "--skip-offline"],
-            run: backup::run,
-        },
-        Verb {
-            words: "restore",
-            acts: Acts::Depends(|options, _| if options.has("--local") { Acts::Node } else { Acts::Cluster }),
-            options: &["--local", "--force", "--data-restored"],
-            run: restore::run,
-        },
-        Verb { words: "checkpoint", acts: Acts::Node, options: &["--full", "--json"], run: checkpoint::list },
-        Verb {
-            words: "checkpoint list",
-            acts: Acts::Node,
-            options: &["--full", "--json"],
-            run: checkpoint::list,
-        },
-        Verb { words: "checkpoint view", acts: Acts::Node, options: &["--json"], run: checkpoint::view },
-        Verb {
-            words: "checkpoint diff",
-            acts: Acts::Node,
-            options: &["-f", "--json"],
-            run: checkpoint::diff,
-        },
-        Verb {
-            words: "checkpoint restore",
-            acts: Acts::Node,
-            options: &["-f", "--dry-run", "--data-restored"],
-            run: checkpoint::restore,
-        },
+        Verb::new("", Acts::Cluster, SHOW, export::run),
+        Verb::new("show", Acts::Cluster, SHOW, export::run),
+        Verb::new("export", Acts::Cluster, &["-f", "--show-secrets"], cluster_file::run),
+        Verb::new("import-keepalived", Acts::Own, &["--force"], keepalived::run),
+        Verb::new("backup", Acts::Cluster, &["--force", "--skip-offline"], backup::run).needs(Need::Backup),
+        Verb::new(
+            "restore",
+            Acts::Depends(|options, _| if options.has("--local") { Acts::Node } else { Acts::Cluster }),
+            &["--local", "--force", "--data-restored"],
+            restore::run,
+        ),
+        Verb::new("checkpoint", Acts::Node, &["--full", "--json"], checkpoint::list),
+        Verb::new("checkpoint list", Acts::Node, &["--full", "--json"], checkpoint::list),
+        Verb::new("checkpoint view", Acts::Node, &["--json"], checkpoint::view),
+        Verb::new("checkpoint diff", Acts::Node, &["-f", "--json"], checkpoint::diff),
+        Verb::new(
+            "checkpoint restore",
+            Acts::Node,
+            &["-f", "--dry-run", "--data-restored"],
+            checkpoint::restore,
+        ),
     ],
 };

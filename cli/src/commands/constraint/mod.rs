@@ -22,34 +22,35 @@ const CHANGE: &[&str] = &["-f", "--dry-run", "--force"];
 pub const NOUN: Noun = Noun {
     name: "constraint",
     verbs: &[
-        Verb { words: "", acts: Acts::Cluster, options: CONFIG, run: config::all },
-        Verb { words: "config", acts: Acts::Cluster, options: CONFIG, run: config::all },
-        Verb { words: "list", acts: Acts::Cluster, options: CONFIG, run: config::all },
-        Verb { words: "location", acts: Acts::Cluster, options: CONFIG_OR_CHANGE, run: location::run },
-        Verb { words: "location add", acts: Acts::Cluster, options: CHANGE, run: location::add },
-        Verb { words: "location config", acts: Acts::Cluster, options: CONFIG, run: config::location },
-        Verb { words: "location remove|delete", acts: Acts::Cluster, options: CHANGE, run: remove::location },
-        Verb { words: "order", acts: Acts::Cluster, options: CONFIG_OR_CHANGE, run: order::run },
-        Verb { words: "order config", acts: Acts::Cluster, options: CONFIG, run: config::order },
-        Verb { words: "order remove|delete", acts: Acts::Cluster, options: CHANGE, run: remove::order },
-        Verb { words: "colocation add", acts: Acts::Cluster, options: CHANGE, run: colocation::add },
-        Verb { words: "colocation config", acts: Acts::Cluster, options: CONFIG, run: config::colocation },
-        Verb {
-            words: "colocation remove|delete",
-            acts: Acts::Cluster,
-            options: CHANGE,
-            run: colocation::remove,
-        },
-        Verb { words: "ticket config", acts: Acts::Cluster, options: CONFIG, run: config::ticket },
-        Verb { words: "remove|delete", acts: Acts::Cluster, options: CHANGE, run: remove::by_id },
-        Verb { words: "order set", acts: Acts::Cluster, options: CHANGE, run: set::order },
-        Verb { words: "colocation", acts: Acts::Cluster, options: CONFIG, run: config::colocation },
-        Verb { words: "colocation set", acts: Acts::Cluster, options: CHANGE, run: set::colocation },
-        Verb { words: "ticket", acts: Acts::Cluster, options: CONFIG, run: config::ticket },
-        Verb { words: "ticket add", acts: Acts::Cluster, options: CHANGE, run: ticket::add },
-        Verb { words: "ticket set", acts: Acts::Cluster, options: CHANGE, run: set::ticket },
-        Verb { words: "ticket remove|delete", acts: Acts::Cluster, options: CHANGE, run: ticket::remove },
-        Verb { words: "ref", acts: Acts::Cluster, options: &["-f", "--json"], run: reference::run },
+        Verb::new("", Acts::Cluster, CONFIG, config::all),
+        Verb::new("config", Acts::Cluster, CONFIG, config::all),
+        Verb::new("list", Acts::Cluster, CONFIG, config::all),
+        Verb::new("location", Acts::Cluster, CONFIG_OR_CHANGE, location::run)
+            .says("Added a location constraint"),
+        Verb::new("location add", Acts::Cluster, CHANGE, location::add).says("Added a location constraint"),
+        Verb::new("location config", Acts::Cluster, CONFIG, config::location),
+        Verb::new("location remove|delete", Acts::Cluster, CHANGE, remove::location).says("Deleted {ids}"),
+        Verb::new("order", Acts::Cluster, CONFIG_OR_CHANGE, order::run).says("Added the order '{words}'"),
+        Verb::new("order config", Acts::Cluster, CONFIG, config::order),
+        Verb::new("order remove|delete", Acts::Cluster, CHANGE, remove::order)
+            .says("Removed {ids} from the orders"),
+        Verb::new("colocation add", Acts::Cluster, CHANGE, colocation::add)
+            .says("Added the colocation '{words}'"),
+        Verb::new("colocation config", Acts::Cluster, CONFIG, config::colocation),
+        Verb::new("colocation remove|delete", Acts::Cluster, CHANGE, colocation::remove)
+            .says("Removed the colocation of {ids}"),
+        Verb::new("ticket config", Acts::Cluster, CONFIG, config::ticket),
+        Verb::new("remove|delete", Acts::Cluster, CHANGE, remove::by_id).says("Deleted {ids}"),
+        Verb::new("order set", Acts::Cluster, CHANGE, set::order).says("Added the order '{words}'"),
+        Verb::new("colocation", Acts::Cluster, CONFIG, config::colocation)
+            .says("Added the colocation '{words}'"),
+        Verb::new("colocation set", Acts::Cluster, CHANGE, set::colocation)
+            .says("Added the colocation '{words}'"),
+        Verb::new("ticket", Acts::Cluster, CONFIG, config::ticket),
+        Verb::new("ticket add", Acts::Cluster, CHANGE, ticket::add).says("Added a ticket constraint"),
+        Verb::new("ticket set", Acts::Cluster, CHANGE, set::ticket).says("Added a ticket constraint"),
+        Verb::new("ticket remove|delete", Acts::Cluster, CHANGE, ticket::remove),
+        Verb::new("ref", Acts::Cluster, &["-f", "--json"], reference::run),
     ],
 };
 

@@ -1,6 +1,6 @@
 //! `dr`: disaster recovery. Configures and shows the recovery site that takes over if this cluster is lost.
 
-use super::{Acts, Noun, Verb, no_arguments, usage};
+use super::{Acts, Need, Noun, Verb, no_arguments, usage};
 use crate::Done;
 use crate::context::Context;
 use crate::failure::Failure;
@@ -15,15 +15,11 @@ const SITE_UNREACHABLE: u8 = 2;
 pub const NOUN: Noun = Noun {
     name: "dr",
     verbs: &[
-        Verb { words: "config", acts: Acts::Cluster, options: &["--json"], run: config },
-        Verb {
-            words: "status",
-            acts: Acts::Cluster,
-            options: &["--full", "--hide-inactive", "--json"],
-            run: status,
-        },
-        Verb { words: "set-recovery-site", acts: Acts::Cluster, options: &[], run: set_recovery_site },
-        Verb { words: "destroy", acts: Acts::Cluster, options: &[], run: destroy },
+        Verb::new("config", Acts::Cluster, &["--json"], config),
+        Verb::new("status", Acts::Cluster, &["--full", "--hide-inactive", "--json"], status)
+            .needs(Need::View),
+        Verb::new("set-recovery-site", Acts::Cluster, &[], set_recovery_site),
+        Verb::new("destroy", Acts::Cluster, &[], destroy),
     ],
 };
 

@@ -14,9 +14,9 @@ use crate::context::Context;
 pub const NOUN: Noun = Noun {
     name: "host",
     verbs: &[
-        Verb { words: "auth", acts: Acts::Own, options: &["-u", "-p", "--token", "--force"], run: auth::run },
-        Verb { words: "deauth", acts: Acts::Own, options: &[], run: deauth::run },
-        Verb { words: "list", acts: Acts::Own, options: &["--output-format"], run: list::run },
+        Verb::new("auth", Acts::Own, &["-u", "-p", "--token", "--force"], auth::run),
+        Verb::new("deauth", Acts::Own, &[], deauth::run),
+        Verb::new("list", Acts::Own, &["--output-format"], list::run),
     ],
 };
 

@@ -3,7 +3,7 @@
 mod source;
 pub mod time;
 
-use super::{Acts, Noun, Verb, no_arguments};
+use super::{Acts, Need, Noun, Verb, no_arguments};
 use crate::client::Remote;
 use crate::context::Context;
 use crate::failure::Failure;
@@ -23,10 +23,10 @@ use time::{DAY_S, to_timestamp};
 
 pub const NOUN: Noun = Noun {
     name: "log",
-    verbs: &[Verb {
-        words: "",
-        acts: Acts::Cluster,
-        options: &[
+    verbs: &[Verb::new(
+        "",
+        Acts::Cluster,
+        &[
             "--since",
             "--until",
             "--node",
@@ -39,7 +39,8 @@ pub const NOUN: Noun = Noun {
             "--request-timeout",
         ],
         run,
-    }],
+    )
+    .needs(Need::NamedView)],
 };
 
 #[derive(Clone, Copy, PartialEq)]

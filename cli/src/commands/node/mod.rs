@@ -18,46 +18,40 @@ const ENTER_MODE: &[&str] = &["-f", "--all", "--dry-run", "--force", "--reason",
 pub const NOUN: Noun = Noun {
     name: "node",
     verbs: &[
-        Verb {
-            words: "attribute",
-            acts: Acts::Cluster,
-            options: &["-f", "--dry-run", "--force", "--name", "--output-format"],
-            run: attribute::attribute,
-        },
-        Verb {
-            words: "utilization",
-            acts: Acts::Cluster,
-            options: &["-f", "--dry-run", "--name", "--output-format"],
-            run: attribute::utilization,
-        },
-        Verb {
-            words: "standby",
-            acts: Acts::Nodes,
-            options: ENTER_MODE,
-            run: |context, words| standby::enter(context, words, Mode::Standby),
-        },
-        Verb {
-            words: "unstandby",
-            acts: Acts::Nodes,
-            options: LEAVE_MODE,
-            run: |context, words| standby::leave(context, words, Mode::Standby),
-        },
-        Verb {
-            words: "maintenance",
-            acts: Acts::Nodes,
-            options: ENTER_MODE,
-            run: |context, words| standby::enter(context, words, Mode::Maintenance),
-        },
-        Verb {
-            words: "unmaintenance",
-            acts: Acts::Nodes,
-            options: LEAVE_MODE,
-            run: |context, words| standby::leave(context, words, Mode::Maintenance),
-        },
-        Verb {
-            words: "drain",
-            acts: Acts::Nodes,
-            options: &[
+        Verb::new(
+            "attribute",
+            Acts::Cluster,
+            &["-f", "--dry-run", "--force", "--name", "--output-format"],
+            attribute::attribute,
+        )
+        .says("Updated {names} of {0}"),
+        Verb::new(
+            "utilization",
+            Acts::Cluster,
+            &["-f", "--dry-run", "--name", "--output-format"],
+            attribute::utilization,
+        )
+        .says("Updated the utilization {names}"),
+        Verb::new("standby", Acts::Nodes, ENTER_MODE, |context, words| {
+            standby::enter(context, words, Mode::Standby)
+        })
+        .says("Set standby for {nodes}"),
+        Verb::new("unstandby", Acts::Nodes, LEAVE_MODE, |context, words| {
+            standby::leave(context, words, Mode::Standby)
+        })
+        .says("Ended the standby of {nodes}"),
+        Verb::new("maintenance", Acts::Nodes, ENTER_MODE, |context, words| {
+            standby::enter(context, words, Mode::Maintenance)
+        })
+        .says("Set maintenance for {nodes}"),
+        Verb::new("unmaintenance", Acts::Nodes, LEAVE_MODE, |context, words| {
+            standby::leave(context, words, Mode::Maintenance)
+        })
+        .says("Ended the maintenance of {nodes}"),
+        Verb::new(
+            "drain",
+            Acts::Nodes,
+            &[
                 "--accept-standby",
                 "--accept-unchecked-replicas",
                 "--dry-run",
@@ -67,14 +61,14 @@ pub const NOUN: Noun = Noun {
                 "--watch",
                 "--yes",
             ],
-            run: drain::drain,
-        },
-        Verb {
-            words: "return",
-            acts: Acts::Nodes,
-            options: &["--accept-unchecked-replicas", "--force", "--wait"],
-            run: drain::bring_back,
-        },
+            drain::drain,
+        ),
+        Verb::new(
+            "return",
+            Acts::Nodes,
+            &["--accept-unchecked-replicas", "--force", "--wait"],
+            drain::bring_back,
+        ),
     ],
 };
 

@@ -5,7 +5,7 @@ mod tokens;
 
 pub use tokens::read_token;
 
-use super::{Acts, Noun, Verb};
+use super::{Acts, Need, Noun, Verb};
 use crate::Done;
 use crate::context::Context;
 use crate::failure::Failure;
@@ -18,16 +18,11 @@ const NOT_ALL_ONLINE: u8 = 2;
 pub const NOUN: Noun = Noun {
     name: "pcsd",
     verbs: &[
-        Verb { words: "status", acts: Acts::Cluster, options: &["--json"], run: status },
-        Verb { words: "certkey", acts: Acts::Node, options: &["--force"], run: certificate::certkey },
-        Verb {
-            words: "sync-certificates",
-            acts: Acts::Node,
-            options: &["--skip-offline"],
-            run: certificate::sync,
-        },
-        Verb { words: "deauth", acts: Acts::Node, options: &[], run: tokens::deauth },
-        Verb { words: "accept_token", acts: Acts::Node, options: &[], run: tokens::accept_token },
+        Verb::new("status", Acts::Cluster, &["--json"], status).needs(Need::View),
+        Verb::new("certkey", Acts::Node, &["--force"], certificate::certkey),
+        Verb::new("sync-certificates", Acts::Node, &["--skip-offline"], certificate::sync),
+        Verb::new("deauth", Acts::Node, &[], tokens::deauth),
+        Verb::new("accept_token", Acts::Node, &[], tokens::accept_token),
     ],
 };
 

@@ -14,33 +14,13 @@ const CONFIG: &[&str] = &["-f", "--all", "--defaults", "--full", "--output-forma
 pub const NOUN: Noun = Noun {
     name: "property",
     verbs: &[
-        Verb { words: "", acts: Acts::Cluster, options: CONFIG, run: config::run },
-        Verb { words: "config", acts: Acts::Cluster, options: CONFIG, run: config::run },
-        Verb { words: "list", acts: Acts::Cluster, options: CONFIG, run: config::run },
-        Verb { words: "set", acts: Acts::Cluster, options: &["-f", "--force", "--dry-run"], run: set::set },
-        Verb {
-            words: "unset",
-            acts: Acts::Cluster,
-            options: &["-f", "--force", "--dry-run"],
-            run: set::unset,
-        },
-        Verb {
-            words: "defaults",
-            acts: Acts::Cluster,
-            options: &["--full", "--json"],
-            run: describe::defaults,
-        },
-        Verb {
-            words: "describe",
-            acts: Acts::Cluster,
-            options: &["--full", "--output-format"],
-            run: describe::run,
-        },
-        Verb {
-            words: "get_cluster_properties_definition",
-            acts: Acts::Cluster,
-            options: &["--json"],
-            run: definition::run,
-        },
+        Verb::new("", Acts::Cluster, CONFIG, config::run),
+        Verb::new("config", Acts::Cluster, CONFIG, config::run),
+        Verb::new("list", Acts::Cluster, CONFIG, config::run),
+        Verb::new("set", Acts::Cluster, &["-f", "--force", "--dry-run"], set::set).says("Updated {names}"),
+        Verb::new("unset", Acts::Cluster, &["-f", "--force", "--dry-run"], set::unset).says("Unset {ids}"),
+        Verb::new("defaults", Acts::Cluster, &["--full", "--json"], describe::defaults),
+        Verb::new("describe", Acts::Cluster, &["--full", "--output-format"], describe::run),
+        Verb::new("get_cluster_properties_definition", Acts::Cluster, &["--json"], definition::run),
     ],
 };

@@ -16,42 +16,17 @@ use rhapsody_text::input::{self, Kind};
 pub const NOUN: Noun = Noun {
     name: "qdevice",
     verbs: &[
-        Verb { words: "setup", acts: Acts::Node, options: &["--enable", "--start"], run: setup },
-        Verb { words: "destroy", acts: Acts::Node, options: &["--force"], run: destroy },
-        Verb { words: "status", acts: Acts::Node, options: &["--full", "--json"], run: status },
-        Verb {
-            words: "start",
-            acts: Acts::Node,
-            options: &[],
-            run: |context, words| control(context, words, Start),
-        },
-        Verb {
-            words: "stop",
-            acts: Acts::Node,
-            options: &["--force"],
-            run: |context, words| control(context, words, Stop),
-        },
-        Verb {
-            words: "kill",
-            acts: Acts::Node,
-            options: &[],
-            run: |context, words| control(context, words, Kill),
-        },
-        Verb {
-            words: "enable",
-            acts: Acts::Node,
-            options: &[],
-            run: |context, words| control(context, words, Enable),
-        },
-        Verb {
-            words: "disable",
-            acts: Acts::Node,
-            options: &[],
-            run: |context, words| control(context, words, Disable),
-        },
-        Verb { words: "net-client setup", acts: Acts::Node, options: &[], run: client_setup },
-        Verb { words: "net-client import-certificate", acts: Acts::Node, options: &[], run: client_import },
-        Verb { words: "net-client destroy", acts: Acts::Node, options: &[], run: client_destroy },
+        Verb::new("setup", Acts::Node, &["--enable", "--start"], setup),
+        Verb::new("destroy", Acts::Node, &["--force"], destroy),
+        Verb::new("status", Acts::Node, &["--full", "--json"], status),
+        Verb::new("start", Acts::Node, &[], |context, words| control(context, words, Start)),
+        Verb::new("stop", Acts::Node, &["--force"], |context, words| control(context, words, Stop)),
+        Verb::new("kill", Acts::Node, &[], |context, words| control(context, words, Kill)),
+        Verb::new("enable", Acts::Node, &[], |context, words| control(context, words, Enable)),
+        Verb::new("disable", Acts::Node, &[], |context, words| control(context, words, Disable)),
+        Verb::new("net-client setup", Acts::Node, &[], client_setup),
+        Verb::new("net-client import-certificate", Acts::Node, &[], client_import),
+        Verb::new("net-client destroy", Acts::Node, &[], client_destroy),
     ],
 };
 

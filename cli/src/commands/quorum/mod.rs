@@ -6,58 +6,48 @@ mod status;
 mod update;
 mod votes;
 
-use super::{Acts, Noun, Verb};
+use super::{Acts, Need, Noun, Verb};
 
 pub use status::{membership, run as status};
 
 pub const NOUN: Noun = Noun {
     name: "quorum",
     verbs: &[
-        Verb { words: "", acts: Acts::Cluster, options: &["--corosync_conf", "--json"], run: config::run },
-        Verb {
-            words: "config",
-            acts: Acts::Cluster,
-            options: &["--corosync_conf", "--json"],
-            run: config::run,
-        },
-        Verb { words: "status", acts: Acts::Cluster, options: &["--json"], run: status },
-        Verb {
-            words: "device status",
-            acts: Acts::Cluster,
-            options: &["--full", "--json"],
-            run: device::status,
-        },
-        Verb {
-            words: "device add",
-            acts: Acts::Cluster,
-            options: &["--corosync_conf", "--dry-run", "--force", "--skip-offline"],
-            run: device::add,
-        },
-        Verb {
-            words: "device update",
-            acts: Acts::Cluster,
-            options: &["--corosync_conf", "--dry-run", "--force", "--skip-offline"],
-            run: device::update,
-        },
-        Verb {
-            words: "device delete|remove",
-            acts: Acts::Cluster,
-            options: &["--corosync_conf", "--dry-run", "--skip-offline"],
-            run: device::remove,
-        },
-        Verb {
-            words: "device heuristics delete|remove",
-            acts: Acts::Cluster,
-            options: &["--corosync_conf", "--dry-run", "--skip-offline"],
-            run: device::heuristics_remove,
-        },
-        Verb { words: "expected-votes", acts: Acts::Node, options: &[], run: votes::expected },
-        Verb { words: "unblock", acts: Acts::Node, options: &["--force", "--yes"], run: votes::unblock },
-        Verb {
-            words: "update",
-            acts: Acts::Cluster,
-            options: &["--corosync_conf", "--dry-run", "--force", "--skip-offline"],
-            run: update::run,
-        },
+        Verb::new("", Acts::Cluster, &["--corosync_conf", "--json"], config::run),
+        Verb::new("config", Acts::Cluster, &["--corosync_conf", "--json"], config::run),
+        Verb::new("status", Acts::Cluster, &["--json"], status).needs(Need::View),
+        Verb::new("device status", Acts::Cluster, &["--full", "--json"], device::status).needs(Need::View),
+        Verb::new(
+            "device add",
+            Acts::Cluster,
+            &["--corosync_conf", "--dry-run", "--force", "--skip-offline"],
+            device::add,
+        ),
+        Verb::new(
+            "device update",
+            Acts::Cluster,
+            &["--corosync_conf", "--dry-run", "--force", "--skip-offline"],
+            device::update,
+        ),
+        Verb::new(
+            "device delete|remove",
+            Acts::Cluster,
+            &["--corosync_conf", "--dry-run", "--skip-offline"],
+            device::remove,
+        ),
+        Verb::new(
+            "device heuristics delete|remove",
+            Acts::Cluster,
+            &["--corosync_conf", "--dry-run", "--skip-offline"],
+            device::heuristics_remove,
+        ),
+        Verb::new("expected-votes", Acts::Node, &[], votes::expected),
+        Verb::new("unblock", Acts::Node, &["--force", "--yes"], votes::unblock),
+        Verb::new(
+            "update",
+            Acts::Cluster,
+            &["--corosync_conf", "--dry-run", "--force", "--skip-offline"],
+            update::run,
+        ),
     ],
 };

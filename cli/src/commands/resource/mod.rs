@@ -28,7 +28,7 @@ pub mod update;
 mod utilization;
 mod why;
 
-use super::{Acts, Noun, Verb};
+use super::{Acts, Heading, Need, Noun, Verb};
 use configured::ResourceKind;
 use rhapsody_ops::table;
 
@@ -41,10 +41,10 @@ const CONSTRAINT_OPTIONS: &[&str] = &["-f", "--dry-run", "--expired", "--master"
 pub const NOUN: Noun = Noun {
     name: "resource",
     verbs: &[
-        Verb {
-            words: "create",
-            acts: Acts::Cluster,
-            options: &[
+        Verb::new(
+            "create",
+            Acts::Cluster,
+            &[
                 "-f",
                 "--force",
                 "--after",
@@ -57,371 +57,266 @@ pub const NOUN: Noun = Noun {
                 "--no-default-ops",
                 "--wait",
             ],
-            run: create::run,
-        },
-        Verb {
-            words: "create-service",
-            acts: Acts::Cluster,
-            options: check::OPTIONS,
-            run: |context, words| check::run(context, words, table::RESOURCE_CREATE_SERVICE),
-        },
-        Verb {
-            words: "check add",
-            acts: Acts::Cluster,
-            options: check::OPTIONS,
-            run: |context, words| check::run(context, words, table::RESOURCE_CHECK_ADD),
-        },
-        Verb {
-            words: "check steer",
-            acts: Acts::Cluster,
-            options: check::OPTIONS,
-            run: |context, words| check::run(context, words, table::RESOURCE_CHECK_STEER),
-        },
-        Verb {
-            words: "config",
-            acts: Acts::Cluster,
-            options: &["-f", "--output-format", "--show-secrets"],
-            run: config::run,
-        },
-        Verb {
-            words: "delete|remove",
-            acts: Acts::Cluster,
-            options: &["-f", "--force", "--dry-run", "--future", "--no-stop", "--wait"],
-            run: |context, words| remove::run(context, words, ResourceKind::Ordinary),
-        },
-        Verb {
-            words: "enable",
-            acts: Acts::Cluster,
-            options: &["-f", "--dry-run", "--wait"],
-            run: switch::enable,
-        },
-        Verb {
-            words: "disable",
-            acts: Acts::Cluster,
-            options: &[
-                "-f",
-                "--brief",
-                "--dry-run",
-                "--force",
-                "--no-strict",
-                "--safe",
-                "--simulate",
-                "--wait",
-            ],
-            run: switch::disable,
-        },
-        Verb {
-            words: "manage",
-            acts: Acts::Cluster,
-            options: &["-f", "--dry-run", "--monitor"],
-            run: switch::manage,
-        },
-        Verb {
-            words: "unmanage",
-            acts: Acts::Cluster,
-            options: &["-f", "--dry-run", "--force", "--monitor"],
-            run: switch::unmanage,
-        },
-        Verb {
-            words: "update",
-            acts: Acts::Cluster,
-            options: &["-f", "--agent-validation", "--dry-run", "--force", "--wait"],
-            run: update::update,
-        },
-        Verb {
-            words: "meta",
-            acts: Acts::Cluster,
-            options: &["-f", "--dry-run", "--force", "--wait"],
-            run: update::meta,
-        },
-        Verb {
-            words: "op add",
-            acts: Acts::Cluster,
-            options: &["-f", "--dry-run", "--force"],
-            run: update::op_add,
-        },
-        Verb {
-            words: "op delete|remove",
-            acts: Acts::Cluster,
-            options: &["-f", "--dry-run", "--force"],
-            run: update::op_remove,
-        },
-        Verb {
-            words: "clone",
-            acts: Acts::Cluster,
-            options: &["-f", "--dry-run", "--force", "--wait"],
-            run: clone::clone,
-        },
-        Verb {
-            words: "promotable",
-            acts: Acts::Cluster,
-            options: &["-f", "--dry-run", "--force", "--wait"],
-            run: clone::promotable,
-        },
-        Verb {
-            words: "unclone",
-            acts: Acts::Cluster,
-            options: &["-f", "--dry-run", "--force", "--wait"],
-            run: clone::unclone,
-        },
-        Verb {
-            words: "group remove|delete",
-            acts: Acts::Cluster,
-            options: &["-f", "--dry-run", "--force", "--wait"],
-            run: group::remove,
-        },
-        Verb {
-            words: "ungroup",
-            acts: Acts::Cluster,
-            options: &["-f", "--dry-run", "--force", "--wait"],
-            run: group::remove,
-        },
-        Verb { words: "group list", acts: Acts::Cluster, options: &["-f", "--json"], run: group::list },
-        Verb {
-            words: "group add",
-            acts: Acts::Cluster,
-            options: &["-f", "--force", "--after", "--before", "--dry-run", "--wait"],
-            run: group::add,
-        },
-        Verb {
-            words: "defaults",
-            acts: Acts::Cluster,
-            options: DEFAULTS_CONFIG_OPTIONS,
-            run: |context, words| defaults::config(context, words, defaults::Kind::Resources),
-        },
-        Verb {
-            words: "defaults config",
-            acts: Acts::Cluster,
-            options: DEFAULTS_CONFIG_OPTIONS,
-            run: |context, words| defaults::config(context, words, defaults::Kind::Resources),
-        },
-        Verb {
-            words: "defaults update",
-            acts: Acts::Cluster,
-            options: &["-f", "--dry-run", "--force"],
-            run: |context, words| defaults::update(context, words, defaults::Kind::Resources),
-        },
-        Verb {
-            words: "defaults set create",
-            acts: Acts::Cluster,
-            options: &["-f", "--dry-run", "--force"],
-            run: |context, words| defaults::create(context, words, defaults::Kind::Resources),
-        },
-        Verb {
-            words: "defaults set delete|remove",
-            acts: Acts::Cluster,
-            options: &["-f", "--dry-run", "--force"],
-            run: |context, words| defaults::remove(context, words, defaults::Kind::Resources),
-        },
-        Verb {
-            words: "defaults set update",
-            acts: Acts::Cluster,
-            options: &["-f", "--dry-run", "--force"],
-            run: |context, words| defaults::set_update(context, words, defaults::Kind::Resources),
-        },
-        Verb {
-            words: "op defaults",
-            acts: Acts::Cluster,
-            options: DEFAULTS_CONFIG_OPTIONS,
-            run: |context, words| defaults::config(context, words, defaults::Kind::Operations),
-        },
-        Verb {
-            words: "op defaults config",
-            acts: Acts::Cluster,
-            options: DEFAULTS_CONFIG_OPTIONS,
-            run: |context, words| defaults::config(context, words, defaults::Kind::Operations),
-        },
-        Verb {
-            words: "op defaults update",
-            acts: Acts::Cluster,
-            options: &["-f", "--dry-run", "--force"],
-            run: |context, words| defaults::update(context, words, defaults::Kind::Operations),
-        },
-        Verb {
-            words: "op defaults set create",
-            acts: Acts::Cluster,
-            options: &["-f", "--dry-run", "--force"],
-            run: |context, words| defaults::create(context, words, defaults::Kind::Operations),
-        },
-        Verb {
-            words: "op defaults set delete|remove",
-            acts: Acts::Cluster,
-            options: &["-f", "--dry-run", "--force"],
-            run: |context, words| defaults::remove(context, words, defaults::Kind::Operations),
-        },
-        Verb {
-            words: "op defaults set update",
-            acts: Acts::Cluster,
-            options: &["-f", "--dry-run", "--force"],
-            run: |context, words| defaults::set_update(context, words, defaults::Kind::Operations),
-        },
-        Verb {
-            words: "bundle create",
-            acts: Acts::Cluster,
-            options: &["-f", "--disabled", "--dry-run", "--force", "--wait"],
-            run: bundle::create,
-        },
-        Verb {
-            words: "bundle update",
-            acts: Acts::Cluster,
-            options: &["-f", "--dry-run", "--force", "--wait"],
-            run: bundle::update,
-        },
-        Verb {
-            words: "bundle reset",
-            acts: Acts::Cluster,
-            options: &["-f", "--disabled", "--dry-run", "--force", "--wait"],
-            run: bundle::reset,
-        },
-        Verb { words: "ban", acts: Acts::Cluster, options: BAN_OPTIONS, run: moving::ban },
-        Verb {
-            words: "move-with-constraint",
-            acts: Acts::Cluster,
-            options: CONSTRAINT_OPTIONS,
-            run: moving::move_with_constraint,
-        },
-        Verb {
-            words: "move",
-            acts: Acts::Cluster,
-            options: &[
-                "--autodelete",
-                "--dry-run",
-                "--force",
-                "--master",
-                "--promoted",
-                "--strict",
-                "--wait",
-            ],
-            run: moving::move_away,
-        },
-        Verb {
-            words: "restart",
-            acts: Acts::Cluster,
-            options: &["--dry-run", "--wait"],
-            run: moving::restart,
-        },
-        Verb {
-            words: "safe-disable",
-            acts: Acts::Cluster,
-            options: &["--brief", "--force", "--no-strict", "--simulate", "--wait"],
-            run: switch::safe_disable,
-        },
-        Verb { words: "relocate show", acts: Acts::Cluster, options: &["--json"], run: relocate::show },
-        Verb {
-            words: "relocate dry-run",
-            acts: Acts::Cluster,
-            options: &["-f", "--json"],
-            run: relocate::dry_run,
-        },
-        Verb { words: "relocate run", acts: Acts::Cluster, options: &["--force"], run: relocate::run },
-        Verb { words: "relocate clear", acts: Acts::Cluster, options: &[], run: relocate::clear },
-        Verb {
-            words: "failcount",
-            acts: Acts::Cluster,
-            options: &["-f", "--full", "--json"],
-            run: failcount::show,
-        },
-        Verb {
-            words: "failcount show",
-            acts: Acts::Cluster,
-            options: &["-f", "--full", "--json"],
-            run: failcount::show,
-        },
-        Verb {
-            words: "debug-start",
-            acts: Acts::Machine,
-            options: &["--force", "--full"],
-            run: |context, words| debug::run(context, words, "start"),
-        },
-        Verb {
-            words: "debug-stop",
-            acts: Acts::Machine,
-            options: &["--full"],
-            run: |context, words| debug::run(context, words, "stop"),
-        },
-        Verb {
-            words: "debug-monitor",
-            acts: Acts::Machine,
-            options: &["--full"],
-            run: |context, words| debug::run(context, words, "monitor"),
-        },
-        Verb {
-            words: "debug-promote",
-            acts: Acts::Machine,
-            options: &["--force", "--full"],
-            run: |context, words| debug::run(context, words, "promote"),
-        },
-        Verb {
-            words: "debug-demote",
-            acts: Acts::Machine,
-            options: &["--full"],
-            run: |context, words| debug::run(context, words, "demote"),
-        },
-        Verb { words: "clear", acts: Acts::Cluster, options: CONSTRAINT_OPTIONS, run: moving::clear },
-        Verb {
-            words: "",
-            acts: Acts::Cluster,
-            options: &["-f", "--hide-inactive", "--json"],
-            run: status::resources,
-        },
-        Verb {
-            words: "status",
-            acts: Acts::Cluster,
-            options: &["-f", "--hide-inactive", "--json"],
-            run: status::resources,
-        },
-        Verb { words: "diagnose", acts: Acts::Cluster, options: &["--json"], run: diagnose::run },
-        Verb {
-            words: "logs",
-            acts: Acts::Cluster,
-            options: &["--json", "--lines", "--node"],
-            run: logs::run,
-        },
-        Verb {
-            words: "why",
-            acts: Acts::Cluster,
-            options: &["-f", "--full", "--output-format"],
-            run: why::run,
-        },
-        Verb {
-            words: "utilization",
-            acts: Acts::Cluster,
-            options: &["-f", "--dry-run", "--json"],
-            run: utilization::run,
-        },
-        Verb {
-            words: "relations",
-            acts: Acts::Cluster,
-            options: &["-f", "--full", "--json"],
-            run: relations::run,
-        },
-        Verb { words: "list", acts: Acts::Cluster, options: &["--nodesc", "--json"], run: describe::list },
-        Verb {
-            words: "describe",
-            acts: Acts::Cluster,
-            options: &["--full", "--json"],
-            run: describe::resource,
-        },
-        Verb {
-            words: "description",
-            acts: Acts::Cluster,
-            options: &["-f", "--dry-run", "--json"],
-            run: |context, words| description::run(context, words, ResourceKind::Ordinary),
-        },
-        Verb { words: "standards", acts: Acts::Cluster, options: &["--json"], run: describe::standards },
-        Verb { words: "providers", acts: Acts::Cluster, options: &["--json"], run: describe::providers },
-        Verb { words: "agents", acts: Acts::Cluster, options: &["--json"], run: describe::agents },
-        Verb {
-            words: "cleanup",
-            acts: Acts::Cluster,
-            options: &["--dry-run", "--strict"],
-            run: cleanup::cleanup,
-        },
-        Verb {
-            words: "refresh",
-            acts: Acts::Cluster,
-            options: &["--force", "--strict"],
-            run: cleanup::refresh,
-        },
+            create::run,
+        )
+        .under(Heading::EveryDay, 1)
+        .says("Created {0}"),
+        Verb::new("create-service", Acts::Cluster, check::OPTIONS, |context, words| {
+            check::run(context, words, table::RESOURCE_CREATE_SERVICE)
+        })
+        .under(Heading::Services, 1)
+        .says("Created the service {0}"),
+        Verb::new("check add", Acts::Cluster, check::OPTIONS, |context, words| {
+            check::run(context, words, table::RESOURCE_CHECK_ADD)
+        })
+        .under(Heading::Services, 2)
+        .says("Added a health check to {0}"),
+        Verb::new("check steer", Acts::Cluster, check::OPTIONS, |context, words| {
+            check::run(context, words, table::RESOURCE_CHECK_STEER)
+        })
+        .under(Heading::Services, 2)
+        .says("Added a health check to {0}"),
+        Verb::new("config", Acts::Cluster, &["-f", "--output-format", "--show-secrets"], config::run)
+            .under(Heading::Inspect, 2),
+        Verb::new(
+            "delete|remove",
+            Acts::Cluster,
+            &["-f", "--force", "--dry-run", "--future", "--no-stop", "--wait"],
+            |context, words| remove::run(context, words, ResourceKind::Ordinary),
+        )
+        .under(Heading::EveryDay, 3)
+        .says("Deleted {ids}"),
+        Verb::new("enable", Acts::Cluster, &["-f", "--dry-run", "--wait"], switch::enable)
+            .under(Heading::EveryDay, 4)
+            .says("Enabled {ids}"),
+        Verb::new(
+            "disable",
+            Acts::Cluster,
+            &["-f", "--brief", "--dry-run", "--force", "--no-strict", "--safe", "--simulate", "--wait"],
+            switch::disable,
+        )
+        .under(Heading::EveryDay, 5)
+        .says("Disabled {ids}"),
+        Verb::new("manage", Acts::Cluster, &["-f", "--dry-run", "--monitor"], switch::manage)
+            .under(Heading::Steer, 2)
+            .says("Made {ids} managed"),
+        Verb::new("unmanage", Acts::Cluster, &["-f", "--dry-run", "--force", "--monitor"], switch::unmanage)
+            .under(Heading::Steer, 3)
+            .says("Made {ids} unmanaged"),
+        Verb::new(
+            "update",
+            Acts::Cluster,
+            &["-f", "--agent-validation", "--dry-run", "--force", "--wait"],
+            update::update,
+        )
+        .under(Heading::EveryDay, 2)
+        .says("Updated {0}"),
+        Verb::new("meta", Acts::Cluster, &["-f", "--dry-run", "--force", "--wait"], update::meta)
+            .under(Heading::Settings, 1)
+            .says("Updated {0}"),
+        Verb::new("op add", Acts::Cluster, &["-f", "--dry-run", "--force"], update::op_add)
+            .under(Heading::Settings, 4)
+            .says("Added the operation {1} to {0}"),
+        Verb::new("op delete|remove", Acts::Cluster, &["-f", "--dry-run", "--force"], update::op_remove)
+            .under(Heading::Settings, 4)
+            .says("Removed an operation"),
+        Verb::new("clone", Acts::Cluster, &["-f", "--dry-run", "--force", "--wait"], clone::clone)
+            .under(Heading::Collectives, 3)
+            .says("Cloned {0}"),
+        Verb::new("promotable", Acts::Cluster, &["-f", "--dry-run", "--force", "--wait"], clone::promotable)
+            .under(Heading::Collectives, 4)
+            .says("Made a promotable clone of {0}"),
+        Verb::new("unclone", Acts::Cluster, &["-f", "--dry-run", "--force", "--wait"], clone::unclone)
+            .under(Heading::Collectives, 5)
+            .says("Removed the clone of {0}"),
+        Verb::new(
+            "group remove|delete",
+            Acts::Cluster,
+            &["-f", "--dry-run", "--force", "--wait"],
+            group::remove,
+        )
+        .under(Heading::Collectives, 1)
+        .says("Took resources out of the group {0}"),
+        Verb::new("ungroup", Acts::Cluster, &["-f", "--dry-run", "--force", "--wait"], group::remove)
+            .under(Heading::Collectives, 2)
+            .says("Took resources out of the group {0}"),
+        Verb::new("group list", Acts::Cluster, &["-f", "--json"], group::list).under(Heading::Collectives, 1),
+        Verb::new(
+            "group add",
+            Acts::Cluster,
+            &["-f", "--force", "--after", "--before", "--dry-run", "--wait"],
+            group::add,
+        )
+        .under(Heading::Collectives, 1)
+        .says("Added {rest} to the group {0}"),
+        Verb::new("defaults", Acts::Cluster, DEFAULTS_CONFIG_OPTIONS, |context, words| {
+            defaults::config(context, words, defaults::Kind::Resources)
+        })
+        .under(Heading::Settings, 5)
+        .says("Updated the resource defaults {names}"),
+        Verb::new("defaults config", Acts::Cluster, DEFAULTS_CONFIG_OPTIONS, |context, words| {
+            defaults::config(context, words, defaults::Kind::Resources)
+        })
+        .under(Heading::Settings, 5),
+        Verb::new("defaults update", Acts::Cluster, &["-f", "--dry-run", "--force"], |context, words| {
+            defaults::update(context, words, defaults::Kind::Resources)
+        })
+        .under(Heading::Settings, 5)
+        .says("Updated the resource defaults {names}"),
+        Verb::new("defaults set create", Acts::Cluster, &["-f", "--dry-run", "--force"], |context, words| {
+            defaults::create(context, words, defaults::Kind::Resources)
+        })
+        .under(Heading::Settings, 5),
+        Verb::new(
+            "defaults set delete|remove",
+            Acts::Cluster,
+            &["-f", "--dry-run", "--force"],
+            |context, words| defaults::remove(context, words, defaults::Kind::Resources),
+        )
+        .under(Heading::Settings, 5),
+        Verb::new("defaults set update", Acts::Cluster, &["-f", "--dry-run", "--force"], |context, words| {
+            defaults::set_update(context, words, defaults::Kind::Resources)
+        })
+        .under(Heading::Settings, 5),
+        Verb::new("op defaults", Acts::Cluster, DEFAULTS_CONFIG_OPTIONS, |context, words| {
+            defaults::config(context, words, defaults::Kind::Operations)
+        })
+        .under(Heading::Settings, 4)
+        .says("Updated the operation defaults {names}"),
+        Verb::new("op defaults config", Acts::Cluster, DEFAULTS_CONFIG_OPTIONS, |context, words| {
+            defaults::config(context, words, defaults::Kind::Operations)
+        })
+        .under(Heading::Settings, 4),
+        Verb::new("op defaults update", Acts::Cluster, &["-f", "--dry-run", "--force"], |context, words| {
+            defaults::update(context, words, defaults::Kind::Operations)
+        })
+        .under(Heading::Settings, 4)
+        .says("Updated the operation defaults {names}"),
+        Verb::new(
+            "op defaults set create",
+            Acts::Cluster,
+            &["-f", "--dry-run", "--force"],
+            |context, words| defaults::create(context, words, defaults::Kind::Operations),
+        )
+        .under(Heading::Settings, 4),
+        Verb::new(
+            "op defaults set delete|remove",
+            Acts::Cluster,
+            &["-f", "--dry-run", "--force"],
+            |context, words| defaults::remove(context, words, defaults::Kind::Operations),
+        )
+        .under(Heading::Settings, 4),
+        Verb::new(
+            "op defaults set update",
+            Acts::Cluster,
+            &["-f", "--dry-run", "--force"],
+            |context, words| defaults::set_update(context, words, defaults::Kind::Operations),
+        )
+        .under(Heading::Settings, 4),
+        Verb::new(
+            "bundle create",
+            Acts::Cluster,
+            &["-f", "--disabled", "--dry-run", "--force", "--wait"],
+            bundle::create,
+        )
+        .under(Heading::Collectives, 6)
+        .says("Created {0}"),
+        Verb::new("bundle update", Acts::Cluster, &["-f", "--dry-run", "--force", "--wait"], bundle::update)
+            .under(Heading::Collectives, 6)
+            .says("Updated {0}"),
+        Verb::new(
+            "bundle reset",
+            Acts::Cluster,
+            &["-f", "--disabled", "--dry-run", "--force", "--wait"],
+            bundle::reset,
+        )
+        .under(Heading::Collectives, 6),
+        Verb::new("ban", Acts::Cluster, BAN_OPTIONS, moving::ban)
+            .under(Heading::Steer, 4)
+            .says("Added a ban for {0}"),
+        Verb::new("move-with-constraint", Acts::Cluster, CONSTRAINT_OPTIONS, moving::move_with_constraint)
+            .under(Heading::Steer, 5)
+            .says("Added a constraint to move {0}"),
+        Verb::new(
+            "move",
+            Acts::Cluster,
+            &["--autodelete", "--dry-run", "--force", "--master", "--promoted", "--strict", "--wait"],
+            moving::move_away,
+        )
+        .under(Heading::EveryDay, 6),
+        Verb::new("restart", Acts::Cluster, &["--dry-run", "--wait"], moving::restart)
+            .under(Heading::EveryDay, 7),
+        Verb::new(
+            "safe-disable",
+            Acts::Cluster,
+            &["--brief", "--force", "--no-strict", "--simulate", "--wait"],
+            switch::safe_disable,
+        )
+        .under(Heading::Steer, 1)
+        .says("Disabled {ids}"),
+        Verb::new("relocate show", Acts::Cluster, &["--json"], relocate::show).under(Heading::Steer, 7),
+        Verb::new("relocate dry-run", Acts::Cluster, &["-f", "--json"], relocate::dry_run)
+            .under(Heading::Steer, 7),
+        Verb::new("relocate run", Acts::Cluster, &["--force"], relocate::run).under(Heading::Steer, 7),
+        Verb::new("relocate clear", Acts::Cluster, &[], relocate::clear).under(Heading::Steer, 7),
+        Verb::new("failcount", Acts::Cluster, &["-f", "--full", "--json"], failcount::show)
+            .under(Heading::Inspect, 5),
+        Verb::new("failcount show", Acts::Cluster, &["-f", "--full", "--json"], failcount::show)
+            .under(Heading::Inspect, 5),
+        Verb::new("debug-start", Acts::Machine, &["--force", "--full"], |context, words| {
+            debug::run(context, words, "start")
+        })
+        .under(Heading::Debugging, 1),
+        Verb::new("debug-stop", Acts::Machine, &["--full"], |context, words| {
+            debug::run(context, words, "stop")
+        })
+        .under(Heading::Debugging, 2),
+        Verb::new("debug-monitor", Acts::Machine, &["--full"], |context, words| {
+            debug::run(context, words, "monitor")
+        })
+        .under(Heading::Debugging, 3),
+        Verb::new("debug-promote", Acts::Machine, &["--force", "--full"], |context, words| {
+            debug::run(context, words, "promote")
+        })
+        .under(Heading::Debugging, 4),
+        Verb::new("debug-demote", Acts::Machine, &["--full"], |context, words| {
+            debug::run(context, words, "demote")
+        })
+        .under(Heading::Debugging, 5),
+        Verb::new("clear", Acts::Cluster, CONSTRAINT_OPTIONS, moving::clear).under(Heading::Steer, 6),
+        Verb::new("", Acts::Cluster, &["-f", "--hide-inactive", "--json"], status::resources)
+            .needs(Need::View),
+        Verb::new("status", Acts::Cluster, &["-f", "--hide-inactive", "--json"], status::resources)
+            .needs(Need::View)
+            .under(Heading::Inspect, 1),
+        Verb::new("diagnose", Acts::Cluster, &["--json"], diagnose::run)
+            .needs(Need::View)
+            .under(Heading::EveryDay, 9),
+        Verb::new("logs", Acts::Cluster, &["--json", "--lines", "--node"], logs::run)
+            .needs(Need::View)
+            .under(Heading::EveryDay, 10),
+        Verb::new("why", Acts::Cluster, &["-f", "--full", "--output-format"], why::run)
+            .needs(Need::View)
+            .under(Heading::Inspect, 3),
+        Verb::new("utilization", Acts::Cluster, &["-f", "--dry-run", "--json"], utilization::run)
+            .under(Heading::Settings, 3)
+            .says("Updated the utilization {names}"),
+        Verb::new("relations", Acts::Cluster, &["-f", "--full", "--json"], relations::run)
+            .under(Heading::Inspect, 4),
+        Verb::new("list", Acts::Cluster, &["--nodesc", "--json"], describe::list).under(Heading::Agents, 1),
+        Verb::new("describe", Acts::Cluster, &["--full", "--json"], describe::resource)
+            .under(Heading::Agents, 2),
+        Verb::new("description", Acts::Cluster, &["-f", "--dry-run", "--json"], |context, words| {
+            description::run(context, words, ResourceKind::Ordinary)
+        })
+        .under(Heading::Settings, 2)
+        .says("Updated the description of {0}"),
+        Verb::new("standards", Acts::Cluster, &["--json"], describe::standards).under(Heading::Agents, 3),
+        Verb::new("providers", Acts::Cluster, &["--json"], describe::providers).under(Heading::Agents, 4),
+        Verb::new("agents", Acts::Cluster, &["--json"], describe::agents).under(Heading::Agents, 5),
+        Verb::new("cleanup", Acts::Cluster, &["--dry-run", "--strict"], cleanup::cleanup)
+            .under(Heading::EveryDay, 8),
+        Verb::new("refresh", Acts::Cluster, &["--force", "--strict"], cleanup::refresh)
+            .under(Heading::Steer, 8),
     ],
 };

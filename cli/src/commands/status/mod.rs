@@ -16,7 +16,7 @@ pub mod services;
 mod settle;
 mod table;
 
-use super::{Acts, Noun, Verb, booth, pcsd, qdevice, quorum};
+use super::{Acts, Need, Noun, Verb, booth, pcsd, qdevice, quorum};
 
 pub use model::{cib, get as model, now};
 pub use sections::cluster;
@@ -28,31 +28,28 @@ const FULL_OPTIONS: &[&str] =
 pub const NOUN: Noun = Noun {
     name: "status",
     verbs: &[
-        Verb { words: "", acts: Acts::Cluster, options: FULL_OPTIONS, run: full::run },
-        Verb { words: "status", acts: Acts::Cluster, options: FULL_OPTIONS, run: full::run },
-        Verb { words: "services", acts: Acts::Cluster, options: &["-f", "--json"], run: services::run },
-        Verb {
-            words: "resources",
-            acts: Acts::Cluster,
-            options: &["-f", "--hide-inactive", "--json"],
-            run: super::resource::status::resources,
-        },
-        Verb {
-            words: "nodes",
-            acts: Acts::Cluster,
-            options: &["-f", "--corosync_conf", "--json"],
-            run: sections::nodes,
-        },
-        Verb { words: "cluster", acts: Acts::Cluster, options: &["-f", "--json"], run: sections::cluster },
-        Verb { words: "corosync", acts: Acts::Cluster, options: &["--json"], run: quorum::membership },
-        Verb { words: "links", acts: Acts::Node, options: &["--json"], run: links::run },
-        Verb { words: "failover", acts: Acts::Cluster, options: &["--output-format"], run: failover::run },
-        Verb { words: "query", acts: Acts::Cluster, options: &["-f", "--quiet", "--json"], run: query::run },
-        Verb { words: "wait", acts: Acts::Cluster, options: &[], run: settle::run },
-        Verb { words: "booth", acts: Acts::Machine, options: &["--name", "--json"], run: booth::status },
-        Verb { words: "quorum", acts: Acts::Cluster, options: &["--json"], run: quorum::status },
-        Verb { words: "qdevice", acts: Acts::Node, options: &["--full", "--json"], run: qdevice::status },
-        Verb { words: "pcsd", acts: Acts::Cluster, options: &["--json"], run: pcsd::status },
-        Verb { words: "xml", acts: Acts::Cluster, options: &["-f"], run: full::xml },
+        Verb::new("", Acts::Cluster, FULL_OPTIONS, full::run).needs(Need::NamedView),
+        Verb::new("status", Acts::Cluster, FULL_OPTIONS, full::run).needs(Need::NamedView),
+        Verb::new("services", Acts::Cluster, &["-f", "--json"], services::run).needs(Need::View),
+        Verb::new(
+            "resources",
+            Acts::Cluster,
+            &["-f", "--hide-inactive", "--json"],
+            super::resource::status::resources,
+        )
+        .needs(Need::NamedView),
+        Verb::new("nodes", Acts::Cluster, &["-f", "--corosync_conf", "--json"], sections::nodes)
+            .needs(Need::NamedView),
+        Verb::new("cluster", Acts::Cluster, &["-f", "--json"], sections::cluster).needs(Need::NamedView),
+        Verb::new("corosync", Acts::Cluster, &["--json"], quorum::membership).needs(Need::NamedView),
+        Verb::new("links", Acts::Node, &["--json"], links::run),
+        Verb::new("failover", Acts::Cluster, &["--output-format"], failover::run).needs(Need::NamedView),
+        Verb::new("query", Acts::Cluster, &["-f", "--quiet", "--json"], query::run),
+        Verb::new("wait", Acts::Cluster, &[], settle::run),
+        Verb::new("booth", Acts::Machine, &["--name", "--json"], booth::status),
+        Verb::new("quorum", Acts::Cluster, &["--json"], quorum::status).needs(Need::NamedView),
+        Verb::new("qdevice", Acts::Node, &["--full", "--json"], qdevice::status),
+        Verb::new("pcsd", Acts::Cluster, &["--json"], pcsd::status).needs(Need::NamedView),
+        Verb::new("xml", Acts::Cluster, &["-f"], full::xml).needs(Need::NamedView),
     ],
 };

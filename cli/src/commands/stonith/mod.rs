@@ -12,229 +12,98 @@ mod test;
 mod update;
 
 use super::resource::configured::ResourceKind;
-use super::{Acts, Noun, Verb, resource};
+use super::{Acts, Need, Noun, Verb, resource};
 use crate::Done;
 use crate::context::Context;
 
 pub const NOUN: Noun = Noun {
     name: "stonith",
     verbs: &[
-        Verb {
-            words: "",
-            acts: Acts::Cluster,
-            options: &["-f", "--hide-inactive", "--json"],
-            run: resource::status::stonith,
-        },
-        Verb {
-            words: "status",
-            acts: Acts::Cluster,
-            options: &["-f", "--hide-inactive", "--json"],
-            run: resource::status::stonith,
-        },
-        Verb {
-            words: "create",
-            acts: Acts::Cluster,
-            options: &[
-                "-f",
-                "--force",
-                "--agent-validation",
-                "--disabled",
-                "--dry-run",
-                "--no-default-ops",
-                "--wait",
-            ],
-            run: create::run,
-        },
-        Verb {
-            words: "config",
-            acts: Acts::Cluster,
-            options: &["-f", "--output-format", "--show-secrets"],
-            run: config::run,
-        },
-        Verb {
-            words: "update",
-            acts: Acts::Cluster,
-            options: &["-f", "--agent-validation", "--dry-run", "--force", "--wait"],
-            run: update::update,
-        },
-        Verb {
-            words: "meta",
-            acts: Acts::Cluster,
-            options: &["-f", "--dry-run", "--force", "--wait"],
-            run: update::meta,
-        },
-        Verb {
-            words: "delete|remove",
-            acts: Acts::Cluster,
-            options: &["-f", "--force", "--dry-run", "--future", "--no-stop", "--wait"],
-            run: |context, words| resource::remove::run(context, words, ResourceKind::FenceDevice),
-        },
-        Verb {
-            words: "enable",
-            acts: Acts::Cluster,
-            options: &["-f", "--dry-run", "--wait"],
-            run: update::enable,
-        },
-        Verb {
-            words: "disable",
-            acts: Acts::Cluster,
-            options: &["-f", "--dry-run", "--force", "--wait"],
-            run: update::disable,
-        },
-        Verb {
-            words: "op add",
-            acts: Acts::Cluster,
-            options: &["-f", "--dry-run", "--force"],
-            run: update::op_add,
-        },
-        Verb {
-            words: "op delete|remove",
-            acts: Acts::Cluster,
-            options: &["-f", "--dry-run", "--force"],
-            run: update::op_remove,
-        },
-        Verb { words: "fence", acts: Acts::Cluster, options: &["--dry-run", "--off"], run: fence::fence },
-        Verb {
-            words: "test",
-            acts: Acts::Cluster,
-            options: &["--force", "--output-format", "--really", "--wait"],
-            run: test::run,
-        },
-        Verb { words: "confirm", acts: Acts::Node, options: &["--force", "--yes"], run: fence::confirm },
-        Verb { words: "history", acts: Acts::Cluster, options: &["--json"], run: history::show },
-        Verb { words: "history show", acts: Acts::Cluster, options: &["--json"], run: history::show },
-        Verb { words: "history cleanup", acts: Acts::Cluster, options: &[], run: history::cleanup },
-        Verb { words: "history update", acts: Acts::Cluster, options: &[], run: history::update },
-        Verb {
-            words: "failcount",
-            acts: Acts::Cluster,
-            options: &["-f", "--full", "--json"],
-            run: resource::failcount::show,
-        },
-        Verb {
-            words: "failcount show",
-            acts: Acts::Cluster,
-            options: &["-f", "--full", "--json"],
-            run: resource::failcount::show,
-        },
-        Verb {
-            words: "cleanup",
-            acts: Acts::Cluster,
-            options: &["--dry-run", "--strict"],
-            run: resource::cleanup::cleanup,
-        },
-        Verb {
-            words: "refresh",
-            acts: Acts::Cluster,
-            options: &["--force", "--strict"],
-            run: resource::cleanup::refresh,
-        },
-        Verb {
-            words: "list",
-            acts: Acts::Cluster,
-            options: &["--nodesc", "--json"],
-            run: resource::describe::stonith_list,
-        },
-        Verb {
-            words: "describe",
-            acts: Acts::Cluster,
-            options: &["--full", "--json"],
-            run: resource::describe::stonith,
-        },
-        Verb {
-            words: "description",
-            acts: Acts::Cluster,
-            options: &["-f", "--dry-run", "--json"],
-            run: |context, words| resource::description::run(context, words, ResourceKind::FenceDevice),
-        },
-        Verb { words: "level", acts: Acts::Cluster, options: &["-f", "--output-format"], run: level::config },
-        Verb {
-            words: "level config",
-            acts: Acts::Cluster,
-            options: &["-f", "--output-format"],
-            run: level::config,
-        },
-        Verb {
-            words: "level add",
-            acts: Acts::Cluster,
-            options: &["-f", "--dry-run", "--force"],
-            run: level_edit::add,
-        },
-        Verb {
-            words: "level delete|remove",
-            acts: Acts::Cluster,
-            options: &["-f", "--dry-run"],
-            run: level_edit::delete,
-        },
-        Verb {
-            words: "level clear",
-            acts: Acts::Cluster,
-            options: &["-f", "--dry-run"],
-            run: level_edit::clear,
-        },
-        Verb { words: "level verify", acts: Acts::Cluster, options: &["-f"], run: level_edit::verify },
-        Verb {
-            words: "sbd enable",
-            acts: Acts::Cluster,
-            options: &["--force", "--no-watchdog-validation", "--skip-offline"],
-            run: sbd::enable::run,
-        },
-        Verb {
-            words: "sbd disable",
-            acts: Acts::Cluster,
-            options: &["--force", "--skip-offline"],
-            run: sbd::nodes::disable,
-        },
-        Verb {
-            words: "sbd status",
-            acts: Acts::Cluster,
-            options: &["--full", "--json"],
-            run: sbd::nodes::status,
-        },
-        Verb { words: "sbd config", acts: Acts::Cluster, options: &["--json"], run: sbd::nodes::config },
-        Verb {
-            words: "sbd local_config_in_json",
-            acts: Acts::Node,
-            options: &["--json"],
-            run: sbd::nodes::local_config,
-        },
-        Verb {
-            words: "sbd device setup",
-            acts: Acts::Machine,
-            options: &["--force", "--yes"],
-            run: sbd::device::setup,
-        },
-        Verb { words: "sbd device message", acts: Acts::Machine, options: &[], run: sbd::device::message },
-        Verb {
-            words: "sbd watchdog list",
-            acts: Acts::Machine,
-            options: &["--json"],
-            run: sbd::watchdog::list,
-        },
-        Verb {
-            words: "sbd watchdog test",
-            acts: Acts::Machine,
-            options: &["--force", "--yes"],
-            run: sbd::watchdog::test,
-        },
-        Verb {
-            words: "update-scsi-devices",
-            acts: Acts::Cluster,
-            options: &["--skip-offline"],
-            run: scsi::update,
-        },
-        Verb {
-            words: "defaults",
-            acts: Acts::Cluster,
-            options: DEFAULTS_OPTIONS,
-            run: |context, words| run_as_resource_command(context, &["defaults"], words),
-        },
-        Verb {
-            words: "op defaults",
-            acts: Acts::Cluster,
-            options: DEFAULTS_OPTIONS,
-            run: |context, words| run_as_resource_command(context, &["op", "defaults"], words),
-        },
+        Verb::new("", Acts::Cluster, &["-f", "--hide-inactive", "--json"], resource::status::stonith)
+            .needs(Need::View),
+        Verb::new("status", Acts::Cluster, &["-f", "--hide-inactive", "--json"], resource::status::stonith)
+            .needs(Need::View),
+        Verb::new(
+            "create",
+            Acts::Cluster,
+            &["-f", "--force", "--agent-validation", "--disabled", "--dry-run", "--no-default-ops", "--wait"],
+            create::run,
+        )
+        .says("Created {0}"),
+        Verb::new("config", Acts::Cluster, &["-f", "--output-format", "--show-secrets"], config::run),
+        Verb::new(
+            "update",
+            Acts::Cluster,
+            &["-f", "--agent-validation", "--dry-run", "--force", "--wait"],
+            update::update,
+        )
+        .says("Updated {0}"),
+        Verb::new("meta", Acts::Cluster, &["-f", "--dry-run", "--force", "--wait"], update::meta)
+            .says("Updated {0}"),
+        Verb::new(
+            "delete|remove",
+            Acts::Cluster,
+            &["-f", "--force", "--dry-run", "--future", "--no-stop", "--wait"],
+            |context, words| resource::remove::run(context, words, ResourceKind::FenceDevice),
+        )
+        .says("Deleted {ids}"),
+        Verb::new("enable", Acts::Cluster, &["-f", "--dry-run", "--wait"], update::enable)
+            .says("Enabled {ids}"),
+        Verb::new("disable", Acts::Cluster, &["-f", "--dry-run", "--force", "--wait"], update::disable)
+            .says("Disabled {ids}"),
+        Verb::new("op add", Acts::Cluster, &["-f", "--dry-run", "--force"], update::op_add)
+            .says("Added the operation {1} to {0}"),
+        Verb::new("op delete|remove", Acts::Cluster, &["-f", "--dry-run", "--force"], update::op_remove)
+            .says("Removed an operation"),
+        Verb::new("fence", Acts::Cluster, &["--dry-run", "--off"], fence::fence),
+        Verb::new("test", Acts::Cluster, &["--force", "--output-format", "--really", "--wait"], test::run),
+        Verb::new("confirm", Acts::Node, &["--force", "--yes"], fence::confirm),
+        Verb::new("history", Acts::Cluster, &["--json"], history::show).needs(Need::View),
+        Verb::new("history show", Acts::Cluster, &["--json"], history::show).needs(Need::View),
+        Verb::new("history cleanup", Acts::Cluster, &[], history::cleanup),
+        Verb::new("history update", Acts::Cluster, &[], history::update),
+        Verb::new("failcount", Acts::Cluster, &["-f", "--full", "--json"], resource::failcount::show),
+        Verb::new("failcount show", Acts::Cluster, &["-f", "--full", "--json"], resource::failcount::show),
+        Verb::new("cleanup", Acts::Cluster, &["--dry-run", "--strict"], resource::cleanup::cleanup),
+        Verb::new("refresh", Acts::Cluster, &["--force", "--strict"], resource::cleanup::refresh),
+        Verb::new("list", Acts::Cluster, &["--nodesc", "--json"], resource::describe::stonith_list),
+        Verb::new("describe", Acts::Cluster, &["--full", "--json"], resource::describe::stonith),
+        Verb::new("description", Acts::Cluster, &["-f", "--dry-run", "--json"], |context, words| {
+            resource::description::run(context, words, ResourceKind::FenceDevice)
+        })
+        .says("Updated the description of {0}"),
+        Verb::new("level", Acts::Cluster, &["-f", "--output-format"], level::config),
+        Verb::new("level config", Acts::Cluster, &["-f", "--output-format"], level::config),
+        Verb::new("level add", Acts::Cluster, &["-f", "--dry-run", "--force"], level_edit::add)
+            .says("Added the fencing level {0}"),
+        Verb::new("level delete|remove", Acts::Cluster, &["-f", "--dry-run"], level_edit::delete)
+            .says("Removed fencing levels"),
+        Verb::new("level clear", Acts::Cluster, &["-f", "--dry-run"], level_edit::clear)
+            .says("Removed fencing levels"),
+        Verb::new("level verify", Acts::Cluster, &["-f"], level_edit::verify),
+        Verb::new(
+            "sbd enable",
+            Acts::Cluster,
+            &["--force", "--no-watchdog-validation", "--skip-offline"],
+            sbd::enable::run,
+        ),
+        Verb::new("sbd disable", Acts::Cluster, &["--force", "--skip-offline"], sbd::nodes::disable),
+        Verb::new("sbd status", Acts::Cluster, &["--full", "--json"], sbd::nodes::status).needs(Need::View),
+        Verb::new("sbd config", Acts::Cluster, &["--json"], sbd::nodes::config),
+        Verb::new("sbd local_config_in_json", Acts::Node, &["--json"], sbd::nodes::local_config),
+        Verb::new("sbd device setup", Acts::Machine, &["--force", "--yes"], sbd::device::setup),
+        Verb::new("sbd device message", Acts::Machine, &[], sbd::device::message),
+        Verb::new("sbd watchdog list", Acts::Machine, &["--json"], sbd::watchdog::list),
+        Verb::new("sbd watchdog test", Acts::Machine, &["--force", "--yes"], sbd::watchdog::test),
+        Verb::new("update-scsi-devices", Acts::Cluster, &["--skip-offline"], scsi::update),
+        Verb::new("defaults", Acts::Cluster, DEFAULTS_OPTIONS, |context, words| {
+            run_as_resource_command(context, &["defaults"], words)
+        })
+        .says("Updated the resource defaults {names}"),
+        Verb::new("op defaults", Acts::Cluster, DEFAULTS_OPTIONS, |context, words| {
+            run_as_resource_command(context, &["op", "defaults"], words)
+        })
+        .says("Updated the operation defaults {names}"),
     ],
 };
 

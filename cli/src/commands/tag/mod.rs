@@ -15,17 +15,13 @@ const CONFIG_OPTIONS: &[&str] = &["-f", "--output-format"];
 pub const NOUN: Noun = Noun {
     name: "tag",
     verbs: &[
-        Verb { words: "", acts: Acts::Cluster, options: CONFIG_OPTIONS, run: config },
-        Verb { words: "config", acts: Acts::Cluster, options: CONFIG_OPTIONS, run: config },
-        Verb { words: "list", acts: Acts::Cluster, options: CONFIG_OPTIONS, run: config },
-        Verb { words: "create", acts: Acts::Cluster, options: &["-f", "--dry-run"], run: create },
-        Verb { words: "delete|remove", acts: Acts::Cluster, options: &["-f", "--dry-run"], run: remove },
-        Verb {
-            words: "update",
-            acts: Acts::Cluster,
-            options: &["-f", "--after", "--before", "--dry-run", "--force"],
-            run: update,
-        },
+        Verb::new("", Acts::Cluster, CONFIG_OPTIONS, config),
+        Verb::new("config", Acts::Cluster, CONFIG_OPTIONS, config),
+        Verb::new("list", Acts::Cluster, CONFIG_OPTIONS, config),
+        Verb::new("create", Acts::Cluster, &["-f", "--dry-run"], create).says("Created the tag {0}"),
+        Verb::new("delete|remove", Acts::Cluster, &["-f", "--dry-run"], remove).says("Deleted the tag {ids}"),
+        Verb::new("update", Acts::Cluster, &["-f", "--after", "--before", "--dry-run", "--force"], update)
+            .says("Updated the tag {0}"),
     ],
 };
 
