@@ -24,25 +24,8 @@ pub enum Awaited {
 impl Awaited {
     /// Returns what a drain, a return, a rehearsal or the change of a volume waits for, or `None` for another command.
     pub fn planned_work(command: &str, params: &Value) -> Option<Awaited> {
-        let planned = [
-            requests::NODE_DRAIN.name,
-            requests::NODE_RETURN.name,
-            requests::CLUSTER_REHEARSE.name,
-            requests::CLUSTER_REHEARSAL_END.name,
-            requests::VOLUME_CREATE.name,
-            requests::VOLUME_ATTACH.name,
-            requests::VOLUME_PROMOTE.name,
-            requests::VOLUME_ADOPT.name,
-        ];
-        // A creation has no node of its own, and the volume's name tells it from another administrator's.
-        let subject = if [requests::VOLUME_CREATE.name, requests::VOLUME_ADOPT.name].contains(&command) {
-            "name"
-        } else {
-            "node"
-        };
-        let mut request = WaitOf::default();
-        (request.command, request.node) = (command.to_owned(), params[subject].as_str().map(str::to_owned));
-        planned.contains(&command).then_some(Awaited::PlannedWork(request))
+        let node = params[requests::declaration(command)?.planned?].as_str().map(str::to_owned);
+        Some(Awaited::PlannedWork(WaitOf { command: command.to_owned(), node }))
     }
 
     /// Returns what the command waits for according to its declaration, or `None` if this request returns at once.

@@ -81,10 +81,12 @@ impl Signature {
     }
 }
 
-/// The JSON schemas of a command. They are not part of [`Signature`], so that the CLI does not link them.
+/// The summary and the JSON schemas of a command. They are not part of [`Signature`], so that the CLI does not link them.
 #[derive(Clone, Copy)]
 pub struct Schemas {
     pub name: &'static str,
+    /// Empty for a command that the OpenAPI document omits.
+    pub summary: &'static str,
     pub request: fn(&mut SchemaGenerator) -> Schema,
     /// The schema of the response.
     pub result: fn(&mut SchemaGenerator) -> Schema,
@@ -92,7 +94,12 @@ pub struct Schemas {
 
 impl Schemas {
     /// The schemas of the request and the response of `call`.
-    pub const fn of<R: JsonSchema, T: JsonSchema>(call: Call<R, T>) -> Schemas {
-        Schemas { name: call.name, request: R::json_schema, result: T::json_schema }
+    pub const fn of<R: JsonSchema, T: JsonSchema>(call: Call<R, T>, summary: &'static str) -> Schemas {
+        Schemas {
+            name: call.name,
+            summary: summary.trim_ascii(),
+            request: R::json_schema,
+            result: T::json_schema,
+        }
     }
 }

@@ -9,11 +9,11 @@ use serde::{Deserialize, Serialize};
 /// The kind of state that a command changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Effect {
-    /// Nothing. The command is cancelled when its client disconnects.
+    /// Nothing. The command is cancelled when its client disconnects. Implies `idempotent`.
     Read,
-    /// The CIB, in one change. Implies `audited` and `preview`.
+    /// The CIB, in one change. Implies `audited`, `preview` and `idempotent`.
     Cib,
-    /// corosync.conf. Implies `audited`, `alone`, `schedules` and `claims: Claim::Conf`.
+    /// corosync.conf. Implies `audited`, `alone`, `schedules`, `idempotent` and `claims: Claim::Conf`.
     Conf,
     /// Hosts, services or the state of the running cluster. Implies `audited`.
     Action,
@@ -85,6 +85,8 @@ macro_rules! declaration {
             /// The field that names the resources which the command starts, stops, moves or cleans up. A token that is
             /// limited to those resources may run the command.
             pub operates: Option<&'static str>,
+            /// pcsd can tell what the command waits for. This field of the request tells its calls apart.
+            pub planned: Option<&'static str>,
             $($(#[$doc])* pub $flag: bool,)*
         }
 
@@ -92,7 +94,7 @@ macro_rules! declaration {
             const fn without_flags(signature: Signature, effect: Effect) -> Declaration {
                 Declaration {
                     signature, effect, waits: Waits::OnRequest, claim: None, secret: &[], words: None, operates: None,
-                    $($flag: false),*
+                    planned: None, $($flag: false),*
                 }
             }
 
@@ -135,6 +137,8 @@ declaration! {
     /// The cluster may act after the command has ended. `?wait=` of `/v1` waits for that, if the cluster then runs on the
     /// answering node.
     schedules,
+    /// A second call, unless forced, succeeds without an effect or is refused. `pcsd/tests/v1/repeat.rs` tests that.
+    idempotent,
 }
 
 impl Declaration {
@@ -142,10 +146,10 @@ impl Declaration {
     pub const fn new(signature: Signature, effect: Effect) -> Declaration {
         let plain = Declaration::without_flags(signature, effect);
         match effect {
-            Effect::Read => plain,
+            Effect::Read => plain.idempotent(),
             Effect::Internal => plain.internal(),
-            Effect::Cib => plain.audited().preview(),
-            Effect::Conf => plain.audited().alone().schedules().claims(Claim::Conf),
+            Effect::Cib => plain.audited().preview().idempotent(),
+            Effect::Conf => plain.audited().alone().schedules().claims(Claim::Conf).idempotent(),
             Effect::Action => plain.audited(),
         }
     }
@@ -153,6 +157,16 @@ impl Declaration {
     /// Sets the event that the command waits for.
     pub const fn waits(self, waits: Waits) -> Declaration {
         Declaration { waits, ..self }
+    }
+
+    /// Makes the CLI ask pcsd what the call with this field's value waits for.
+    pub const fn planned(self, field: &'static str) -> Declaration {
+        Declaration { planned: Some(field), ..self }
+    }
+
+    /// For a change whose repetition can add an element with a generated id, move a resource on, or act on other hosts.
+    pub const fn not_idempotent(self) -> Declaration {
+        Declaration { idempotent: false, ..self }
     }
 
     /// Sets the claim with which the command passes the admission check.
@@ -190,23 +204,25 @@ impl Declaration {
 /// each, with the list `ALL`. A row is
 ///
 /// ```text
+/// /// Summary
 /// CONSTANT "name in the API" Permission: Request => Response { effect: Action, waits: Idle, preview };
 /// ```
 ///
+/// The summary is one line for the OpenAPI document. An `internal` command has none.
 /// `effect` comes first and has no default. The rest are methods of [`Declaration`].
 #[macro_export]
 macro_rules! commands {
     ($schemas:ident, $visibility:vis mod $module:ident;
-     $($(#[$attribute:meta])* $id:ident $name:literal $permission:ident: $request:ty => $response:ty
+     $($(#[doc = $summary:literal])? $id:ident $name:literal $permission:ident: $request:ty => $response:ty
         { effect: $effect:ident $(, $key:ident $(: $value:expr)?)* };)*) => {
-        $($(#[$attribute])* pub const $id: $crate::Call<$request, $response> = $crate::Call::new($name);)*
-        pub static $schemas: &[$crate::Schemas] = &[$($crate::Schemas::of($id)),*];
+        $($(#[doc = $summary])? pub const $id: $crate::Call<$request, $response> = $crate::Call::new($name);)*
+        pub static $schemas: &[$crate::Schemas] = &[$($crate::Schemas::of($id, concat!($($summary)?))),*];
         $visibility mod $module {
             #[allow(unused_imports)]
             use $crate::{Claim, Waits::*};
             use $crate::{Declaration, Effect, Permission, Signature};
 
-            $($(#[$attribute])* pub const $id: Declaration =
+            $(pub const $id: Declaration =
                 Declaration::new(Signature::of(super::$id, Permission::$permission), Effect::$effect)
                     $(.$key($($value)?))*;)*
             #[allow(dead_code)]

@@ -13,7 +13,7 @@ use super::{
     repetition, resource, rolling, runner, secrets, services, units, wait, workstation,
 };
 use crate::detectors::{probes, spares};
-use crate::run::{Ctx, Done, cluster_lock};
+use crate::run::{Ctx, Done, Sink, cluster_lock};
 use crate::status::Rendered;
 use rhapsody_cib::Cib;
 use rhapsody_ops::table as ops;
@@ -30,12 +30,15 @@ type Running<'a, T> = Pin<Box<dyn Future<Output = Done<T>> + Send + 'a>>;
 type Handler = for<'a> fn(&'a Ctx, Value) -> Running<'a, Value>;
 /// Computes a command's dry run from the live CIB and its parameters.
 type Previewer = for<'a> fn(&'a Ctx, &'a Cib, Value) -> Running<'a, Scenario>;
+/// Finds out before an action whether the state that it asks for is reached already.
+type Check = for<'a> fn(&'a Ctx, Value) -> Running<'a, bool>;
 
 /// One of pcsd's own commands.
 struct Row {
     name: &'static str,
     handler: Handler,
     previewer: Option<Previewer>,
+    check: Option<Check>,
 }
 
 /// A type that a handler may return if its command declares the result type `T`.
@@ -84,9 +87,19 @@ macro_rules! previewer {
     }};
 }
 
-/// Defines `HANDLERS` from lines of the form `COMMAND => handler;` or `COMMAND => handler, preview function;`.
+/// Expands to a row's `Option<Check>`.
+macro_rules! check {
+    ($id:ident) => {
+        None
+    };
+    ($id:ident $check:path) => {
+        Some(|ctx, params| Box::pin(async move { $check(ctx, ctx.parse_request(calls::$id, params)?).await }))
+    };
+}
+
+/// Defines `HANDLERS` from lines of the form `COMMAND => handler[, preview function][, fulfilled function];`.
 macro_rules! handlers {
-    ($($id:ident => $handler:path $(, preview $preview:path)?;)*) => {
+    ($($id:ident => $handler:path $(, preview $preview:path)? $(, fulfilled $check:path)?;)*) => {
         // The array has a fixed length, so that a missing row does not compile either.
         static HANDLERS: [Row; declared::ALL.len()] = [$(Row {
             name: rhapsody_requests::$id.name,
@@ -95,6 +108,7 @@ macro_rules! handlers {
                 serialize_output(ctx, calls::$id, $handler(ctx, request).await?)
             }),
             previewer: previewer!($id $($preview)?),
+            check: check!($id $($check)?),
         }),*];
     };
 }
@@ -123,7 +137,7 @@ operations! {
 }
 
 handlers! {
-    AUTH_AUTH_HOSTS => hosts::auth;
+    AUTH_AUTH_HOSTS => hosts::auth, fulfilled repetition::are_authenticated;
     AUTH_KNOWN_HOSTS_CHANGE => hosts::change;
     HOST_AUTH_TOKEN => hosts::auth_token;
     HOST_AUTH_TOKEN_FORCED => hosts::auth_token_forced;
@@ -158,11 +172,11 @@ handlers! {
     PCSD_SYNC_CERTIFICATES => certificate::sync;
 
     CLUSTER_SETUP => setup::run;
-    CLUSTER_START => lifecycle::start;
+    CLUSTER_START => lifecycle::start, fulfilled repetition::are_started;
     CLUSTER_START_WAITS_FOR => start_progress::waits_for;
-    CLUSTER_STOP => lifecycle::stop, preview readiness::preview::of_stop;
-    CLUSTER_ENABLE => lifecycle::enable;
-    CLUSTER_DISABLE => lifecycle::disable;
+    CLUSTER_STOP => lifecycle::stop, preview readiness::preview::of_stop, fulfilled repetition::are_stopped;
+    CLUSTER_ENABLE => lifecycle::enable, fulfilled repetition::are_enabled;
+    CLUSTER_DISABLE => lifecycle::disable, fulfilled repetition::are_disabled;
     CLUSTER_DESTROY => lifecycle::destroy;
     CLUSTER_KILL => lifecycle::kill;
 
@@ -191,7 +205,7 @@ handlers! {
     CLUSTER_CONFIG_WRITE => conf::whole::write;
     CLUSTER_AUTHKEY => conf::whole::authkey;
 
-    CLUSTER_COPY => super::copy::run;
+    CLUSTER_COPY => super::copy::run, fulfilled super::copy::is_done;
     CLUSTER_COPY_PLAN => super::copy::plan;
     CLUSTER_COPY_PART => super::copy::handle_request;
 
@@ -286,15 +300,17 @@ handlers! {
 
     CLUSTER_CIB => cib::get;
     CLUSTER_NAMES => cib::names;
-    RESOURCE_CLEANUP => resource::cleanup::cleanup, preview resource::cleanup::preview;
+    RESOURCE_CLEANUP => resource::cleanup::cleanup, preview resource::cleanup::preview,
+        fulfilled resource::cleanup::has_nothing_to_clean;
     RESOURCE_REFRESH => resource::cleanup::refresh;
-    RESOURCE_DISABLE_SAFE => resource::safely::disable;
+    RESOURCE_DISABLE_SAFE => resource::safely::disable, fulfilled repetition::changes_only_the_cib;
     RESOURCE_DISABLE_SIMULATE => resource::safely::simulate;
-    RESOURCE_MOVE_AUTOCLEAN => resource::moving::autoclean, preview resource::moving::preview;
+    RESOURCE_MOVE_AUTOCLEAN => resource::moving::autoclean, preview resource::moving::preview,
+        fulfilled repetition::is_moved;
     RESOURCE_RESTART => resource::restart::run, preview resource::restart::preview;
     RESOURCE_STOP_BEFORE_REMOVAL => resource::remove::stop_before_removal;
-    RESOURCE_RELOCATE_RUN => resource::relocate::run;
-    RESOURCE_RELOCATE_CLEAR => resource::relocate::clear;
+    RESOURCE_RELOCATE_RUN => resource::relocate::run, fulfilled repetition::changes_only_the_cib;
+    RESOURCE_RELOCATE_CLEAR => resource::relocate::clear, fulfilled repetition::changes_only_the_cib;
 
     STONITH_HISTORY => history::show;
     STONITH_HISTORY_CLEANUP => history::cleanup;
@@ -315,8 +331,9 @@ handlers! {
     CLUSTER_WAIT_FOR_PCMK_IDLE => wait::command;
     NODE_STANDBY => rolling::standby::standby, preview rolling::standby::preview_standby;
     NODE_MAINTENANCE => rolling::standby::maintenance, preview rolling::standby::preview_maintenance;
-    NODE_DRAIN => rolling::handlers::drain, preview rolling::handlers::preview_drain;
-    NODE_RETURN => rolling::handlers::return_node;
+    NODE_DRAIN => rolling::handlers::drain, preview rolling::handlers::preview_drain,
+        fulfilled repetition::is_drained;
+    NODE_RETURN => rolling::handlers::return_node, fulfilled repetition::is_in_service;
     CLUSTER_REBOOT => rolling::handlers::reboot;
     CLUSTER_REBOOT_STATUS => rolling::handlers::reboot_status;
     CLUSTER_REBOOT_RESUME => rolling::handlers::resume_reboot;
@@ -387,4 +404,12 @@ pub fn preview<'a>(
         Some(previewer) => previewer(ctx, old, params),
         None => Box::pin(live::preview(ctx, command.name(), old, params)),
     }
+}
+
+/// Whether an action is known to have no effect now, apart from any change of the CIB. It still has to run, because it
+/// may wait or fail.
+pub async fn is_fulfilled(ctx: &Ctx, command: &Declaration, params: &Value) -> bool {
+    let Some(check) = find_row(command.name()).and_then(|row| row.check) else { return false };
+    // The command reports its own errors when it runs.
+    check(&ctx.reporting_to(Sink::default()), params.clone()).await.unwrap_or(false)
 }

@@ -69,7 +69,7 @@ async fn every_change_is_tested_or_says_that_it_needs_a_key() {
             let is_idempotent = operation["x-idempotent"].as_bool().unwrap();
             assert!(
                 is_idempotent || command.is_some() || NEED_A_KEY.contains(&name),
-                "{name} needs a check in pcsd/src/commands/repetition.rs, or a place in NEED_A_KEY"
+                "{name} needs `idempotent` in its row and a `fulfilled` function, or a place in NEED_A_KEY"
             );
             let mut tested = [STOPPED, SETUP, RUNNING, LIVE].into_iter().flat_map(requests);
             if is_idempotent
@@ -84,7 +84,7 @@ async fn every_change_is_tested_or_says_that_it_needs_a_key() {
     assert!(
         untested.is_empty(),
         "add a request to pcsd/tests/v1/repeat_running.txt or repeat_stopped.txt, or to tests/tests/live/repeat.txt, \
-         for {untested:#?}; or list the command in NOT_IDEMPOTENT, in pcsd/src/commands/repetition.rs"
+         for {untested:#?}; or declare the command `not_idempotent`"
     );
 }
 

@@ -43,10 +43,10 @@ struct Row {
 
 /// Declares the operations. A row is that of [`crate::commands!`], with the operation's function before the colon.
 macro_rules! operations {
-    ($($id:ident $name:literal $permission:ident
+    ($($(#[doc = $summary:literal])? $id:ident $name:literal $permission:ident
         $run:path: $request:ty => $response:ty { $($declared:tt)* };)*) => {
         crate::commands!(SCHEMAS, mod declared;
-            $($id $name $permission: $request => $response { $($declared)* };)*);
+            $($(#[doc = $summary])? $id $name $permission: $request => $response { $($declared)* };)*);
         static OPERATIONS: &[Row] = &[$(Row {
             declaration: declared::$id,
             run: |work, params| run_with_json::<$request, $response, _>(work, params, $run),
@@ -55,57 +55,73 @@ macro_rules! operations {
 }
 
 operations! {
+    /// Show the nodes, links and options of corosync.conf
     CLUSTER_GET_COROSYNC_CONF_STRUCT "cluster.get_corosync_conf_struct" Read
         cluster::config::run: cluster::config::Request => cluster::config::CorosyncConf { effect: Read };
+    /// Give the cluster a UUID
     CLUSTER_GENERATE_CLUSTER_UUID "cluster.generate_cluster_uuid" Full
         cluster::uuid::run: cluster::uuid::Request => ()
         { effect: Conf, words: "cluster config uuid generate" };
+    /// Change the name of the cluster
     CLUSTER_RENAME "cluster.rename" Full
         cluster::rename::cluster: cluster::rename::Cluster => () { effect: Conf };
     CLUSTER_RENAME_NODE_COROSYNC "cluster.rename_node_corosync" Full
         cluster::rename::node: cluster::rename::Node => ()
         { effect: Conf, words: "cluster node rename-corosync {old_name} {new_name}" };
+    /// Replace corosync.conf on all nodes with an edited text
     CLUSTER_CONFIG_REPLACE "rhapsody.cluster.config_replace" Full
         cluster::config_replace::run: cluster::config_replace::Request => () { effect: Conf };
+    /// Change the transport and totem options of corosync.conf
     CLUSTER_CONFIG_UPDATE "rhapsody.cluster.config_update" Full
         cluster::config_update::run: cluster::config_update::Request => ()
         { effect: Conf,
           words: "cluster config update [transport {transport_options}] [compression {compression_options}] \
                   [crypto {crypto_options}] [totem {totem_options}]" };
+    /// Add a link between the nodes
     CLUSTER_LINK_ADD "rhapsody.cluster.link_add" Full
         cluster::link::add: cluster::link::Add => ()
         { effect: Conf, words: "cluster link add {node_addr_map} [options {link_options}]" };
+    /// Remove links between the nodes
     CLUSTER_LINK_REMOVE "rhapsody.cluster.link_remove" Full
         cluster::link::remove: cluster::link::Remove => ()
         { effect: Conf, words: "cluster link remove {linknumber_list}" };
+    /// Change the addresses or options of a link
     CLUSTER_LINK_UPDATE "rhapsody.cluster.link_update" Full
         cluster::link::update: cluster::link::Update => ()
         { effect: Conf, words: "cluster link update {linknumber} {node_addr_map} [options {link_options}]" };
+    /// Add nodes to corosync.conf, without preparing their hosts
     CLUSTER_NODE_ADD "rhapsody.cluster.node_add" Full
         cluster::nodes::add: cluster::nodes::Add => () { effect: Conf };
+    /// Remove nodes from corosync.conf, without stopping them
     CLUSTER_NODE_REMOVE "rhapsody.cluster.node_remove" Full
         cluster::nodes::remove: cluster::nodes::Remove => () { effect: Conf };
     CLUSTER_SETUP_FILE "rhapsody.cluster.setup_file" Full
         cluster::setup::run: cluster::setup::Request => () { effect: Conf, file_only };
+    /// Show the options of quorum and of the quorum device
     QUORUM_CONFIG "rhapsody.quorum.config" Read
         quorum::config::run: quorum::config::Request => quorum::config::QuorumConfig { effect: Read };
+    /// Change the options of quorum
     QUORUM_UPDATE "rhapsody.quorum.update" Full
         quorum::update::run: quorum::update::Request => ()
         { effect: Conf, words: "quorum update {quorum_options}" };
+    /// Make the cluster use a quorum device
     QUORUM_DEVICE_ADD "rhapsody.quorum.device_add" Full
         quorum::device::add: quorum::device::Add => ()
-        { effect: Conf,
+        { effect: Conf, not_idempotent,
           words: "quorum device add {generic_options} model {model} {model_options} \
                   [heuristics {heuristics_options}]" };
+    /// Stop using the quorum device
     QUORUM_DEVICE_REMOVE "rhapsody.quorum.device_remove" Full
-        quorum::device::remove: quorum::device::Remove => () { effect: Conf };
+        quorum::device::remove: quorum::device::Remove => () { effect: Conf, not_idempotent };
+    /// Change the options of the quorum device
     QUORUM_DEVICE_UPDATE "rhapsody.quorum.device_update" Full
         quorum::device::update: quorum::device::Update => ()
-        { effect: Conf,
+        { effect: Conf, not_idempotent,
           words: "quorum device update {generic_options} [model {model_options}] \
                   [heuristics {heuristics_options}]" };
+    /// Delete the heuristics of the quorum device
     QUORUM_DEVICE_HEURISTICS_REMOVE "rhapsody.quorum.device_heuristics_remove" Full
-        quorum::device::heuristics_remove: quorum::device::Remove => () { effect: Conf };
+        quorum::device::heuristics_remove: quorum::device::Remove => () { effect: Conf, not_idempotent };
 }
 
 /// Deserializes the request, runs the operation, and serializes its result.

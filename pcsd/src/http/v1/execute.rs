@@ -8,7 +8,7 @@ use crate::auth::User;
 use crate::auth::permissions;
 pub use crate::commands::preview::Preview;
 use crate::commands::resource::awaited::Expectation;
-use crate::commands::{preview, repetition};
+use crate::commands::{handlers, preview};
 use crate::run::audit::refusals;
 use crate::run::{Ctx, Sink};
 use rhapsody_ops::Declaration;
@@ -136,7 +136,7 @@ impl Execution<'_> {
     }
 
     async fn is_fulfilled(&self, params: &Value) -> bool {
-        self.sink.may_be_repeated && repetition::is_fulfilled(&self.context(), self.command, params).await
+        self.sink.may_be_repeated && handlers::is_fulfilled(&self.context(), self.command, params).await
     }
 
     /// Returns the command's result, or `None` if it failed.

@@ -27,7 +27,6 @@ mod reads;
 mod route;
 mod schema;
 mod services;
-mod summaries;
 mod table;
 mod tasks;
 mod validation;

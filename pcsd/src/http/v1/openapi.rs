@@ -5,7 +5,6 @@ use super::problem::{self, Problem};
 use super::route::{Action, Body, Route, declaration};
 use super::{cluster_file, events, examples, idempotency, schema, table, tasks::Task, view};
 use crate::auth::permissions::Access;
-use crate::commands::repetition;
 use crate::http::{HTML, JSON};
 use axum::http::Method;
 use schemars::transform::{RecursiveTransform, Transform};
@@ -21,7 +20,7 @@ pub async fn serve(call: Call) -> HandlerResult {
     Ok(call.reply(200, JSON, TEXT.as_str().into()))
 }
 
-/// Released clients were generated from this address, so it keeps the internal commands, and marks them.
+/// The document that also has the internal commands, and marks them.
 pub async fn serve_with_internal(call: Call) -> HandlerResult {
     static TEXT: LazyLock<String> = LazyLock::new(|| format_json(&describe(|_| true), 0) + "\n");
     Ok(call.reply(200, JSON, TEXT.as_str().into()))
@@ -125,7 +124,7 @@ fn operation(route: &Route, generator: &mut SchemaGenerator) -> Value {
     if let Action::Run(run) = route.action
         && !crate::run::is_read(run.command)
     {
-        operation["x-idempotent"] = repetition::is_idempotent(declaration(run.command)).into();
+        operation["x-idempotent"] = declaration(run.command).idempotent.into();
     }
     if let Some(body) = request_body(route, generator) {
         operation["requestBody"] = body;

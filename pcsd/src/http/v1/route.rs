@@ -99,7 +99,7 @@ pub fn all_commands() -> impl Iterator<Item = &'static Schemas> {
         .flatten()
 }
 
-fn schemas(command: &str) -> &'static Schemas {
+pub fn schemas(command: &str) -> &'static Schemas {
     all_commands().find(|schemas| schemas.name == command).expect("routes name commands by their rows")
 }
 
@@ -266,5 +266,17 @@ impl Run {
         }
         outcome["properties"]["result"] = result;
         outcome
+    }
+}
+
+#[test]
+fn a_command_has_a_summary_unless_it_is_internal() {
+    for name in all_commands().map(|command| command.name) {
+        let is_listed = crate::run::declaration(name).is_some_and(|command| !command.internal);
+        let has_summary = !schemas(name).summary.is_empty();
+        assert_eq!(
+            has_summary, is_listed,
+            "the row of {name} needs either a line '/// Summary' or `internal`"
+        );
     }
 }

@@ -1,9 +1,9 @@
 //! The routes. A route that runs a command has that command's permission.
 
-use super::route::{Action, Body, Route, Run, Subject, all_commands, declaration};
+use super::route::{Action, Body, Route, Run, Subject, all_commands, declaration, schemas};
 use super::{
     cluster_file, docs_page, events, health, lists, log, metrics, openapi, query, readiness, reads, schema,
-    services, summaries, tasks, why,
+    services, tasks, why,
 };
 use crate::http::{HTML, JSON};
 use axum::http::Method;
@@ -362,7 +362,8 @@ fn generic_command_routes() -> Vec<Route> {
     let route = |command: &'static str| {
         let (path, name) = (format!("/v1/commands/{command}"), command.replace('.', "_"));
         let action = run(command, Subject::Unchecked, Body::Fields, |_| json!({}));
-        let route = Route::new(Method::POST, &path, &name, summaries::of(command).unwrap_or(command), action);
+        let summary = Some(schemas(command).summary).filter(|text| !text.is_empty()).unwrap_or(command);
+        let route = Route::new(Method::POST, &path, &name, summary, action);
         Route { is_internal: declaration(command).internal, ..route }
     };
     names.into_iter().filter(|command| crate::run::access(command).is_some()).map(route).collect()
