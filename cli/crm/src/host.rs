@@ -51,13 +51,11 @@ pub trait Host {
         Vec::new()
     }
     /// Records that the session may make changes which the guards refuse.
-    fn accept_harm(&mut self) {}
+    fn accept_harm(&mut self);
     /// Records that the user forces the changes of this session.
-    fn force(&mut self) {}
+    fn force(&mut self);
     /// Writes a configuration to a file that the user has named.
-    fn save(&self, file: &str, text: &str) -> std::io::Result<()> {
-        rhapsody_host::text_file::replace(file.as_ref(), text)
-    }
+    fn save(&self, file: &str, text: &str) -> std::io::Result<()>;
     /// Reads the current configuration and status.
     fn read(&mut self) -> Result<Cib, String>;
     /// Replaces the configuration with the result of `change`, which is called again after a concurrent update.

@@ -17,34 +17,21 @@ pub trait Backend {
     /// Runs a command of the API, with `params` as its request.
     fn run(&self, command: &'static str, params: Value, mode: Mode) -> Result<Outcome, Error>;
 
-    /// Lists the failovers, newest first.
-    fn failovers(&self) -> Result<Vec<Failover>, Error>;
-
-    /// Like [`Backend::failovers`], and adds to each how the loss of the node was detected: `timeout`, `power_off` or
+    /// Lists the failovers, newest first, each with how the loss of the node was detected: `timeout`, `power_off` or
     /// `new_boot`. A failover that a node attribute caused has `threshold` instead.
-    fn failovers_with_detection(&self) -> Result<Vec<(Failover, Option<String>)>, Error> {
-        Ok(self.failovers()?.into_iter().map(|failover| (failover, None)).collect())
-    }
+    fn failovers(&self) -> Result<Vec<(Failover, Option<String>)>, Error>;
 
     /// The conditions behind the warnings of the status.
-    fn conditions(&self) -> Vec<rhapsody_reports::conditions::Condition> {
-        Vec::new()
-    }
+    fn conditions(&self) -> Vec<rhapsody_reports::conditions::Condition>;
 
     /// The mirrored volumes, as they were last read.
-    fn volumes(&self) -> Vec<rhapsody_requests::volume::Volume> {
-        Vec::new()
-    }
+    fn volumes(&self) -> Vec<rhapsody_requests::volume::Volume>;
 
     /// The resources that did not start, or did not stay up, in the failover that began at this time.
-    fn not_recovered(&self, _started_ms: u64) -> Vec<String> {
-        Vec::new()
-    }
+    fn not_recovered(&self, started_ms: u64) -> Vec<String>;
 
     /// The length of the outage that the failover which began at this time has ended.
-    fn outage_ms(&self, _started_ms: u64) -> Option<u64> {
-        None
-    }
+    fn outage_ms(&self, started_ms: u64) -> Option<u64>;
 }
 
 /// How a [`Backend`] runs a command.

@@ -28,6 +28,8 @@ pub use dialogs::dialog;
 pub use input::Input;
 pub use layout::{asset, login};
 pub use pages::page;
+pub use rhapsody_reports::conditions::Condition;
+pub use rhapsody_requests::volume::Volume;
 
 /// An HTTP status with a document, or with a part of one.
 pub struct Reply {

@@ -64,9 +64,7 @@ pub trait Engine: Service + Storage + Send + Sync {
     fn snapshot(&self) -> Pending<'_, Snapshot>;
     /// Like [`snapshot`](Self::snapshot), but it may lack the probes that change nothing in the status of a node or a
     /// resource. So it is no input for the scheduler.
-    fn brief_snapshot(&self) -> Pending<'_, Snapshot> {
-        self.snapshot()
-    }
+    fn brief_snapshot(&self) -> Pending<'_, Snapshot>;
     /// The cache key that a snapshot would have now; `None` if the engine cannot determine it cheaply.
     fn version(&self) -> Pending<'_, Option<VersionKey>>;
     /// Applies a change exactly once, or refuses it as `Stale` if the configuration is no longer its base.
@@ -177,9 +175,7 @@ pub trait Storage {
     /// The configuration that the next start would use.
     fn stored_cib(&self) -> anyhow::Result<Option<String>>;
     /// Like [`Storage::stored_cib`], with the state that ranks the copy if the engine keeps any.
-    fn stored_cib_with_state(&self) -> anyhow::Result<Option<(String, Option<Vec<u8>>)>> {
-        Ok(self.stored_cib()?.map(|xml| (xml, None)))
-    }
+    fn stored_cib_with_state(&self) -> anyhow::Result<Option<(String, Option<Vec<u8>>)>>;
     /// Whether `cib.xml` certainly has a change that the next start would not use. The engine must be stopped.
     fn has_edited_file(&self) -> bool {
         false
@@ -200,8 +196,5 @@ pub trait Storage {
     /// The logged events of a period (in seconds since 1970) that `filter` accepts, oldest first.
     fn journal(&self, period: &RangeInclusive<u64>, filter: &dyn Fn(&Event) -> bool) -> Vec<Event>;
     /// Passes each logged event of a period to `visit`, oldest first. Returns the reasons why some may be missing.
-    fn visit_journal(&self, period: &RangeInclusive<u64>, visit: &mut dyn FnMut(Event)) -> Vec<String> {
-        self.journal(period, &|_| true).into_iter().for_each(visit);
-        Vec::new()
-    }
+    fn visit_journal(&self, period: &RangeInclusive<u64>, visit: &mut dyn FnMut(Event)) -> Vec<String>;
 }

@@ -148,4 +148,12 @@ impl Host for Cluster {
     fn local_node(&mut self) -> Result<String, String> {
         Ok("n1".to_owned())
     }
+
+    fn accept_harm(&mut self) {}
+
+    fn force(&mut self) {}
+
+    fn save(&self, file: &str, text: &str) -> std::io::Result<()> {
+        rhapsody_host::text_file::replace(file.as_ref(), text)
+    }
 }

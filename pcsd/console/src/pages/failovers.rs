@@ -30,7 +30,7 @@ enum Detection {
 }
 
 impl Detection {
-    /// Parses a name from [`crate::Backend::failovers_with_detection`]. A failover with an unknown one is shown without
+    /// Parses a name from [`crate::Backend::failovers`]. A failover with an unknown one is shown without
     /// its detection.
     fn parse(name: &str) -> Option<Detection> {
         match name {
@@ -44,7 +44,7 @@ impl Detection {
 }
 
 pub fn page(context: &Context) -> Result<Page, Error> {
-    let failovers = context.backend.failovers_with_detection()?;
+    let failovers = context.backend.failovers()?;
     let content = html! {
         @for (failover, detected_by) in &failovers {
             article.card data-key=(failover.started_ms) {
@@ -56,7 +56,7 @@ pub fn page(context: &Context) -> Result<Page, Error> {
     Ok(history_page("Failovers", content))
 }
 
-/// Renders one failover. `detected_by` is as in [`crate::Backend::failovers_with_detection`].
+/// Renders one failover. `detected_by` is as in [`crate::Backend::failovers`].
 pub fn timeline(context: &Context, failover: &Failover, detected_by: Option<&str>) -> Html {
     let detection = detected_by.and_then(Detection::parse);
     let outage_ms = context.backend.outage_ms(failover.started_ms);

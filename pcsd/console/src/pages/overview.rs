@@ -24,7 +24,7 @@ pub fn page(context: &Context) -> Result<Page, Error> {
     let is_fencing_failing = problems.iter().any(|problem| problem.kind == Kind::FencingBlocked);
     let hidden = cluster.status.warnings.iter().find(|warning| warning.is(Kind::SeenInPart));
     // The cluster's state must be shown even if the failovers cannot be read. The page of all failovers has the error.
-    let latest_failover = context.backend.failovers_with_detection().unwrap_or_default().into_iter().next();
+    let latest_failover = context.backend.failovers().unwrap_or_default().into_iter().next();
     let is_failing_over =
         latest_failover.as_ref().is_some_and(|(failover, _)| failover.duration_ms.is_none());
     let (tone, title) = match problems.first() {

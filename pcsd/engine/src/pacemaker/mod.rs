@@ -271,4 +271,8 @@ impl Engine for Pacemaker {
         self.event_log.publish(events::command(&user, &command));
         Box::pin(async { Ok(()) })
     }
+
+    fn brief_snapshot(&self) -> Pending<'_, Snapshot> {
+        self.snapshot()
+    }
 }

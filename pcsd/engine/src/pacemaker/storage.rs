@@ -90,6 +90,10 @@ impl Storage for Pacemaker {
     fn visit_journal(&self, period: &RangeInclusive<u64>, visit: &mut dyn FnMut(Event)) -> Vec<String> {
         log::visit(&self.paths.at(&log_file(&self.paths)), period, visit)
     }
+
+    fn stored_cib_with_state(&self) -> anyhow::Result<Option<(String, Option<Vec<u8>>)>> {
+        Ok(self.stored_cib()?.map(|xml| (xml, None)))
+    }
 }
 
 /// Removes the entries of a directory whose names begin with `prefix`.

@@ -49,9 +49,7 @@ pub trait Copies {
         paths: &'a [String],
         excluded: &'a [String],
     ) -> Pending<'a, Reply<Listing>>;
-    fn follow_links<'a>(&'a self, _node: &'a str, _query: &'a LinkQuery) -> Pending<'a, Reply<Routes>> {
-        Box::pin(async { Ok(Routes::new()) })
-    }
+    fn follow_links<'a>(&'a self, node: &'a str, query: &'a LinkQuery) -> Pending<'a, Reply<Routes>>;
     /// `wanted` has the path for each digest. The node may have that version in place, or as a previous one.
     fn fetch_files<'a>(
         &'a self,

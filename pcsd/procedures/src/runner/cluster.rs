@@ -25,9 +25,7 @@ pub trait Cluster {
     /// The same, as the scheduler reads it.
     fn view(&self) -> Pending<'_, Done<Arc<View>>>;
     /// Like [`Cluster::snapshot`], but it may be only as new as the last version that the runner has given to the watch.
-    fn watched_snapshot(&self) -> Pending<'_, Done<(Arc<str>, u64)>> {
-        self.snapshot()
-    }
+    fn watched_snapshot(&self) -> Pending<'_, Done<(Arc<str>, u64)>>;
     /// Whether the cluster is idle, or becomes so within the timeout.
     fn await_idle(&self, timeout: Duration) -> Pending<'_, bool>;
     /// Returns false if another change came first and the caller `may_retry`. The next attempt then has precedence over
@@ -37,9 +35,7 @@ pub trait Cluster {
     /// Sets or removes a transient node attribute.
     fn set_attribute<'a>(&'a self, node: &'a str, name: &'a str, value: Option<String>) -> Pending<'a, Done>;
     /// Does what `resource cleanup` would for these failures.
-    fn clear_failures(&self, _: Vec<crate::retry::Clearing>) -> Pending<'_, Done> {
-        Box::pin(async { Err(crate::Stop) })
-    }
+    fn clear_failures(&self, clearings: Vec<crate::retry::Clearing>) -> Pending<'_, Done>;
     /// It is `None` if it cannot be read.
     fn fence_history(&self) -> Pending<'_, Option<Vec<FenceEvent>>>;
     /// Takes the cluster lock for a short time. Returns `None` if another command keeps it.
@@ -60,9 +56,7 @@ pub trait Survey {
     /// Asks whether the replica of a primitive has the data of its primary.
     fn compare<'a>(&'a self, id: &'a str, primary: &'a str, replica: &'a str) -> Pending<'a, Comparison>;
     /// Asks the mirrors that run on the node whether they can do without it.
-    fn copies_at_risk<'a>(&'a self, _: &'a View, _node: &'a str) -> Pending<'a, Vec<CopyAtRisk>> {
-        Box::pin(async { Vec::new() })
-    }
+    fn copies_at_risk<'a>(&'a self, view: &'a View, node: &'a str) -> Pending<'a, Vec<CopyAtRisk>>;
     /// The time on each of the nodes that answer.
     fn clocks<'a>(&'a self, nodes: &'a [String]) -> Pending<'a, Vec<i64>>;
     /// A node that could not reboot itself and come back, with the reason.
@@ -86,11 +80,9 @@ pub trait Survey {
     /// The processes of these units on the node, and its containers. It is `None` if the node does not tell.
     fn processes<'a>(
         &'a self,
-        _node: &'a str,
-        _ids: &'a BTreeSet<String>,
-    ) -> Pending<'a, Option<Vec<Sighting>>> {
-        Box::pin(async { None })
-    }
+        node: &'a str,
+        ids: &'a BTreeSet<String>,
+    ) -> Pending<'a, Option<Vec<Sighting>>>;
 }
 
 /// This machine.

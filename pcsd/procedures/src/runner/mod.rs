@@ -48,7 +48,7 @@ pub trait Process {
     fn is_abandoned(&self) -> bool;
 
     /// Lets the client see what the procedure is waiting for, as a sentence.
-    fn show_wait(&self, _text: String) {}
+    fn show_wait(&self, text: String);
 
     /// Whether the simulation has planted the bug of this name.
     fn has_bug(&self, _name: &str) -> bool {

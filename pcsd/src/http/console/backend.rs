@@ -112,10 +112,6 @@ impl Backend for Commands {
         Ok(Outcome { result: outcome.result, reports: outcome.reports, diff, actions })
     }
 
-    fn failovers(&self) -> Result<Vec<Failover>, Error> {
-        Ok(self.failovers_with_detection()?.into_iter().map(|(failover, _)| failover).collect())
-    }
-
     fn outage_ms(&self, started_ms: u64) -> Option<u64> {
         let failovers = self.runtime.block_on(events::failovers(&self.app, &self.user)).ok()?;
         failovers.iter().find(|failover| failover.started_ms == started_ms)?.outage_ms()
@@ -130,7 +126,7 @@ impl Backend for Commands {
             .collect()
     }
 
-    fn failovers_with_detection(&self) -> Result<Vec<(Failover, Option<String>)>, Error> {
+    fn failovers(&self) -> Result<Vec<(Failover, Option<String>)>, Error> {
         let failovers =
             self.runtime.block_on(events::failovers(&self.app, &self.user)).map_err(console_error)?;
         Ok(failovers.into_iter().map(with_detection).collect())

@@ -9,7 +9,8 @@ use crate::rng::Rng;
 use crate::world::{Event, World};
 use rhapsody_procedures::Claim;
 use rhapsody_procedures::copy::{
-    self, Content, Contents, Copies, Failure, Found, Index, Listing, Notes, Reply, Step, Version, Work,
+    self, Content, Contents, Copies, Failure, Found, Index, LinkQuery, Listing, Notes, Reply, Routes, Step,
+    Version, Work,
 };
 use rhapsody_procedures::runner::Pending;
 use rhapsody_reports::messages;
@@ -293,5 +294,9 @@ impl Copies for Pcsd {
             self.check_step(step, work);
             self.request(&format!("{step:?}"), act).await
         })
+    }
+
+    fn follow_links<'a>(&'a self, _node: &'a str, _query: &'a LinkQuery) -> Pending<'a, Reply<Routes>> {
+        Box::pin(async { Ok(Routes::new()) })
     }
 }

@@ -11,7 +11,9 @@ use rhapsody_procedures::files::{Action, Entry, Nodes, Order, Outcome, Reply};
 use rhapsody_procedures::records::restored::{self, Seen};
 use rhapsody_procedures::retry::{Clearing, Retrier};
 use rhapsody_procedures::runner::{Cluster, Files, Inhibitors, Lock, Machine, Pending, Process, Survey};
-use rhapsody_procedures::{Answer, Comparison, Ctx, Done, Listener, Runner, Stop, TICK, View, Watch, gaps};
+use rhapsody_procedures::{
+    Answer, Comparison, CopyAtRisk, Ctx, Done, Listener, Runner, Sighting, Stop, TICK, View, Watch, gaps,
+};
 use rhapsody_protocol::{ConfigVersion, CoreError, FenceEvent, Request, Response};
 use rhapsody_readiness::Finding;
 use rhapsody_reports::{Report, messages};
@@ -276,6 +278,8 @@ impl Process for Pcsd {
     fn has_bug(&self, name: &str) -> bool {
         with(|site| site.bug == Some(name))
     }
+
+    fn show_wait(&self, _text: String) {}
 }
 
 impl Cluster for Pcsd {
@@ -362,6 +366,10 @@ impl Cluster for Pcsd {
     fn lock_briefly<'a>(&'a self, _: &'a str) -> Pending<'a, Option<Lock>> {
         Box::pin(self.lock())
     }
+
+    fn watched_snapshot(&self) -> Pending<'_, Done<(Arc<str>, u64)>> {
+        self.snapshot()
+    }
 }
 
 /// The simulated nodes have nothing to probe, and no ports.
@@ -425,6 +433,18 @@ impl Survey for Pcsd {
 
     fn connect<'a>(&'a self, _: &'a str, _: Vec<SocketAddr>) -> Pending<'a, Option<Vec<Answer>>> {
         Box::pin(ready(None))
+    }
+
+    fn copies_at_risk<'a>(&'a self, _: &'a View, _node: &'a str) -> Pending<'a, Vec<CopyAtRisk>> {
+        Box::pin(async { Vec::new() })
+    }
+
+    fn processes<'a>(
+        &'a self,
+        _node: &'a str,
+        _ids: &'a BTreeSet<String>,
+    ) -> Pending<'a, Option<Vec<Sighting>>> {
+        Box::pin(async { None })
     }
 }
 

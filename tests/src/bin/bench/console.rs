@@ -106,8 +106,24 @@ impl Backend for StubBackend {
         Err(Error { status: 403, reports: Vec::new() })
     }
 
-    fn failovers(&self) -> Result<Vec<Failover>, Error> {
+    fn failovers(&self) -> Result<Vec<(Failover, Option<String>)>, Error> {
         Ok(Vec::new())
+    }
+
+    fn conditions(&self) -> Vec<rhapsody_console::Condition> {
+        Vec::new()
+    }
+
+    fn volumes(&self) -> Vec<rhapsody_console::Volume> {
+        Vec::new()
+    }
+
+    fn not_recovered(&self, _started_ms: u64) -> Vec<String> {
+        Vec::new()
+    }
+
+    fn outage_ms(&self, _started_ms: u64) -> Option<u64> {
+        None
     }
 }
 
