@@ -247,24 +247,8 @@ impl Cib {
         self.section_mut("rsc_defaults")
     }
 
-    pub fn op_defaults_mut(&mut self) -> Element {
-        self.section_mut("op_defaults")
-    }
-
     pub fn tags_mut(&mut self) -> Element {
         self.section_mut("tags")
-    }
-
-    pub fn acls_mut(&mut self) -> Element {
-        self.section_mut("acls")
-    }
-
-    pub fn alerts_mut(&mut self) -> Element {
-        self.section_mut("alerts")
-    }
-
-    pub fn fencing_topology_mut(&mut self) -> Element {
-        self.section_mut("fencing-topology")
     }
 
     /// A child of `<status>` by node name.

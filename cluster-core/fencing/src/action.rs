@@ -13,12 +13,6 @@ pub enum FenceAction {
 }
 
 impl FenceAction {
-    /// The former name of [`is_off_or_reboot`](Self::is_off_or_reboot).
-    #[deprecated = "use `is_off_or_reboot`"]
-    pub fn ends_a_life(self) -> bool {
-        self.is_off_or_reboot()
-    }
-
     /// Parses `stonith_action`; an unknown value means reboot.
     pub fn read(text: &str) -> FenceAction {
         match text {

@@ -58,7 +58,7 @@ pub fn card(readiness: &Checked) -> Html {
         section.card id="readiness" {
             div.heading {
                 h2 { "If something fails" }
-                @match Verdict::of_checked(readiness) {
+                @match Verdict::of(readiness) {
                     Verdict::Ready => { span.badge.good { "Ready for an orderly move" } }
                     Verdict::NotProven => { span.badge { "Not proven" } }
                     _ => { span.badge.bad { "Not ready" } }
@@ -73,7 +73,7 @@ pub fn card(readiness: &Checked) -> Html {
             }
             @for line in text::doubts(readiness) { p.muted { (line) "." } }
             @for check in &readiness.unchecked { p.muted { "Not checked: " (check) "." } }
-            @if Verdict::of_checked(readiness) == Verdict::Ready { p { (text::conclusion(readiness)) } }
+            @if Verdict::of(readiness) == Verdict::Ready { p { (text::conclusion(readiness)) } }
             @for line in tested.iter().flat_map(|tested| &tested.advice) { p.muted { (line) } }
         }
     }

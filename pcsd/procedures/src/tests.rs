@@ -350,7 +350,8 @@ fn a_proof_replaces_an_inconclusive_probe() {
     let report = |standing| {
         let mut site = probed(&view, ResourceProblem::Unknown { text: "it hangs".to_owned() });
         site.standings.entry("n2".to_owned()).or_default().extend(standing);
-        rhapsody_readiness::text::report(&rhapsody_readiness::check(&view.cib, &site, Scope::All)).join("\n")
+        rhapsody_readiness::text::report(&rhapsody_readiness::check(&view.cib, &site, Scope::All), false)
+            .join("\n")
     };
     let [proved, other] = [Some(("web".to_owned(), Ok(1_800_000_000))), None].map(report);
     assert!(proved.contains("web starts on n2") && !proved.contains("it hangs"), "{proved}");

@@ -11,7 +11,7 @@ mod replication;
 mod services;
 
 pub use evidence::expiry;
-pub use monitors::{is_stopped_replica, replica_behind, stopped_replica};
+pub use monitors::replica_behind;
 pub(crate) use services::{is_wanted, should_be_promoted, stopped_service};
 
 use crate::baseline::Baseline;

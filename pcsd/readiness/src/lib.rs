@@ -54,8 +54,7 @@ pub use agents::has_process;
 pub use candidates::{Candidate, candidates, discoverable};
 pub use definitions::definitions;
 pub use fencing::same_machine;
-pub use findings::replica_behind;
-pub use findings::{FILE_DIFFERS_FIX, is_stopped_replica, stopped_replica, warning};
+pub use findings::{FILE_DIFFERS_FIX, replica_behind, warning};
 pub use layout::Layout;
 pub use outlook::conditions;
 pub use outlook::{Outlook, findings, outlook};
@@ -83,12 +82,7 @@ pub enum Scope {
 }
 
 /// Predicts every single failure.
-pub fn check(cib: &Cib, site: &Site, scope: Scope) -> Readiness {
-    check_without_facts(cib, site, scope).readiness
-}
-
-/// Like [`check`], with the conditions.
-pub fn check_without_facts(cib: &Cib, site: &Site, scope: Scope) -> tested::Checked {
+pub fn check(cib: &Cib, site: &Site, scope: Scope) -> tested::Checked {
     check_baseline(&Baseline::new(cib, site), scope)
 }
 

@@ -198,16 +198,6 @@ fn finding_lines(finding: &Condition) -> Vec<String> {
     }
 }
 
-/// The output of `cluster check`: the failures of nodes, and other failures only if they lose a service or have a note.
-pub fn report(readiness: &Readiness) -> Vec<String> {
-    report_with_facts(&readiness.clone().into(), false)
-}
-
-/// The output of `cluster check --full`.
-pub fn full_report(readiness: &Readiness) -> Vec<String> {
-    report_with_facts(&readiness.clone().into(), true)
-}
-
 /// The lines that list the predictions' assumptions, and how to verify them. Services share the line for a reason.
 pub fn assumed(readiness: &Readiness) -> Vec<String> {
     doubts(&readiness.clone().into())
@@ -242,8 +232,9 @@ fn scope_line(checked: &Checked) -> Option<String> {
     Some(format!("This check predicts failovers. {diagnosis}."))
 }
 
-/// Empty lines separate the sections of a report.
-pub fn report_with_facts(checked: &Checked, is_full: bool) -> Vec<String> {
+/// The output of `cluster check`. Unless `is_full`, it has the failures of nodes, and other failures only if they lose a
+/// service or have a note. Empty lines separate its sections.
+pub fn report(checked: &Checked, is_full: bool) -> Vec<String> {
     let (readiness, tested, conditions) = (&checked.readiness, checked.tested.as_ref(), &checked.conditions);
     let is_notable = |failure: &PredictedFailure| {
         let is_harmless = failure.lost.is_empty() && failure.notes.is_empty();

@@ -18,11 +18,7 @@ pub enum Verdict {
 
 impl Verdict {
     /// Derives the verdict from the result of a check.
-    pub fn of(readiness: &Readiness) -> Verdict {
-        Verdict::of_checked(&readiness.clone().into())
-    }
-
-    pub fn of_checked(checked: &Checked) -> Verdict {
+    pub fn of(checked: &Checked) -> Verdict {
         match checked.conditions.unknowns().next() {
             _ if !checked.ready => Verdict::NotReady,
             Some(_) => Verdict::NotProven,

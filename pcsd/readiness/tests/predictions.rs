@@ -27,6 +27,23 @@ use rhapsody_scheduler::{Options, schedule_document, unpack};
 const NOW: i64 = 1_800_000_000;
 const FENCE: &str = "<primitive id='fence' class='stonith' type='fence_x'>{instance_attributes pcmk_host_list=n1,n2,n3}</primitive>";
 
+/// The result as JSON has it, without its conditions.
+fn check(cib: &Cib, site: &Site, scope: Scope) -> Readiness {
+    rhapsody_readiness::check(cib, site, scope).readiness
+}
+
+fn verdict_of(readiness: &Readiness) -> Verdict {
+    Verdict::of(&readiness.clone().into())
+}
+
+fn report_of(readiness: &Readiness) -> Vec<String> {
+    text::report(&readiness.clone().into(), false)
+}
+
+fn full_report_of(readiness: &Readiness) -> Vec<String> {
+    text::report(&readiness.clone().into(), true)
+}
+
 /// Expands each `{SET name=value ...}` to a set of nvpairs.
 fn expand(text: &str) -> String {
     let mut parts = text.split('{');
@@ -188,7 +205,7 @@ impl Cluster {
     #[track_caller]
     fn is_ready(&self) {
         let readiness = self.check();
-        assert!(readiness.ready, "{}", text::report(&readiness).join("\n"));
+        assert!(readiness.ready, "{}", report_of(&readiness).join("\n"));
     }
 
     fn probed(&mut self, problems: &[(&str, &str)]) {
@@ -205,7 +222,7 @@ impl Cluster {
 #[test]
 fn a_healthy_cluster_is_ready() {
     assert_eq!(
-        text::full_report(&Cluster::new().check()).join("\n"),
+        full_report_of(&Cluster::new().check()).join("\n"),
         "If n1 fails             svc starts on n2, in about 2 s
 If n2 fails             no service is affected
 If n3 fails             no service is affected
@@ -222,7 +239,7 @@ Not checked: the power of n1, n2, n3: no device is queried, so only a timeout de
 Not proven. No loss is predicted, but not everything could be checked."
     );
     assert_eq!(
-        text::report(&Cluster::with(|c| c.probed(&[])).check())[4..],
+        report_of(&Cluster::with(|c| c.probed(&[])).check())[4..],
         [
             "                        n1, n2, n3 cannot be fenced until it is repaired",
             "--full shows 4 more failures.",
@@ -509,7 +526,7 @@ fn a_cause_is_printed_once() {
         c.resources = format!("<group id='g'>{}{}</group>", dummy("first", ""), dummy("svc", ""));
         c.probed(&[("n2", "first")]);
     });
-    let report = text::report(&cluster.check()).join("\n");
+    let report = report_of(&cluster.check()).join("\n");
     assert_eq!(report.matches("is no directory").count(), 1, "{report}");
     assert!(report.contains("as above"), "{report}");
 }

@@ -44,26 +44,15 @@ pub struct ReadinessAnswer {
 }
 
 impl ReadinessAnswer {
-    /// Copies the result of a check, and adds the verdict and open questions that `rhapsody_readiness` derives from it.
-    pub fn new(readiness: &Readiness, verdict: &str, unknown: Vec<&String>) -> ReadinessAnswer {
-        let unknown = unknown.into_iter().cloned().collect();
+    /// Copies the result of a check, and adds its open questions and the verdict that `rhapsody_readiness` derives.
+    pub fn new(checked: &Checked, verdict: &str) -> ReadinessAnswer {
         ReadinessAnswer {
-            readiness: readiness.clone(),
+            readiness: checked.readiness.clone(),
             verdict: verdict.to_owned(),
-            unknown,
-            tested: None,
-            simplified: false,
-            problems: Vec::new(),
-        }
-    }
-
-    pub fn with_facts(checked: &Checked, verdict: &str) -> ReadinessAnswer {
-        ReadinessAnswer {
             unknown: checked.conditions.unknowns().map(|it| it.to_assumption()).collect(),
             tested: checked.tested.clone(),
             simplified: checked.simplified,
             problems: checked.problems.clone(),
-            ..ReadinessAnswer::new(checked, verdict, Vec::new())
         }
     }
 }

@@ -1,7 +1,7 @@
 //! The requests and responses of the commands that read the status, the CIB and the quorum of the running cluster, and
 //! of the commands that set its expected votes and relay requests to its engine.
 //!
-//! The names of these types are part of the released interface. Each is documented with the command that uses it.
+//! The OpenAPI document has the names of these types. Each is documented with the command that uses it.
 
 use rhapsody_reports::core::{Quorum, Request};
 use schemars::JsonSchema;

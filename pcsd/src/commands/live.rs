@@ -29,7 +29,7 @@ pub struct Request {
     pub dry_run: bool,
     /// Whether new health checks are tried. crm and the tools ask for that in a dry run, and make the change themselves.
     tries_checks: bool,
-    /// See [`Attempt::may_be_lost`]. The released requests of some operations have no field for `--force`.
+    /// See [`Attempt::may_be_lost`]. The requests of some operations have no field for `--force`.
     may_be_lost: bool,
     wait: Wait,
 }

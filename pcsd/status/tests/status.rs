@@ -342,7 +342,7 @@ fn links_are_attributes_and_a_dead_one_is_shown_by_default() {
     assert!(!text(LOST, Sections::ALL).contains("n2-eth"));
 }
 
-/// `unclean` and `allowed` are released fields of `rhapsody.status`.
+/// `unclean` and `allowed` are documented fields of `rhapsody.status`.
 #[test]
 fn resources_report_unclean_and_allowed_nodes() {
     use rhapsody_status::Entry;

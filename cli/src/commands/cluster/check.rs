@@ -34,9 +34,9 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     let fail = names.map(|name| name.trim().to_owned()).collect();
     let probe = !context.options.has("--no-probes");
     let mut readiness = get_readiness(context, Check { fail, probe, cached: false })?;
-    let verdict = Verdict::of_checked(&readiness);
+    let verdict = Verdict::of(&readiness);
     if format == "json" {
-        context.line(json::line(&ReadinessAnswer::with_facts(&readiness, verdict.as_str())));
+        context.line(json::line(&ReadinessAnswer::new(&readiness, verdict.as_str())));
     } else {
         advice::for_reader(context, readiness.conditions.commands_mut());
         if colour::is_for_a_person() {
@@ -48,7 +48,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         let is_brief = colour::is_for_a_person() && !is_full && !context.options.has("--fail");
         let report = match is_brief && problems::is_outage(&readiness.conditions.problems) {
             true => text::outage_report(&readiness),
-            false => text::report_with_facts(&readiness, is_full),
+            false => text::report(&readiness, is_full),
         };
         report.iter().for_each(|line| context.line(printable::line(line)));
     }

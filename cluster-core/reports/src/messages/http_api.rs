@@ -59,11 +59,6 @@ pub fn id_already_exists_with_other(id: &str, field: &str, current: &str) -> Mes
     Message::new(code::ID_ALREADY_EXISTS, text).with("id", id).with("option_name", field)
 }
 
-pub fn id_already_exists_with_more_rules(id: &str) -> Message {
-    let text = format!("constraint '{id}' has several rules or a lifetime, which replacing it removes");
-    Message::new(code::ID_ALREADY_EXISTS, text).with("id", id)
-}
-
 pub fn spec_would_lose(id: &str, part: &str) -> Message {
     let text = format!("this change of '{id}' would lose {part}, which only the XML of the CIB can express");
     Message::new(code::ID_ALREADY_EXISTS, text).with("id", id)

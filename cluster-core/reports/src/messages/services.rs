@@ -12,10 +12,6 @@ pub fn service_action_succeeded(service: &str, action: &str, done: &str) -> Mess
         .with("service", service)
 }
 
-pub fn service_action_succeeded_sbd_disabled() -> Message {
-    service_action_succeeded("sbd", "disable", "disabled")
-}
-
 pub fn service_action_failed(service: &str, action: &str, reason: impl Display) -> Message {
     prefixed_reason(code::SERVICE_ACTION_FAILED, &format!("Unable to {action} {service}: "), reason)
         .with("action", action.to_uppercase())

@@ -205,7 +205,7 @@ fn put_keeps_the_state_of_operators_unless_it_names_it() {
         let kept = outcome.reports.iter().filter(|report| report.message.code == "OPERATOR_STATE_KEPT");
         assert!(outcome.done && !outcome.changed && kept.count() == warnings, "{id}: {outcome:?}");
     }
-    // Released programs enable a resource by a PUT without its role.
+    // Existing clients enable a resource by a PUT without its role.
     run(OBJECT_PATCH, cib, Kind::Resource, "a", &json!({"meta": {"target-role": "Stopped"}}));
     run(OBJECT_PUT, cib, Kind::Resource, "a", &json!({"agent": agent}));
     run(OBJECT_PATCH, cib, Kind::Resource, "a", &json!({"meta": {"maintenance": null}}));

@@ -109,7 +109,7 @@ pub(super) fn check_network(work: &mut Work<'_>, request: &Request, existing: Op
     let empty_values = EmptyValues::for_element(existing);
     NETWORK.check(work, options, empty_values, request.force_options);
     if let Some(port) = options.get("control-port").filter(|value| empty_values.should_check(value)) {
-        // The released error has a force code, although --force does not override it.
+        // The documented error has a force code, although --force does not override it.
         let is_forced = false;
         CIB_PORT.check_forceable("control-port", port, is_forced, &mut work.reports);
     }

@@ -80,8 +80,8 @@ fn is_problem(finding: &Condition) -> bool {
 /// Updated and old nodes differ on purpose, so their comparison is left out.
 fn check(cib: &Cib, site: &Site) -> Checked {
     let mut site = site.clone();
-    site.evidence.iter_mut().for_each(|evidence| marks::remove_losses_of(evidence, &site.sources));
-    rhapsody_readiness::check_without_facts(cib, &site, Scope::Infrastructure)
+    site.evidence.iter_mut().for_each(|evidence| marks::remove_losses(evidence, &site.sources));
+    rhapsody_readiness::check(cib, &site, Scope::Infrastructure)
 }
 
 /// Predicts that these nodes stop together.

@@ -87,7 +87,7 @@ fn admit(ctx: &Ctx, view: &View, force: bool) -> Done {
 /// still counts, because its node would be fenced.
 fn site_for_plan(mut site: Site, force: bool) -> Site {
     for evidence in site.evidence.iter_mut().filter(|_| force) {
-        marks::remove_losses_of(evidence, &site.sources);
+        marks::remove_losses(evidence, &site.sources);
         for probed in evidence.nodes.values_mut() {
             probed.resources.retain(|_, problem| !matches!(problem, ResourceProblem::Invalid { .. }));
         }

@@ -58,7 +58,7 @@ fn compare(seed: u64, counts: &mut Counts) {
         count("shortened, at a clone", is_exact.is_some() && is_cut(&ours.failure.name) == Some(true));
         count("shortened, without some moves", is_exact == Some(false));
     }
-    let verdict = |failures| Verdict::of_checked(&report(&base, [others.clone(), failures].concat()));
+    let verdict = |failures| Verdict::of(&report(&base, [others.clone(), failures].concat()));
     let expected = verdict(full);
     assert_eq!(verdict(short.failures), expected, "seed {seed}");
     count(expected.as_str(), true);

@@ -4,7 +4,6 @@ use crate::baseline::Baseline;
 use crate::services;
 use rhapsody_cib::{Cib, Element, Role};
 use rhapsody_reports::conditions::{Advice, Condition, Kind, quote};
-use rhapsody_reports::readiness::Finding;
 use rhapsody_scheduler::config::{NodeIdx, ResourceIdx};
 use rhapsody_scheduler::observe::Verdict;
 use rhapsody_scheduler::{Cluster, Input};
@@ -14,16 +13,7 @@ const MYSQL_AGENTS: [&str; 2] = ["mysql", "mariadb"];
 /// The default of their parameter `reader_attribute`, which names that attribute.
 const READER_ATTRIBUTE_DEFAULT: &str = "readable";
 
-/// Whether the finding is one of [`stopped_replica`].
-pub fn is_stopped_replica(finding: &Finding) -> bool {
-    Kind::find(&finding.id) == Some(Kind::ReplicaBehind)
-}
-
 /// The warning about a replica. `state` is a phrase such as "has stopped or lags".
-pub fn stopped_replica(id: &str, node: &str, state: &str) -> Finding {
-    replica_behind(id, node, state).to_finding()
-}
-
 pub fn replica_behind(id: &str, node: &str, state: &str) -> Condition {
     let text = format!("The replica of {id} on {node} {state}, so its promotion would lose data");
     let fix = format!("repair the replication on {node}, and run the check again");

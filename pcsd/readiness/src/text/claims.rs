@@ -97,7 +97,7 @@ pub fn doubts(checked: &Checked) -> Vec<String> {
     for (doubt, services) in alike.into_values() {
         let mut doubt = doubt.clone();
         doubt.resources = vec![list(&services)];
-        // The released phrase denies any run, but pcsd misses one between two of its looks, or while it is stopped.
+        // The phrase in JSON denies any run, but pcsd misses one between two of its looks, or while it is stopped.
         if doubt.kind == Kind::NotRun {
             doubt.text = "it has not been tested there yet".to_owned();
         }

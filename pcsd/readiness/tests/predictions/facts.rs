@@ -12,7 +12,7 @@ fn report(cluster: &Cluster, fenced: &[&str], change: impl FnOnce(&mut Site)) ->
         site.fencings.switchings.insert((*node).to_owned(), Switching::new(NOW, devices));
     }
     change(&mut site);
-    text::report_with_facts(&check_with_facts(&cib, &site, Scope::All), false).join("\n")
+    text::report(&check_with_facts(&cib, &site, Scope::All), false).join("\n")
 }
 
 #[track_caller]

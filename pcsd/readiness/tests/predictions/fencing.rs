@@ -103,7 +103,7 @@ fn on_pacemaker_the_monitor_of_a_device_replaces_a_query() {
             .resources
             .insert("fence".into(), unknown);
         let cib = Cib::parse(&cluster.cib().to_xml().replace("1-rhapsody", version)).unwrap();
-        Verdict::of(&check(&cib, &cluster.site(), Scope::All))
+        verdict_of(&check(&cib, &cluster.site(), Scope::All))
     };
     let monitor = "<op id='f-m' name='monitor' interval='60s'/>";
     assert_eq!(verdict("2.1.5", monitor), Verdict::Ready);

@@ -26,7 +26,7 @@ fn a_simplified_prediction_says_so_and_is_no_doubt() {
         let cluster = Cluster::with(|c| c.resources.extend((0..count).map(|n| dummy(&format!("r{n}"), ""))));
         let checked = check_with_facts(&cluster.cib(), &cluster.site(), Scope::All);
         let says_so = |line: &String| line.contains("simplified");
-        assert_eq!(text::report_with_facts(&checked, false).iter().any(says_so), is_simplified);
+        assert_eq!(text::report(&checked, false).iter().any(says_so), is_simplified);
         // A client of 0.4.0 derives its verdict from this list.
         assert!(!checked.unchecked.iter().any(says_so));
     }

@@ -227,7 +227,7 @@ fn the_report_begins_with_the_outage_and_calls_nothing_unaffected() {
     let cluster = banned_everywhere();
     let mut checked = check_with_facts(&cluster.cib(), &cluster.site(), Scope::All);
     checked.set_problems(conditions_with(&cluster, None, |_| {}));
-    let report = text::report_with_facts(&checked, true).join("\n");
+    let report = text::report(&checked, true).join("\n");
     assert!(
         report.starts_with("Resource svc finds no node") && report.contains("svc, web are down already"),
         "{report}"
@@ -249,7 +249,7 @@ fn a_failing_fencing_is_not_ready_although_the_probes_find_nothing() {
 
 #[test]
 fn the_verdict_agrees_with_an_address_on_two_nodes_and_with_a_replica_that_is_behind() {
-    let behind = stopped_replica("svc", "n2", "has no link");
+    let behind = replica_behind("svc", "n2", "has no link").to_finding();
     for (finding, verdict, codes) in [
         (
             warning("address-twice@svc@n2", "It is twice", "remove it"),
@@ -276,7 +276,7 @@ fn the_verdict_agrees_with_an_address_on_two_nodes_and_with_a_replica_that_is_be
 fn report(cluster: &Cluster) -> String {
     let mut checked = check_with_facts(&cluster.cib(), &cluster.site(), Scope::All);
     checked.set_problems(conditions_with(cluster, None, |_| {}));
-    text::report_with_facts(&checked, false).join("\n")
+    text::report(&checked, false).join("\n")
 }
 
 #[test]
@@ -333,10 +333,7 @@ fn an_older_pcsds_answer_gives_the_same_report() {
         checked.set_problems(conditions_with(&cluster, None, |_| {}));
         let mut older = checked.clone();
         older.conditions = Default::default();
-        assert_eq!(
-            text::report_with_facts(&older.with_conditions(), true),
-            text::report_with_facts(&checked, true)
-        );
+        assert_eq!(text::report(&older.with_conditions(), true), text::report(&checked, true));
     }
 }
 

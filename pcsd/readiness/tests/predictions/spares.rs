@@ -35,11 +35,11 @@ fn a_failed_validation_counts_unless_something_else_explains_it() {
 #[test]
 fn an_unknown_is_listed_once_and_makes_the_verdict_not_proven() {
     let mut readiness = Cluster::with(|c| c.probed(&[("n1", "svc"), ("n2", "svc")])).check();
-    assert_eq!((readiness.ready, Verdict::of(&readiness)), (true, Verdict::NotProven));
-    assert_eq!(text::full_report(&readiness).concat().matches("whether svc can start").count(), 1);
+    assert_eq!((readiness.ready, verdict_of(&readiness)), (true, Verdict::NotProven));
+    assert_eq!(full_report_of(&readiness).concat().matches("whether svc can start").count(), 1);
     readiness.failures.clear();
     readiness.unchecked = vec!["the power of n1: no device is queried".to_owned()];
-    assert_eq!(Verdict::of(&readiness), Verdict::Ready);
+    assert_eq!(verdict_of(&readiness), Verdict::Ready);
     let changed = Cluster::with(|c| c.resources = dummy("svc", "{instance_attributes state=/run/x}"));
     let stale = check(&changed.cib(), &Cluster::with(|c| c.probed(&[])).site(), Scope::All);
     assert!(unknowns(&stale)[0].contains("has changed since the probes"));
@@ -83,7 +83,7 @@ fn a_spare_that_is_alike_needs_no_validation_but_a_failed_one_counts() {
         let cluster = Cluster::with(|c| c.probed(problems));
         let mut site = cluster.site();
         site.alike.insert(("svc".to_owned(), "n2".to_owned()));
-        assert_eq!(Verdict::of(&check(&cluster.cib(), &site, Scope::All)), verdict);
+        assert_eq!(verdict_of(&check(&cluster.cib(), &site, Scope::All)), verdict);
     }
 }
 
@@ -108,7 +108,7 @@ fn a_complaint_is_discounted_only_if_it_concerns_a_resource_that_moves_too() {
         let mut site = cluster.site();
         site.alike.insert(("svc".to_owned(), "n2".to_owned()));
         site.standings.insert("n2".to_owned(), [("first".to_owned(), Ok(NOW))].into());
-        Verdict::of(&check(&cluster.cib(), &site, Scope::All))
+        verdict_of(&check(&cluster.cib(), &site, Scope::All))
     };
     for (agent, parameter, complaint, expected) in [
         ("Filesystem", "directory=/srv/app/", "cannot open '/srv/app/db'.", Verdict::Ready),
@@ -132,8 +132,8 @@ fn a_service_with_a_process_is_ready_only_where_it_has_run() {
     let mut alike = cluster.site();
     alike.alike.insert(("svc".to_owned(), "n2".to_owned()));
     let new = check(&cluster.cib(), &alike, Scope::All);
-    assert_eq!((new.ready, Verdict::of(&new)), (true, Verdict::NotProven));
-    let report = text::report(&new);
+    assert_eq!((new.ready, verdict_of(&new)), (true, Verdict::NotProven));
+    let report = report_of(&new);
     assert!(!report.concat().contains("Unknown"), "{report:#?}");
     assert_eq!(
         report.last().unwrap(),
@@ -141,7 +141,7 @@ fn a_service_with_a_process_is_ready_only_where_it_has_run() {
          run 'rhapsody cluster rehearse' at a quiet time."
     );
     assert_eq!(
-        Verdict::of(&check(&cluster.cib(), &with_standing(&cluster, Ok(NOW)), Scope::All)),
+        verdict_of(&check(&cluster.cib(), &with_standing(&cluster, Ok(NOW)), Scope::All)),
         Verdict::Ready
     );
 }
@@ -153,7 +153,7 @@ fn the_report_does_not_deny_a_run_that_pcsd_may_have_missed() {
     assert_eq!(unknowns(&readiness), ["whether svc can start on n2: it has not run there yet"]);
     // Beside an obstacle, each doubt has a line of its own.
     readiness.ready = false;
-    let report = text::report(&readiness).join("\n");
+    let report = report_of(&readiness).join("\n");
     assert!(
         report.contains("Unknown: whether svc can start on n2: it has not been tested there yet"),
         "{report}"
@@ -184,7 +184,7 @@ fn a_clone_is_not_proven_if_its_only_other_instance_is_doubted() {
         c.probed(&[]);
     });
     let verdict =
-        |standing| Verdict::of(&check(&cluster.cib(), &with_standing(&cluster, standing), Scope::All));
+        |standing| verdict_of(&check(&cluster.cib(), &with_standing(&cluster, standing), Scope::All));
     assert_eq!(
         [verdict(Ok(NOW)), verdict(Err("it does not listen".to_owned()))],
         [Verdict::Ready, Verdict::NotProven]

@@ -209,7 +209,7 @@ fn predictions(before: &Cib, cib: &Cib) -> Vec<(&'static str, String)> {
             format!("{:?}", Vec::from_iter(retry::retries(cib, NOW).into_iter().map(|it| it.service))),
         ),
         ("outlook", format!("{:?}", outlook.recoveries)),
-        ("check", format!("{:?}", readiness::check(cib, &site(), Scope::All))),
+        ("check", format!("{:?}", readiness::check(cib, &site(), Scope::All).readiness)),
         ("regressions", format!("{:?}", readiness::regressions(before, cib, &site()))),
         ("probes", format!("{:?}", Vec::from_iter(probes))),
     ]

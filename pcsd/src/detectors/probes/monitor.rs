@@ -163,7 +163,7 @@ impl CheckReadiness {
 
     /// Logs and publishes a changed verdict.
     async fn announce(&mut self, app: &Arc<App>, readiness: &Checked) {
-        let verdict = Verdict::of_checked(readiness);
+        let verdict = Verdict::of(readiness);
         if verdict != self.announced {
             self.announced = verdict;
             tracing::info!("cluster check: {}", text::conclusion(readiness));

@@ -27,7 +27,7 @@ pub async fn get(call: Call) -> HandlerResult {
     let command = rhapsody_requests::CLUSTER_CHECK.name;
     let result = execute::result_of(call.app.clone(), call.user.clone(), command).await?;
     let readiness: Checked = serde_json::from_value(result).map_err(|_| messages::internal_error())?;
-    let response = ReadinessAnswer::with_facts(&readiness, Verdict::of_checked(&readiness).as_str());
+    let response = ReadinessAnswer::new(&readiness, Verdict::of(&readiness).as_str());
     Ok(call.reply(200, JSON, json!(response).to_string().into()))
 }
 
@@ -41,7 +41,7 @@ pub async fn announce(app: &Arc<App>, readiness: &Checked) {
         time_ms,
         text: text::conclusion(readiness),
         failed: !readiness.ready,
-        fields: json!({"ready": readiness.ready, "verdict": Verdict::of_checked(readiness).as_str()}),
+        fields: json!({"ready": readiness.ready, "verdict": Verdict::of(readiness).as_str()}),
         ..Default::default()
     };
     Hub::get(app).await.push(event);

@@ -287,7 +287,7 @@ impl Site {
         assert!(self.cluster.ok("n1", &format!("{} 2>&1", replace_with("copy.xml"))).contains("fails"));
     }
 
-    /// The released request has no field for `--force`.
+    /// The request has no field for `--force`.
     fn check_the_override_of_a_missing_mount(&self) {
         let bearer = format!("--oauth2-bearer {} -X DELETE -w ' status %{{http_code}}'", self.token);
         self.expect("status 409", &self.curl("/v1/constraints/with-files", &bearer));

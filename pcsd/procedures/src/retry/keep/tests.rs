@@ -5,7 +5,7 @@ use super::*;
 use crate::tests::clusters::{NOW, failed_shop, site};
 use rhapsody_cib::{Element, nvpair, secrets};
 use rhapsody_ops::ids;
-use rhapsody_readiness::{Scope, check_without_facts, problems};
+use rhapsody_readiness::{Scope, check, problems};
 use rhapsody_reports::conditions::Kind;
 
 const RETRIED: &str = "<nvpair id='r' name='retry-start' value='true'/>";
@@ -105,7 +105,7 @@ fn a_failure_outlasts_its_retry_with_its_reason_and_first_time() {
 
 #[test]
 fn a_retry_is_not_ready_and_stops_no_planned_work() {
-    let checked = check_without_facts(&retry(failed()), &site(), Scope::Infrastructure);
+    let checked = check(&retry(failed()), &site(), Scope::Infrastructure);
     let finding = checked.conditions.findings.iter().find(|it| it.id() == "not-running@unit").unwrap();
     assert_eq!((finding.kind, finding.is_error, checked.ready), (Kind::NotYetRunning, false, false));
 }

@@ -41,7 +41,7 @@ fn verdict_at(cache: &Cache, version: VersionKey, is_ready: bool) -> Verdict {
     let mut checked = Checked::default();
     checked.readiness.ready = is_ready;
     let prediction = Prediction { readiness: Arc::new(checked), ..cache.last().unwrap() };
-    Verdict::of_checked(&prediction.result_at(Some(version)))
+    Verdict::of(&prediction.result_at(Some(version)))
 }
 
 #[tokio::test]

@@ -18,7 +18,7 @@ pub async fn add(scrape: &mut Scrape, app: &App) {
 
 fn add_verdict(scrape: &mut Scrape, readiness: &Checked) {
     scrape.gauge("rhapsody_ready", "Whether no single failure would lose a service", readiness.ready);
-    let is_proven = Verdict::of_checked(readiness) == Verdict::Ready;
+    let is_proven = Verdict::of(readiness) == Verdict::Ready;
     scrape.gauge("rhapsody_ready_proven", "Whether the cluster is ready, and nothing is unknown", is_proven);
     let lost = scrape
         .series("rhapsody_failure_lost_services", "The services that a failure would lose, unacknowledged");
