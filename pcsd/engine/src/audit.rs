@@ -203,12 +203,8 @@ fn read(paths: &Paths, period: &RangeInclusive<u64>, gaps: &mut Vec<String>) -> 
 
 /// Adds the records of `period` (in seconds since 1970) to the events of the journal. A record replaces the journal's
 /// events about the same command, which say less. It takes the highest of their numbers, after which a reader resumes.
-pub fn merge(paths: &Paths, period: &RangeInclusive<u64>, journal: Vec<Event>) -> Vec<Event> {
-    merge_noting_gaps(paths, period, journal, &mut Vec::new())
-}
-
-/// Like [`merge`], and adds the reasons why records may be missing to `gaps`.
-pub fn merge_noting_gaps(
+/// The reasons why records may be missing are added to `gaps`.
+pub fn merge(
     paths: &Paths,
     period: &RangeInclusive<u64>,
     mut journal: Vec<Event>,
@@ -279,7 +275,7 @@ mod tests {
     use super::*;
 
     fn texts(paths: &Paths, journal: Vec<Event>) -> Vec<String> {
-        merge(paths, &(0..=u64::MAX), journal).into_iter().map(|event| event.text).collect()
+        merge(paths, &(0..=u64::MAX), journal, &mut Vec::new()).into_iter().map(|event| event.text).collect()
     }
 
     #[test]

@@ -38,7 +38,7 @@ pub async fn search_locally(ctx: &Ctx, search: Search) -> Done<Found> {
             }
         });
         let (events, journal_cut_ms) = journal.finish();
-        for event in rhapsody_engine::audit::merge_noting_gaps(&app.paths, &period, events, &mut gaps) {
+        for event in rhapsody_engine::audit::merge(&app.paths, &period, events, &mut gaps) {
             merged.push(event);
         }
         let (mut events, cut_ms) = merged.finish();
