@@ -22,7 +22,7 @@ pub fn through_pcsd(path: &str, nodes: &[String]) -> Result<Vec<String>, String>
     let Ok(task) = live.run_for(CLUSTER_COPY_PLAN, &request, TIMEOUT) else { return Ok(Vec::new()) };
     if task.task_finish_type != TaskFinish::Success {
         // scp would write into the file under its program.
-        if let Some(open) = task.reports.iter().find(|it| it.message.message.contains("is open for writing"))
+        if let Some(open) = task.reports.iter().find(|it| it.message.payload.contains_key("open_for_writing"))
         {
             return Err(open.message.message.clone());
         }

@@ -15,9 +15,25 @@ const EXIT_OFF: i32 = 2;
 const READ_ONLY_ACTIONS: &[&str] =
     &["status", "stat", "monitor", "list", "list-status", "gethosts", "hostlist", "metadata", "validate-all"];
 
-/// The end of the error text for a query whose action is not read-only. The agent was not run, so such an error says
-/// nothing about the device's health.
-pub const NOT_RUN: &str = "could switch the machine, so it was not run";
+/// Why a query has no reply. The text may quote the agent's output, and so contain the device's secrets.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum QueryError {
+    Failed(String),
+    /// The agent was not run, so the error says nothing about the device's health.
+    NotRun(String),
+}
+
+impl From<String> for QueryError {
+    fn from(reason: String) -> QueryError {
+        QueryError::Failed(reason)
+    }
+}
+
+impl From<QueryError> for String {
+    fn from((QueryError::Failed(reason) | QueryError::NotRun(reason)): QueryError) -> String {
+        reason
+    }
+}
 
 /// A read-only request to a fence device.
 pub struct Query<'a> {
@@ -39,18 +55,13 @@ pub struct Reply {
 }
 
 impl Installed {
-    /// Runs a query. The error may quote the agent's output, and so contain the device's secrets.
-    pub fn query_fence_device(&self, paths: &Paths, query: Query) -> Result<Reply, String> {
-        self.query_fence_device_announced(paths, query, |_| ())
-    }
-
-    /// Like [`query_fence_device`](Self::query_fence_device), and passes the agent's process id to `started`.
-    pub fn query_fence_device_announced(
+    /// Runs a query, and passes the agent's process id to `started`.
+    pub fn query_fence_device(
         &self,
         paths: &Paths,
         query: Query,
         started: impl FnOnce(u32),
-    ) -> Result<Reply, String> {
+    ) -> Result<Reply, QueryError> {
         let Query { device, agent, action, mut params, timeout_ms } = query;
         let (program, args) =
             self.program(agent).ok_or_else(|| format!("{agent} is not installed on this node"))?;
@@ -60,9 +71,11 @@ impl Installed {
         let mut command = Command { args, ..Command::new(program) }.timeout_ms(timeout_ms);
         surroundings.give_to_fence_agent(&mut command);
         command.stdout_bytes_max = LIST_BYTES_MAX;
-        let input = read_only_input(params).ok_or_else(|| format!("pcmk_{action}_action {NOT_RUN}"))?;
+        let input = read_only_input(params).ok_or_else(|| {
+            QueryError::NotRun(format!("pcmk_{action}_action could switch the machine, so it was not run"))
+        })?;
         command.stdin = Some(input);
-        into_reply(exec::run_announced(&command, started), action, timeout_ms)
+        Ok(into_reply(exec::run_announced(&command, started), action, timeout_ms)?)
     }
 }
 

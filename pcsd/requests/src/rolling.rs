@@ -290,4 +290,8 @@ pub struct RehearsedMove {
     /// What a client may depend on, but was not tested.
     #[serde(default)]
     pub untested: Vec<String>,
+    /// The move is skipped because the probes expect a start to fail. Only the CLI reads this.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[schemars(skip)]
+    pub start_fails: bool,
 }

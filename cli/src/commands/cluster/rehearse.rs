@@ -194,11 +194,9 @@ fn moves_of(response: Response) -> Result<Vec<RehearsedMove>, String> {
 fn plan_lines(plan: &[RehearsedMove]) -> Vec<String> {
     let risks = each_once(plan, |planned| &planned.risks).into_iter();
     let warnings = risks.map(|risk| format!("Warning: {}", printable::line(risk)));
-    let fails =
-        |planned: &RehearsedMove| planned.reason.iter().any(|text| text.contains(" fails to start on "));
     let hint = plan
         .iter()
-        .any(fails)
+        .any(|planned| planned.start_fails)
         .then(|| "--force tries such a start, unless its agent, unit or secret is missing.".to_owned());
     plan.iter().map(plan_line).chain(hint).chain(warnings).collect()
 }

@@ -77,7 +77,8 @@ impl Device {
                 timeout_ms: self.timeout_ms,
             };
             let started = |pid| permit.iter().for_each(|permit| permit.started(pid));
-            Installed::system().query_fence_device_announced(&paths, query, started).map(|reply| reply.stdout)
+            let reply = Installed::system().query_fence_device(&paths, query, started);
+            reply.map(|reply| reply.stdout).map_err(String::from)
         };
         match Permit::for_query(&paths, self.id(), self.timeout_ms, |permit| run(Some(permit))) {
             Some(result) => result?,

@@ -8,6 +8,10 @@ pub fn copy_refused(reason: &str) -> Message {
     reason_only(code::COPY_REFUSED, reason)
 }
 
+pub fn copy_refused_for_open_file(reason: &str) -> Message {
+    copy_refused(reason).with("open_for_writing", true)
+}
+
 pub fn copy_failed(reason: &str) -> Message {
     reason_only(code::COPY_FAILED, reason)
 }

@@ -1,7 +1,7 @@
 //! Finds the files that are more than their bytes, for a copy and an undo alike. [`super::links`] does so for links.
 
 use super::notes::command_of;
-use super::plan::{Listings, Plan, found};
+use super::plan::{Listings, Objection, Plan, found};
 use super::{ACL, Change, Content, Listing, Version, is_within};
 use rhapsody_requests::copy::CopyFiles;
 use std::collections::{BTreeMap, BTreeSet};
@@ -73,7 +73,13 @@ impl Plan {
                 command_of(request, &paths, &Vec::from_iter(excluded.into_iter().map(str::to_owned)));
             reason += &format!(", or leave its files out with '{command}'");
         }
-        self.object(node, first, &reason, false);
+        self.objections.push(Objection {
+            node: node.to_string(),
+            path: first.to_string(),
+            text: format!("{first} {reason}"),
+            is_forceable: false,
+            is_open_for_writing: true,
+        });
     }
 }
 

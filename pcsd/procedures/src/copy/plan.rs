@@ -14,6 +14,7 @@ pub(super) struct Objection {
     pub path: String,
     pub text: String,
     pub is_forceable: bool,
+    pub is_open_for_writing: bool,
 }
 
 #[derive(Default)]
@@ -143,7 +144,7 @@ impl Plan {
 
     pub(super) fn object(&mut self, node: &str, path: &str, reason: &str, is_forceable: bool) {
         let (node, path, text) = (node.to_owned(), path.to_owned(), format!("{path} {reason}"));
-        self.objections.push(Objection { node, path, text, is_forceable });
+        self.objections.push(Objection { node, path, text, is_forceable, is_open_for_writing: false });
     }
 
     fn add_change(&mut self, node: &str, change: Change, doubt: Option<String>) {

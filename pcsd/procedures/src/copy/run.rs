@@ -141,7 +141,12 @@ async fn prepare(ctx: &Ctx, request: &CopyFiles) -> Done<(Plan, Copied)> {
     plan.warnings.iter().for_each(|warning| ctx.warning(messages::copy_leaves_difference(warning)));
     let mut is_refused = false;
     for objection in &plan.objections {
-        let message = messages::copy_refused(&printable::line(&objection.text));
+        let refusal = if objection.is_open_for_writing {
+            messages::copy_refused_for_open_file
+        } else {
+            messages::copy_refused
+        };
+        let message = refusal(&printable::line(&objection.text));
         let report = if objection.is_forceable {
             Report::unless_forced(request.force_flags.force(), message)
         } else {

@@ -108,6 +108,7 @@ pub fn single_move(
     report.from = home.node.clone();
     report.to = node.to_owned();
     report.with = other_affected_resources(&prediction.after, &recoveries, resource);
+    report.start_fails = !prediction.failed_starts.is_empty();
     let handovers = handover::between(view, &prediction.after);
     (report.result, report.reason) = match prediction.verdict(findings) {
         Verdict::Possible => match handovers.iter().find_map(Handover::why_irreversible) {

@@ -10,7 +10,7 @@ use crate::peers;
 use crate::run::{Ctx, Done};
 use futures_util::{StreamExt, stream};
 use rhapsody_agents_catalog::AgentName;
-use rhapsody_agents_run::fence_query::{NOT_RUN, Query, Reply};
+use rhapsody_agents_run::fence_query::{Query, QueryError, Reply};
 use rhapsody_agents_run::local_secrets;
 use rhapsody_agents_run::permit::Permit;
 use rhapsody_cib::{ClusterOptions, secrets};
@@ -27,8 +27,7 @@ const RESPONSES_WANTED: usize = 2;
 const CONCURRENT_DEVICES: usize = 8;
 /// The timeout for all queries of one member.
 const MEMBER_TIMEOUT: Duration = Duration::from_secs(300);
-/// The prefix of a failure reason if the query did not run, and so proves nothing about the device. It is part of the
-/// text because [`ProbeResult::Failed`], which nodes exchange, carries nothing else.
+/// How [`QueryError::NotRun`] travels between nodes: as this prefix of the reason in [`ProbeResult::Failed`].
 pub(super) const NOT_ASKED: &str = "unknown, because ";
 /// The reason why a device is skipped; see [`Facts::may_query`].
 pub(super) const MAY_DISTURB_MONITOR: &str = "a query could make Pacemaker's monitor of the device fail";
@@ -129,7 +128,7 @@ struct Prober<'a> {
     agent: Result<Agent, String>,
     /// Set after a timeout or a refused permit. All further queries then fail at once with this reason, so that a dead
     /// or busy device is waited for only once.
-    abort_reason: Option<String>,
+    abort_reason: Option<QueryError>,
     /// The cluster's `fencing-timeout`, for a device without a timeout of its own.
     default_timeout_ms: u64,
     timeout_divisor: u64,
@@ -160,7 +159,7 @@ impl Prober<'_> {
     fn probe_all(mut self, here: &str, targets: Vec<String>) -> Vec<DeviceProbe> {
         let msgwait_s = sbd::msgwait_s(&self.app.paths, &self.device);
         let probe = |target: String| DeviceProbe {
-            result: self.probe(&target).unwrap_or_else(|reason| ProbeResult::Failed(self.scrub(reason))),
+            result: self.probe(&target).unwrap_or_else(|error| self.failure(error)),
             elapsed_ms: self.last_query_ms,
             device: self.device.id.clone(),
             from: here.to_owned(),
@@ -171,7 +170,7 @@ impl Prober<'_> {
     }
 
     /// Queries the power state of a target, or only the device if its agent has no `status` action.
-    fn probe(&mut self, target: &str) -> Result<ProbeResult, String> {
+    fn probe(&mut self, target: &str) -> Result<ProbeResult, QueryError> {
         self.check_not_aborted()?;
         let agent = self.agent.clone()?;
         if !self.covers(target, &agent)? {
@@ -184,27 +183,25 @@ impl Prober<'_> {
     }
 
     /// Whether the target may be among the device's targets, according to its `pcmk_host_check`.
-    fn covers(&mut self, target: &str, agent: &Agent) -> Result<bool, String> {
+    fn covers(&mut self, target: &str, agent: &Agent) -> Result<bool, QueryError> {
         let check = self.device.check(target, agent);
         if check != Check::List {
             return Ok(check != Check::No);
         }
         match self.query("list", None) {
             Ok(list) => Ok(parse_list(&list.stdout).contains(&self.device.port(target).to_ascii_lowercase())),
-            Err(reason) if self.device.must_list() || !agent.has_status || reason.starts_with(NOT_ASKED) => {
-                Err(reason)
-            }
             // `status` is the fallback for a failed `list`.
-            Err(_) => Ok(true),
+            Err(QueryError::Failed(_)) if !self.device.must_list() && agent.has_status => Ok(true),
+            Err(error) => Err(error),
         }
     }
 
-    fn check_not_aborted(&self) -> Result<(), String> {
+    fn check_not_aborted(&self) -> Result<(), QueryError> {
         self.abort_reason.clone().map_or(Ok(()), Err)
     }
 
     /// Runs a query with one retry, as real fencing does.
-    fn query(&mut self, action: &str, target: Option<&str>) -> Result<Reply, String> {
+    fn query(&mut self, action: &str, target: Option<&str>) -> Result<Reply, QueryError> {
         self.query_with_permit(action, target).or_else(|reason| {
             if self.abort_reason.is_some() {
                 return Err(reason);
@@ -216,7 +213,7 @@ impl Prober<'_> {
 
     /// Runs a query with a permit from the embedded core, so that it does not collide with the core's own use of the
     /// device. Pacemaker has no permits.
-    fn query_with_permit(&mut self, action: &str, target: Option<&str>) -> Result<Reply, String> {
+    fn query_with_permit(&mut self, action: &str, target: Option<&str>) -> Result<Reply, QueryError> {
         self.check_not_aborted()?;
         let timeout_ms = self.device.timeout_ms(action, self.default_timeout_ms) / self.timeout_divisor;
         if self.app.engine().capabilities().external_daemons {
@@ -229,7 +226,7 @@ impl Prober<'_> {
             Some(Err(refusal)) => refusal,
             None => "the core on this node grants no permits".to_owned(),
         };
-        let reason = format!("{NOT_ASKED}{refusal}");
+        let reason = QueryError::NotRun(refusal);
         self.abort_reason = Some(reason.clone());
         Err(reason)
     }
@@ -241,11 +238,11 @@ impl Prober<'_> {
         target: Option<&str>,
         timeout_ms: u64,
         started: impl FnOnce(u32),
-    ) -> Result<Reply, String> {
+    ) -> Result<Reply, QueryError> {
         let params = self.device.call(action, target, &self.agent.clone()?);
         let query = Query { device: &self.device.id, agent: &self.agent_name, action, params, timeout_ms };
         let began = Instant::now();
-        let reply = self.app.agents.query_fence_device_announced(&self.app.paths, query, started);
+        let reply = self.app.agents.query_fence_device(&self.app.paths, query, started);
         self.last_query_ms = began.elapsed().as_millis() as u64;
         if let Err(reason) = &reply
             && self.last_query_ms >= timeout_ms
@@ -253,7 +250,13 @@ impl Prober<'_> {
             self.abort_reason = Some(reason.clone());
         }
         reply
-            .map_err(|reason| if reason.ends_with(NOT_RUN) { format!("{NOT_ASKED}{reason}") } else { reason })
+    }
+
+    fn failure(&self, error: QueryError) -> ProbeResult {
+        ProbeResult::Failed(self.scrub(match error {
+            QueryError::Failed(reason) => reason,
+            QueryError::NotRun(reason) => format!("{NOT_ASKED}{reason}"),
+        }))
     }
 
     /// Reduces a failure reason to one short line without secrets.
