@@ -188,6 +188,8 @@ table! {
     newest_checkpoint = "/var/lib/rhapsody/cib/newest", hidden;
     /// The record that `cib.xml` was on the disk when the cluster stopped on this node.
     stop_record = "/var/lib/rhapsody/cib/stopped", hidden;
+    /// The units of the running cluster, as this node has learnt them while its own cluster was stopped.
+    cluster_units = "/var/lib/rhapsody/cluster-units.json";
     /// The files that `cluster copy` has replaced, with their index.
     copies = "/var/lib/rhapsody/copies", hidden;
     /// The nodes that a `cluster copy` has not reached.
