@@ -2,10 +2,10 @@
 
 use crate::auth::tls::Tls;
 use crate::auth::{Logins, api_tokens::ApiTokens, refusals::Refusals, tokens::Tokens};
-use crate::local::pcs_files;
 use crate::local::settings::Settings;
 use crate::peers::Peers;
 use crate::peers::known_hosts::{self, KnownHosts};
+use crate::replication::pcs_files;
 use crate::run::cluster_lock;
 use crate::run::request_limits::RequestLimits;
 use crate::run::tasks::Tasks;
@@ -29,6 +29,7 @@ pub struct App {
     pub tokens: Tokens,
     pub api_tokens: ApiTokens,
     pub secrets: crate::replication::secrets::Secrets,
+    pub remote_secrets: crate::commands::remote_node::delivery::Answers,
     /// Which nodes lack a change of the secrets, tokens, permissions or known hosts.
     pub replication: crate::replication::Progress,
     pub digests: crate::replication::digests::Digests,
@@ -38,6 +39,7 @@ pub struct App {
     pub pcs_files: std::sync::Mutex<Option<pcs_files::PcsFiles>>,
     /// The damaged files of all nodes.
     pub state_files: crate::detectors::state_files::StateFiles,
+    pub events: crate::run::events::Hub,
     /// The state of the `/v1` API.
     pub v1: crate::http::v1::State,
     pub logins: Logins,
@@ -88,12 +90,14 @@ impl App {
             tokens: Tokens::load(&paths, settings.tokens.clone())?,
             api_tokens: ApiTokens::new(&paths),
             secrets: crate::replication::secrets::Secrets::new(&paths),
+            remote_secrets: Default::default(),
             replication: Default::default(),
             digests: Default::default(),
             duties: Default::default(),
             observer: Default::default(),
             pcs_files: Default::default(),
             state_files: Default::default(),
+            events: Default::default(),
             v1: Default::default(),
             logins: Logins::new(paths.clone()),
             peers: Peers::new(&paths),
@@ -101,7 +105,9 @@ impl App {
             tasks: Tasks::new(settings.limits.tasks),
             planned_waits: Default::default(),
             outbox: Arc::default(),
-            body_memory: Arc::new(Semaphore::new(crate::server::kib(settings.limits.body_bytes) as usize)),
+            body_memory: Arc::new(Semaphore::new(
+                crate::http::admission::kib(settings.limits.body_bytes) as usize
+            )),
             request_limits: RequestLimits::default(),
             lease: cluster_lock::Lease::default(),
             retry_lock: Arc::default(),
@@ -143,4 +149,9 @@ fn create_directories(paths: &Paths) -> anyhow::Result<()> {
         tracing::error!("cannot make {}: {error}", logs.display());
     }
     Ok(())
+}
+
+/// Locks data that no update leaves inconsistent, so poisoning is ignored.
+pub fn lock<T>(mutex: &std::sync::Mutex<T>) -> std::sync::MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
 }

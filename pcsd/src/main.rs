@@ -75,7 +75,7 @@ fn main() -> ExitCode {
             );
             Ok(())
         }
-        ["hold-units"] => crate::local::boot_hold::run(),
+        ["hold-units"] => crate::commands::units::boot_hold::run(),
         ["site-settings"] => {
             print!("{}", crate::local::site::text(&Paths::from_env()));
             Ok(())
@@ -125,12 +125,12 @@ fn run_daemon() -> anyhow::Result<()> {
 async fn serve_until_signal(paths: Paths, settings: Settings) -> anyhow::Result<()> {
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;
-    let pcs_files = crate::local::pcs_files::PcsFiles::load(&paths, settings.port);
+    let pcs_files = crate::replication::pcs_files::PcsFiles::load(&paths, settings.port);
     let app = App::new(paths, settings)?;
     // The duty `check-files` repeats this, and reports an error.
     let _ = crate::local::site::kept::renew_all(&app.paths);
     let listeners = crate::server::Listeners::bind(&app)?;
-    crate::local::pcs_files::start(&app, pcs_files);
+    crate::replication::pcs_files::start(&app, pcs_files);
     peers::look_up_known_hosts(&app);
     let _ = rhapsody_host::files::remove(&app.paths.certificate_never_served());
     for address in listeners.addresses() {

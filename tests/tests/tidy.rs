@@ -1,4 +1,5 @@
-//! Rules about the source tree: no test is left out of every run, and the oldest Rust that we name can build it.
+//! Rules about the source tree: no test is left out of every run, the layers hold, and the oldest Rust that we name can
+//! build it.
 
 use rhapsody_reports::conditions::{Kind, ROWS};
 use rhapsody_tests::tree;
@@ -215,5 +216,111 @@ fn only_the_table_spells_a_code_or_takes_an_id_apart() {
             text.lines().filter(|_| knows_findings).filter(takes_apart).map(|line| format!("{path}: {line}")),
         );
     }
-    assert!(found.is_empty(), "use a row of api/src/conditions/table.rs:\n{}", found.join("\n"));
+    assert!(found.is_empty(), "use a row of reports/src/conditions/table.rs:\n{}", found.join("\n"));
+}
+
+#[test]
+fn the_core_links_nothing_outside_its_directory() {
+    let core = tree().join("cluster-core").canonicalize().unwrap();
+    let is_inside =
+        |path: &Value| Path::new(path.as_str().unwrap()).canonicalize().unwrap().starts_with(&core);
+    let crates = Vec::from_iter(our_crates().filter(|package| is_inside(&package["manifest_path"])));
+    assert!(!crates.is_empty());
+    for package in crates {
+        for linked in package["dependencies"].as_array().unwrap() {
+            assert!(
+                linked["kind"] == "dev" || linked["path"].is_null() || is_inside(&linked["path"]),
+                "{} links {}, which is outside cluster-core",
+                package["name"],
+                linked["name"]
+            );
+        }
+    }
+}
+
+/// pcsd's layers, the lowest first. A module imports only from its own and from those below it.
+const LAYERS: [&[&str]; 6] = [
+    &["local", "duties"],
+    &["auth", "peers", "replication"],
+    &["run"],
+    &["commands", "detectors", "status"],
+    &["http"],
+    &["server"],
+];
+
+/// The state and the tables. They may name any module, and any module may name them.
+const OUTSIDE_LAYERS: [&str; 5] =
+    ["app", "duties::table", "commands::handlers", "commands::calls", "commands::guards"];
+
+/// The paths that a `use` tree or an expression at the start of `text` names, and the text after it.
+fn paths_at(text: &str) -> (Vec<String>, &str) {
+    let text = text.trim_start();
+    let end = text.find(|c: char| !c.is_alphanumeric() && !"_:*".contains(c)).unwrap_or(text.len());
+    let (head, mut rest) = text.split_at(end);
+    if !(head.ends_with("::") && rest.starts_with('{')) {
+        return (vec![head.to_owned()], rest);
+    }
+    let mut paths = Vec::new();
+    while let Some(item) = rest.strip_prefix(['{', ',']) {
+        let (tails, after) = paths_at(item);
+        paths.extend(tails.iter().filter(|tail| !tail.is_empty()).map(|tail| format!("{head}{tail}")));
+        // This skips `as NAME`.
+        rest = after.trim_start_matches(|c| c != ',' && c != '}');
+    }
+    (paths, rest.strip_prefix('}').unwrap_or(rest))
+}
+
+/// The paths of higher layers in the source of `module`, such as `run::commit`.
+fn imports_from_above(module: &str, source: &str) -> Vec<String> {
+    let layer_of = |path: &str| LAYERS.iter().position(|it| it.contains(&path.split("::").next().unwrap()));
+    let is_outside =
+        |path: &str| OUTSIDE_LAYERS.iter().any(|it| format!("{path}::").starts_with(&format!("{it}::")));
+    if OUTSIDE_LAYERS.contains(&module) {
+        return Vec::new();
+    }
+    let own = layer_of(module).unwrap_or_else(|| panic!("{module} is in no layer"));
+    let lines = source.lines().filter(|line| !line.trim_start().starts_with("//"));
+    let code = Vec::from_iter(lines).join("\n");
+    let roots = ["crate::".to_owned(), "super::".repeat(module.split("::").count())];
+    let mut found = Vec::new();
+    for root in &roots {
+        for (at, _) in code.match_indices(root.as_str()) {
+            let paths = paths_at(&code[at..]).0;
+            found.extend(paths.iter().map(|path| path[root.len()..].to_owned()));
+        }
+    }
+    found.retain(|path| !is_outside(path) && layer_of(path).is_some_and(|layer| layer > own));
+    found
+}
+
+#[test]
+fn an_import_from_above_is_found_in_each_spelling() {
+    let source = "//! See [`crate::http`].
+        use crate::commands::{guards, cib::{self, whole as all}, handlers::run};
+        use crate::{local::site, http::Reply,};
+        fn f() { crate::server::bind(crate::auth::User::superuser(), super::super::status::get()) }";
+    assert_eq!(
+        imports_from_above("run::commit", source),
+        ["commands::cib::self", "commands::cib::whole", "http::Reply", "server::bind", "status::get"]
+    );
+}
+
+#[test]
+fn pcsd_imports_nothing_from_a_higher_layer() {
+    let source = tree().join("pcsd/src").canonicalize().unwrap();
+    let mut found = Vec::new();
+    for file in rust_files(source.clone()).into_iter().filter(|file| *file != source.join("main.rs")) {
+        let relative = file.strip_prefix(&source).unwrap().with_extension("");
+        let module = relative.to_str().unwrap().trim_end_matches("/mod").replace('/', "::");
+        let paths = imports_from_above(&module, &read(&file));
+        found.extend(paths.iter().map(|path| format!("{module} names {path}")));
+    }
+    assert!(found.is_empty(), "see the layers in ARCHITECTURE.md:\n{}", found.join("\n"));
+}
+
+#[test]
+fn pcsd_has_few_enough_entries_to_survey() {
+    for (directory, most) in [("pcsd/src", 15), ("pcsd/src/commands", 45)] {
+        assert!(entries(&tree().join(directory)).count() <= most, "group the entries of {directory}");
+    }
 }

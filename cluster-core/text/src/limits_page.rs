@@ -133,7 +133,7 @@ const LIMITS: &[Limit] = &[
     Limit {
         description: "Archive for `config restore`, after decompression",
         unit: Bytes,
-        file: "pcsd/src/local/backup.rs",
+        file: "pcsd/src/commands/config/tarball.rs",
         constant: "BYTES_MAX",
     },
     Limit {
@@ -169,7 +169,7 @@ const LIMITS: &[Limit] = &[
     Limit {
         description: "HTTP request to pcsd: body of a login",
         unit: Bytes,
-        file: "pcsd/src/server/admission.rs",
+        file: "pcsd/src/http/admission/mod.rs",
         constant: "SHORT_BYTES_MAX",
     },
     Limit {

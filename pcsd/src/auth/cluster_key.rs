@@ -8,10 +8,10 @@
 
 use crate::app::App;
 use crate::auth::api_tokens::{self, is_revoked};
-use crate::http::{self, Call, Reply};
-use crate::local::cluster_files::{self, Target};
+use crate::local::cluster_files;
 use crate::peers;
 use crate::peers::known_hosts::Destination;
+use crate::replication::node_files::Target;
 use crate::replication::{self, Kind};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -114,16 +114,8 @@ pub fn proven_holder(app: &App, token: &str, proof: &str) -> Option<String> {
     cluster_files::node_names(app).contains(&node).then_some(node)
 }
 
-/// Handles `/remote/node_proof`.
-pub async fn respond(call: Call) -> Reply {
-    match signed_response(&call.app, &call.body) {
-        Some(response) => Reply::text(response),
-        None => Reply::new(403, http::HTML, "Permission denied"),
-    }
-}
-
 /// Verifies a request and stores its revocations. Returns `None` if it is refused or cannot be stored.
-fn signed_response(app: &App, body: &[u8]) -> Option<String> {
+pub fn signed_response(app: &App, body: &[u8]) -> Option<String> {
     let key = Key::load(app)?;
     let request: Request = key.verify(REQUEST_CONTEXT, body)?;
     // A node that has never run may not know which entry of the node list it is.

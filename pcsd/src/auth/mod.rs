@@ -8,22 +8,20 @@ pub mod api_tokens;
 pub mod changes;
 pub mod cluster_key;
 pub mod cookies;
-pub mod event_filter;
 pub mod expired;
 pub mod limit;
 pub mod local;
-pub mod pam;
 pub mod passwd;
 pub mod pcs_users;
 pub mod permissions;
 pub mod refusals;
-pub mod renewal;
 pub mod standing;
 pub mod throttle;
 pub mod tls;
 pub mod token_sync;
 pub mod tokens;
 
+use crate::local::pam;
 use accounts::{Lookup, Queue};
 use limit::Limit;
 use rhapsody_host::Paths;
@@ -107,7 +105,7 @@ impl User {
         let (subject, account) = (format!("the groups of {}", refusals::short(name)), name.to_owned());
         let mut groups = accounts::CALLERS.run(&subject, move || accounts::groups_of(&account)).await?;
         // Root created the local account in order to let it log in, so it counts as a member of the group.
-        if !uses_pam(paths) && local::exists(paths, name) && !groups.iter().any(|group| group == GROUP) {
+        if !pam::is_used(paths) && local::exists(paths, name) && !groups.iter().any(|group| group == GROUP) {
             groups.push(GROUP.to_owned());
         }
         Ok(User { is_looked_up: true, ..Self::in_groups(name, groups) })
@@ -202,14 +200,9 @@ impl User {
     }
 }
 
-/// Whether PAM checks passwords, which needs its service file. A tree below `RHAPSODY_ROOT` has its own users.
-pub fn uses_pam(paths: &Paths) -> bool {
-    paths.is_system() && paths.pam_service().exists() && pam::available()
-}
-
 /// Says how to create the superuser's account, if this host has neither that nor PAM.
 pub fn missing_account(paths: &Paths) -> Option<String> {
-    (!uses_pam(paths) && local::is_absent(paths, SUPERUSER)).then(|| {
+    (!pam::is_used(paths) && local::is_absent(paths, SUPERUSER)).then(|| {
         format!(
             "{} has no account {SUPERUSER} yet; create it there with 'rhapsody-pcsd passwd {SUPERUSER}'",
             paths.host_name()
@@ -287,7 +280,7 @@ fn is_acceptable(credential: &str) -> bool {
 
 /// Checks a password with PAM, or against the local accounts. Blocks.
 fn check_password(paths: &Paths, user: &str, password: &str) -> bool {
-    if uses_pam(paths) { pam::check(paths, user, password) } else { local::check(paths, user, password) }
+    if pam::is_used(paths) { pam::check(paths, user, password) } else { local::check(paths, user, password) }
 }
 
 #[cfg(test)]

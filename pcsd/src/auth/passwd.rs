@@ -1,6 +1,7 @@
 //! `rhapsody-pcsd passwd USER`: sets the passwords of local accounts, on hosts without PAM.
 
 use crate::auth::{self, local};
+use crate::local::pam;
 use anyhow::{Context, bail};
 use rhapsody_host::Paths;
 use std::io::{BufRead, IsTerminal, Read};
@@ -47,7 +48,7 @@ fn check_local_account(paths: &Paths, user: &str) -> anyhow::Result<()> {
     if user.is_empty() || user.len() > NAME_BYTES_MAX || user.chars().any(|c| c.is_control() || c == ':') {
         bail!("'{}' is not a user name", user.escape_default());
     }
-    if auth::uses_pam(paths) {
+    if pam::is_used(paths) {
         bail!(
             "this host checks passwords with PAM ({} exists); use 'passwd {user}', and put the user into \
              the group {}",

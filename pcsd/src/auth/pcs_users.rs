@@ -35,7 +35,7 @@ fn is_protected(file: Metadata) -> bool {
 /// The entries stay untyped, so that [`remove`] preserves the fields that only pcs knows.
 fn entries(app: &App) -> Vec<Value> {
     if !path(app).metadata().is_ok_and(is_protected)
-        || crate::local::pcs_files::is_foreign(&app.paths, app.settings.port)
+        || crate::replication::pcs_files::is_foreign(&app.paths, app.settings.port)
     {
         return Vec::new();
     }

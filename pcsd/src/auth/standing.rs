@@ -2,7 +2,8 @@
 //! password. A token is valid only while the standing equals that at its login. It is read from the local files at each
 //! request, so a change takes effect at once. Only [`User::of_login`](super::User::of_login) asks a directory.
 
-use super::{SECONDS_PER_DAY, local, uses_pam};
+use super::{SECONDS_PER_DAY, local};
+use crate::local::pam;
 use rhapsody_host::Paths;
 use rhapsody_tls::fingerprint;
 
@@ -15,7 +16,7 @@ const EXPIRATION: usize = 7;
 
 /// Returns a fingerprint that changes with the password, or `None` if the account cannot log in.
 pub fn current(paths: &Paths, user: &str) -> Option<String> {
-    if !uses_pam(paths) {
+    if !pam::is_used(paths) {
         return local::salted_hash(paths, user).map(|hash| fingerprint(hash.as_bytes()));
     }
     password_fingerprint(user, &read_shadow())
@@ -23,7 +24,7 @@ pub fn current(paths: &Paths, user: &str) -> Option<String> {
 
 /// Returns the standing for a token of format 0, which has none, or `None` if the account is locked.
 pub fn for_old_token(paths: &Paths, user: &str) -> Option<String> {
-    if !uses_pam(paths) {
+    if !pam::is_used(paths) {
         return current(paths, user);
     }
     let shadow = read_shadow();

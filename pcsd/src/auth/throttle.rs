@@ -1,7 +1,7 @@
 //! Delays repeated failed logins, increasingly, for each combination of address and user.
 
-use crate::server::connection_limits::network;
 use std::collections::HashMap;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -134,6 +134,16 @@ impl Drop for Attempt {
         if entry.failures == 0 && entry.waiting == 0 {
             entries.remove(&self.key);
         }
+    }
+}
+
+/// Maps an address to the network that counts as one source. A host can use a whole IPv6 /64, and a local user all of
+/// 127.0.0.0/8.
+pub fn network(address: IpAddr) -> IpAddr {
+    match address.to_canonical() {
+        IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() & !((1 << 64) - 1)).into(),
+        address if address.is_loopback() => Ipv4Addr::LOCALHOST.into(),
+        address => address,
     }
 }
 

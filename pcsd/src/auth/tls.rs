@@ -1,5 +1,6 @@
 //! The server's key and certificate: self-signed at the first start, and replaceable while it serves.
 
+use crate::local::keys::new_key;
 use anyhow::{Context, anyhow, bail};
 use rhapsody_host::state::{Damage, StateFile};
 use rhapsody_host::{Paths, files};
@@ -230,11 +231,6 @@ fn server_config(certificate: &[u8], key: &[u8]) -> anyhow::Result<rustls::Serve
         .with_cert_resolver(Arc::new(SingleCertAndKey::from(CertifiedKey::new(chain, key))));
     config.alpn_protocols = vec![b"http/1.1".to_vec()];
     Ok(config)
-}
-
-/// A key for P-256. The default of rcgen is P-384, which makes each handshake slower.
-pub fn new_key() -> Result<rcgen::KeyPair, rcgen::Error> {
-    rcgen::KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)
 }
 
 /// Generates a self-signed pair.

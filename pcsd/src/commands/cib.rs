@@ -1,6 +1,5 @@
 //! `cluster cib`, and access to the live CIB for other commands. (`cib-push` is an ordinary operation.)
 
-use super::cluster;
 use crate::auth::acl_filter;
 use crate::run::{Ctx, Done, Stop};
 use rhapsody_cib::{Cib, secrets};
@@ -13,7 +12,7 @@ use rhapsody_xml::{Document, Element};
 
 /// The unfiltered live CIB as text.
 pub async fn snapshot(ctx: &Ctx) -> Done<Snapshot> {
-    ctx.app.engine().snapshot().await.map_err(|error| cluster::refused(ctx, &error))
+    ctx.app.engine().snapshot().await.map_err(|error| ctx.refused(&error))
 }
 
 /// The live CIB, as far as this user may see it.

@@ -119,11 +119,11 @@ async fn forward(ctx: &Ctx, request: Request) -> Done<Response> {
         }
         Ok(response) => Ok(response),
         Err(EngineError::Core(error @ CoreError::Denied { .. })) => {
-            Err(cluster::refused(ctx, &EngineError::Core(error)))
+            Err(ctx.refused(&EngineError::Core(error)))
         }
         // The tool has its own messages and exit codes for these errors.
         Err(EngineError::Core(error)) => Ok(Response::Error(error)),
-        Err(error) => Err(cluster::refused(ctx, &error)),
+        Err(error) => Err(ctx.refused(&error)),
     }
 }
 

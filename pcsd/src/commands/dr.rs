@@ -2,9 +2,9 @@
 //! two clusters are operated manually; these commands only show them together.
 
 use super::access::hosts::{unreachable_report, warn_unreachable};
-use super::cluster;
-use crate::local::cluster_files::{self, Target};
+use crate::local::cluster_files;
 use crate::peers::{self, PeerError, PeerRequest};
+use crate::replication::node_files::Target;
 use crate::run::{Ctx, Done, Stop};
 use crate::status;
 use base64::prelude::{BASE64_STANDARD, Engine};
@@ -120,7 +120,7 @@ pub async fn status(ctx: &Ctx, params: StatusOf) -> Done<Statuses> {
     // The other sites respond with pcs's text, so this one does too.
     let options = status::Options { full: params.full, hide_inactive: params.hide_inactive, as_pcs: true };
     let local_text =
-        status::text(&ctx.app, &ctx.user, options).await.map_err(|error| cluster::refused(ctx, &error)).ok();
+        status::text(&ctx.app, &ctx.user, options).await.map_err(|error| ctx.refused(&error)).ok();
     let options =
         json!({"hide_inactive_resources": params.hide_inactive, "verbose": params.full}).to_string();
     let request = PeerRequest::post("remote/cluster_status_plaintext", &ctx.user, &[("data_json", &options)]);

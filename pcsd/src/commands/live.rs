@@ -4,10 +4,10 @@
 use super::cib::{self, current};
 use super::config::push::{self, Operated};
 use super::preview::Scenario;
-use super::resource::awaited::Expectation;
 use super::resource::{Step, check_change};
-use super::{cluster, conf, guards};
+use super::{conf, guards};
 use crate::local::corosync;
+use crate::run::Expectation;
 use crate::run::commit::{self, Attempt};
 use crate::run::{Ctx, Done, Stop, stop_unless};
 use rhapsody_agents_catalog::{Agents, NoAgents};
@@ -146,7 +146,7 @@ pub async fn upgrade_schema(ctx: &Ctx, name: &str, params: Value) -> Done<Value>
     let request = Request::parse(ctx, name, params)?;
     if !request.dry_run {
         let upgraded = ctx.app.engine().upgrade_schema(ctx.user.name.clone()).await;
-        if upgraded.map_err(|error| cluster::refused(ctx, &error))? {
+        if upgraded.map_err(|error| ctx.refused(&error))? {
             ctx.info(messages::cluster_cib_upgrade_successful());
             return Ok(Value::Null);
         }
@@ -161,7 +161,7 @@ pub async fn forget_nodes(ctx: &Ctx, name: &str, params: Value) -> Done<Value> {
         let nodes = request.step.params["node_list"].as_array().into_iter().flatten();
         for node in nodes.filter_map(Value::as_str) {
             let purged = ctx.app.engine().purge_node(node.to_owned()).await;
-            purged.map_err(|error| cluster::refused(ctx, &error))?;
+            purged.map_err(|error| ctx.refused(&error))?;
         }
         Ok(())
     };

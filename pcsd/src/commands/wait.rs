@@ -1,6 +1,6 @@
 //! `--wait`: waits for nodes to be online, or for the cluster to be idle.
 
-use crate::local::node;
+use super::cluster::node;
 use crate::peers::{self, PeerRequest};
 use crate::run::{Ctx, Done};
 use rhapsody_engine::EngineError;

@@ -42,6 +42,7 @@ pub fn of_cib(app: &App, cib: &Cib, cluster: &Cluster) -> Vec<Condition> {
         cluster.now,
     ));
     found.extend(crate::replication::secrets::warnings(app, cib));
+    found.extend(commands::remote_node::delivery::warnings(app, cib));
     found.extend(warnings::addresses::all(app, cib, cluster));
     found.extend(rhapsody_procedures::records::conditions(cib));
     found.extend(rhapsody_status::conditions(cib, cluster));

@@ -116,7 +116,7 @@ impl Duties {
         // Many duties have nothing to do in a given cluster, so none is said to work.
         let state = if failures.is_empty() { "no errors" } else { "errors" };
         let [permissions, hosts] = [Id::SyncPermissions, Id::SyncHosts].map(|id| DUTIES[id as usize].name);
-        let is_on = crate::commands::access::sync_options::is_on(paths);
+        let is_on = crate::local::sync_options::is_on(paths);
         let off = if is_on { String::new() } else { format!("; {permissions} and {hosts} are off") };
         let section = format!("\nDuties (this node): {state}{off}\n{failures}");
         status.insert_str(status.rfind("\nTickets:\n").unwrap_or(status.len()), &section);

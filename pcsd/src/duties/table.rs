@@ -2,14 +2,16 @@
 
 use super::driver::{Steps, steps};
 use super::{Wake, observer};
-use crate::auth::renewal;
+use crate::commands::access::renewal;
+use crate::commands::cluster::node;
 use crate::commands::{alerts, remote_node, replicas, resource, rolling};
 use crate::detectors::state_files;
 use crate::detectors::warnings::{apart, fence_loops};
 use crate::detectors::{probes, spares};
-use crate::http::v1::events;
-use crate::local::{daemons, node, pcs_files};
+use crate::local::daemons;
+use crate::replication::pcs_files;
 use crate::replication::{Kind, Synchronize, digests};
+use crate::run::events;
 use std::time::Duration;
 
 const QUICK: Duration = Duration::from_secs(60);

@@ -1,4 +1,4 @@
-//! Decodes and encodes `application/x-www-form-urlencoded`, in which pcs's older routes take their parameters.
+//! Decodes `application/x-www-form-urlencoded`, in which pcs's older routes take their parameters.
 
 use super::Reply;
 use serde_json::Value;
@@ -42,29 +42,10 @@ pub(super) fn binary_parameter(form: &[u8], name: &str) -> Option<Vec<u8>> {
     Some(words.join(&b' '))
 }
 
-/// Encodes form pairs for a peer.
-pub fn encode(pairs: &[(&str, &str)]) -> String {
-    let pairs: Vec<(&str, &[u8])> = pairs.iter().map(|(name, value)| (*name, value.as_bytes())).collect();
-    encode_bytes(&pairs)
-}
-
-/// Like [`encode`], for binary values.
-pub fn encode_bytes(pairs: &[(&str, &[u8])]) -> String {
-    let mut out = String::new();
-    for (name, value) in pairs {
-        if !out.is_empty() {
-            out.push('&');
-        }
-        out.extend(form_urlencoded::byte_serialize(name.as_bytes()));
-        out.push('=');
-        out.extend(form_urlencoded::byte_serialize(value));
-    }
-    out
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::peers::form::{encode, encode_bytes};
     use serde_json::json;
 
     fn decode(text: &str) -> Form {

@@ -1,6 +1,7 @@
 //! The HTTP routes: pcs's protocol ([`pcs`]), Rhapsody's REST API ([`v1`]) and the web console ([`console`]). Each
 //! turns a request into a command of [`crate::commands`].
 
+pub mod admission;
 pub mod console;
 mod exchange;
 mod form;

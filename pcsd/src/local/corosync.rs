@@ -76,3 +76,16 @@ pub fn check(text: &str) -> anyhow::Result<()> {
         None => Ok(()),
     }
 }
+
+/// Says how to restore a corosync.conf that was deleted, as a purge of the package corosync does. `cluster destroy`
+/// removes the copy too.
+pub fn lost_conf(paths: &Paths) -> Option<String> {
+    let (path, copy) = (paths.corosync_conf(), paths.corosync_conf_intact());
+    if !matches!(path.try_exists(), Ok(false)) {
+        return None;
+    }
+    let conf = Conf::parse(&rhapsody_host::text_file::read_settings(&copy).ok()?).ok()?;
+    let mode = if conf.inline_key().is_some() { 600 } else { 644 };
+    let (path, copy) = (path.display(), copy.display());
+    Some(format!("{path} is missing on this node; restore it with 'install -D -m {mode} {copy} {path}'"))
+}

@@ -1,7 +1,5 @@
 //! This host's files and services. Nothing here knows a user, a peer or a request.
 
-pub mod backup;
-pub mod boot_hold;
 pub mod booth;
 pub mod cluster_files;
 pub mod corosync;
@@ -9,10 +7,11 @@ pub mod daemons;
 pub mod drbd;
 pub mod host_info;
 pub mod host_names;
-pub mod node;
+pub mod keys;
+pub mod pam;
 pub mod pcs_defaults;
-pub mod pcs_files;
-pub mod report;
+pub mod seen;
 pub mod settings;
 pub mod site;
 pub mod stamps;
+pub mod sync_options;

@@ -2,6 +2,7 @@
 
 mod client;
 mod error;
+pub mod form;
 pub mod known_hosts;
 mod release;
 mod request;

@@ -1,7 +1,7 @@
 //! What to send to another host, and its timeout.
 
+use super::form;
 use crate::auth::User;
-use crate::http;
 use serde_json::{Value, json};
 use std::time::Duration;
 
@@ -37,13 +37,17 @@ impl PeerRequest {
     }
 
     pub fn post(path: &str, user: &User, pairs: &[(&str, &str)]) -> Self {
-        PeerRequest { form: Some(http::encode(pairs)), ..Self::get(path, user) }
+        PeerRequest { form: Some(form::encode(pairs)), ..Self::get(path, user) }
     }
 
     /// A request that runs a command on the host.
     pub fn command(name: &str, user: &User, params: &Value) -> Self {
         let body = json!({"command_name": name, "params": params, "options": {}}).to_string();
-        PeerRequest { form: Some(body), content_type: http::JSON, ..Self::get("api/v2/task/run", user) }
+        PeerRequest {
+            form: Some(body),
+            content_type: "application/json",
+            ..Self::get("api/v2/task/run", user)
+        }
     }
 
     pub fn with_timeout(mut self, timeout: Duration) -> Self {

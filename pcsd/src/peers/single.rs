@@ -1,12 +1,12 @@
 //! Requests to a single host: with its token, as a login, or without any authentication.
 
 use super::client::{classify, new_client, read_body, url};
+use super::form;
 use super::known_hosts::{Destination, Host};
 use super::request::FORM;
 use super::{PeerError, PeerRequest};
 use crate::app::App;
 use crate::auth::{User, cluster_key, cookies};
-use crate::http;
 use rhapsody_tls::Trust;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -139,7 +139,7 @@ pub async fn log_in(
     let (client, seen) =
         new_client(&Trust::new(pin, app.paths.site_authorities(), name, &destination.addr), None)?;
     // `host` requests a host's token instead of a user's.
-    let body = http::encode(&[("username", user), ("password", password), ("host", "1")]);
+    let body = form::encode(&[("username", user), ("password", password), ("host", "1")]);
     let response = client
         .post(url(destination, "remote/auth"))
         .header("content-type", FORM)

@@ -10,7 +10,6 @@ use super::{INTERVAL, Kind};
 use crate::app::App;
 use crate::auth::User;
 use crate::duties::{Id, Job, Next, Wake, Work};
-use crate::http::{Call, Reply};
 use crate::local::cluster_files;
 use crate::peers::{self, PeerRequest};
 use std::collections::BTreeMap;
@@ -126,15 +125,15 @@ fn decode(text: &str) -> Option<Set> {
     digests.collect::<Option<Vec<u64>>>()?.try_into().ok()
 }
 
-/// `/remote/get_digests`: answers once this node's digests differ from those in the query.
-pub async fn respond(mut call: Call) -> Reply {
-    let (known, mut state) = (decode(&call.query), call.app.digests.state.subscribe());
+/// Returns this node's digests once they differ from the `known` ones, or the client has gone away.
+pub async fn when_changed(app: &App, known: &str, connected: &mut watch::Receiver<()>) -> String {
+    let (known, mut state) = (decode(known), app.digests.state.subscribe());
     tokio::select! {
         _ = state.wait_for(|state| known.is_none() || state.own() != known) => {}
-        _ = call.connected.changed() => {}
+        _ = connected.changed() => {}
         () = tokio::time::sleep(HOLD) => {}
     }
-    Reply::text(encode(state.borrow().own()))
+    encode(state.borrow().own())
 }
 
 /// The job for each other node, and when it was started.

@@ -8,6 +8,8 @@ mod background;
 pub mod digests;
 pub mod documents;
 pub mod merge;
+pub mod node_files;
+pub mod pcs_files;
 mod progress;
 pub mod secrets;
 #[cfg(test)]

@@ -3,9 +3,9 @@
 //! The engine refuses the patch if another change came first. So callers loop over [`attempts`], and make their change
 //! from a fresh copy of the CIB each time.
 
+use super::Expectation;
 use super::{Ctx, Done};
-use crate::commands::cluster;
-use crate::commands::resource::awaited::Expectation;
+use crate::commands::guards;
 use rhapsody_cib::{Cib, acl};
 use rhapsody_engine::{Change, EngineError, migration, node_state};
 use rhapsody_reports::core::{ConfigVersion, CoreError};
@@ -47,18 +47,13 @@ pub async fn apply(ctx: &Ctx, old: &Cib, mut new: Cib, attempt: Attempt) -> Done
     if ctx.user.limit().is_some() {
         crate::auth::limit::Limit::mark_new_bans(old, &mut new);
     }
-    crate::commands::engine::guard::check_change(ctx, old, &new, attempt.force)?;
+    guards::outside_switch(ctx, old, &new, attempt.force)?;
     apply_unguarded(ctx, old, new, attempt).await
 }
 
 /// Like [`apply`], but ignores the guard of an engine switch. It is for the changes that the switch itself makes.
 pub async fn apply_unguarded(ctx: &Ctx, old: &Cib, new: Cib, attempt: Attempt) -> Done<bool> {
-    crate::auth::changes::authorize(&ctx.app.paths, &ctx.user, old, &new)
-        .map_err(|denied| ctx.stop(denied))?;
-    crate::commands::stonith::sbd::timeout_property::check_change(ctx, old, &new).await?;
-    ctx.reports.versions().check(old).map_err(|mismatch| ctx.stop(mismatch))?;
-
-    Box::pin(crate::commands::remote_node::secrets::before_change(ctx, old, &new, attempt.force)).await?;
+    guards::before_commit(ctx, old, &new, attempt.force).await?;
 
     let unsupported = migration::newly_unsupported(ctx.app.engine().capabilities(), old, &new);
     let expectation = ctx.reports.expectation().is_some().then(|| Expectation::of_difference(old, &new));
@@ -80,7 +75,7 @@ pub async fn apply_unguarded(ctx: &Ctx, old: &Cib, new: Cib, attempt: Attempt) -
     if is_empty && is_refused_for_quorum(&response) && !attempt.force {
         return Err(ctx.fail(Report::error(messages::no_quorum_to_be_sure()).forceable("FORCE")));
     }
-    let version = response.map_err(|error| cluster::refused(ctx, &error))?;
+    let version = response.map_err(|error| ctx.refused(&error))?;
     unsupported.into_iter().for_each(|message| ctx.warning(message));
     ctx.reports.versions().record(version, !is_empty);
     if !is_empty {

@@ -4,7 +4,9 @@ use super::redaction::without_values;
 use super::{Sink, cluster_lock};
 use crate::app::App;
 use crate::auth::User;
-use crate::local::cluster_files;
+use crate::local::{cluster_files, corosync};
+use rhapsody_engine::EngineError;
+use rhapsody_reports::core::CoreError;
 use rhapsody_reports::task::CommandOptions;
 use rhapsody_reports::{Message, Report, messages};
 use rhapsody_requests::Call;
@@ -105,6 +107,23 @@ impl Ctx {
         self.fail(Report::error(message))
     }
 
+    /// Reports an error of the engine, and stops the command.
+    pub fn refused(&self, error: &EngineError) -> Stop {
+        // The engine advises a start, which cannot work before a setup.
+        if matches!(error, EngineError::NotRunning)
+            && matches!(self.app.paths.corosync_conf().try_exists(), Ok(false))
+        {
+            let mut message = messages::cluster_not_set_up();
+            if let Some(advice) = corosync::lost_conf(&self.app.paths) {
+                message.message += &format!(". To keep the earlier one: {advice}");
+            }
+            return self.stop(message);
+        }
+        let report = Report::error(error.message());
+        let forceable = *error == EngineError::Core(CoreError::NoQuorum);
+        self.fail(if forceable { report.forceable("FORCE") } else { report })
+    }
+
     /// Returns the nodes of this node's cluster, and fails outside a cluster.
     pub fn nodes(&self) -> Done<Vec<String>> {
         let nodes = cluster_files::node_names(&self.app);
@@ -136,4 +155,9 @@ impl Ctx {
             self.options.request_timeout.filter(|seconds| (1..=REQUEST_TIMEOUT_MAX_S).contains(seconds));
         seconds.map_or(default, Duration::from_secs)
     }
+}
+
+/// A superuser context for work that no client waits for.
+pub fn background_ctx(app: &Arc<App>) -> Ctx {
+    Ctx::new(app.clone(), User::superuser(), Default::default(), Sink::default())
 }

@@ -8,6 +8,8 @@ pub mod cancellation;
 pub mod cluster_lock;
 pub mod commit;
 pub mod context;
+pub mod events;
+mod expectation;
 pub mod on_nodes;
 pub mod redaction;
 pub mod request_limits;
@@ -15,14 +17,15 @@ pub mod sink;
 pub mod tasks;
 pub mod versions;
 
-pub use context::{Ctx, Done, Stop, stop_unless};
+pub use context::{Ctx, Done, Stop, background_ctx, stop_unless};
+pub use expectation::Expectation;
 pub use redaction::without_secrets;
 pub use sink::{Sink, scrub};
 
 use crate::app::App;
 use crate::auth::User;
 use crate::auth::permissions::Access::{self, Needs};
-use crate::commands::{access, handlers};
+use crate::commands::{guards, handlers};
 use crate::peers;
 use audit::refusals;
 use rhapsody_ops::Claim;
@@ -71,7 +74,7 @@ pub async fn run(app: Arc<App>, user: User, command: Command, reports: Sink) -> 
 
     let _permit = app.request_limits.acquire(&user, command).await;
     let ctx = Ctx::new(app.clone(), user.clone(), options, reports.clone());
-    if access::check_limit(&ctx, command, &params).await.is_err() {
+    if guards::before_command(&ctx, command, &params).await.is_err() {
         if refusals::is_among(&reports.list()) {
             Box::pin(refusals::log(&app, &user, &refusals::words(command, &params))).await;
         }
@@ -90,7 +93,7 @@ pub async fn run(app: Arc<App>, user: User, command: Command, reports: Sink) -> 
         false => None,
     };
     let done = run_handler(&ctx, command, params).await;
-    crate::commands::access::hosts::name_unused_file(&ctx);
+    name_unused_file(&ctx);
     if let Some(audit_record) = audit_record {
         Box::pin(audit_record.end(&user, &reports, done.is_ok() && !reports.has_errors())).await;
     } else if done.is_err() && refusals::is_among(&reports.list()) {
@@ -104,6 +107,17 @@ pub async fn run(app: Arc<App>, user: User, command: Command, reports: Sink) -> 
         Ok(value) if !reports.has_errors() => (TaskFinish::Success, value),
         Ok(value) => (TaskFinish::Fail, value),
         Err(Stop) => (TaskFinish::Fail, Value::Null),
+    }
+}
+
+/// Tells a command that has missed a host about a known-hosts file in which its user may expect it.
+fn name_unused_file(ctx: &Ctx) {
+    if let Some(mut missed) =
+        ctx.reports.list().into_iter().find(|report| report.message.code == "HOST_NOT_FOUND")
+        && let Some(text) = crate::replication::pcs_files::unused_known_hosts(&ctx.app)
+    {
+        missed.message.message = text;
+        ctx.warning(missed.message);
     }
 }
 

@@ -1,8 +1,8 @@
 //! Collects what a running command produces besides its return value.
 
+use super::Expectation;
 use super::cancellation::Cancellation;
 use super::versions::Versions;
-use crate::commands::resource::awaited::Expectation;
 use rhapsody_cib::secrets;
 use rhapsody_reports::Report;
 use rhapsody_reports::core::ConfigVersion;
@@ -14,6 +14,9 @@ use tokio::sync::watch;
 /// Further error reports are dropped. One is enough to fail the command, and each can take a thousand times the memory
 /// of the input that caused it.
 const ERRORS_MAX: usize = 100;
+
+/// The sentence about one command's wait.
+pub type WaitSlot = Mutex<Option<String>>;
 
 /// The reports and other output of a running command. Clones share them, so the caller can read them while it runs.
 #[derive(Clone, Default)]
@@ -35,7 +38,7 @@ pub struct Sink {
     /// The request is a PUT, which must not end a drain.
     pub keeps_drains: bool,
     /// What planned work is waiting for.
-    pub wait: Arc<crate::commands::rolling::waits::Slot>,
+    pub wait: Arc<WaitSlot>,
 }
 
 impl Sink {

@@ -1,9 +1,10 @@
 //! Accepts connections over TLS and on the local socket, within the limits of [`Slots`].
 
-use super::connection_limits::Slots;
-use super::{Peer, bind, serve_connection};
+use super::{bind, serve_connection};
 use crate::app::App;
-use crate::http::v1::events::LISTENERS_MAX;
+use crate::http::admission::Peer;
+use crate::http::admission::connection_limits::Slots;
+use crate::run::events::LISTENERS_MAX;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use std::net::SocketAddr;
 use std::sync::Arc;

@@ -1,22 +1,19 @@
 //! Serves HTTP on the connections that [`Listeners`] accepts. Each request goes either to one of pcs's routes, or to
 //! the router of `/v1` and the console.
 
-pub mod admission;
 pub mod allocator;
 mod bind;
-pub mod connection_limits;
 pub mod event_stream;
 mod listeners;
 pub mod logging;
 pub mod outbox;
 mod pcs_request;
-pub mod request_cost;
 pub mod stdio;
 
 pub use listeners::Listeners;
 
 use crate::app::App;
-use connection_limits::Slot;
+use crate::http::admission::Peer;
 
 use crate::http::v1::problem::Problem;
 use axum::body::Body;
@@ -40,16 +37,6 @@ const HEAD_BYTES_MAX: usize = 64 << 10;
 const HEADERS_MAX: usize = 100;
 /// How long a client may go on sending after the last response.
 const LINGER_TIMEOUT: Duration = Duration::from_secs(5);
-
-/// The other end of a connection.
-#[derive(Clone)]
-pub struct Peer {
-    /// The client's address, or `unix` on the local socket.
-    pub name: Arc<str>,
-    /// The user of a local socket. Over TLS it is `None`, and a token identifies the user.
-    pub uid: Option<u32>,
-    pub slot: Arc<Slot>,
-}
 
 /// Why a connection that is still open takes no more requests.
 enum Interruption {
@@ -172,9 +159,4 @@ fn with_default_headers(mut response: Response<Body>) -> Response<Body> {
         headers.entry(HeaderName::from_static(name)).or_insert(HeaderValue::from_static(value));
     }
     response
-}
-
-/// Converts bytes to KiB, the unit of the memory budget for large requests.
-pub fn kib(bytes: usize) -> u32 {
-    u32::try_from(bytes.div_ceil(1 << 10)).unwrap_or(u32::MAX)
 }

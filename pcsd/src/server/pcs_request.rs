@@ -1,10 +1,10 @@
 //! A request for one of pcs's routes. It is authenticated and authorized before its body is read.
 
-use super::Peer;
-use super::admission::{self, MemoryPermit};
 use crate::app::App;
 use crate::auth::User;
 use crate::auth::permissions::Access;
+use crate::http::admission::Peer;
+use crate::http::admission::{self, MemoryPermit};
 use crate::http::pcs::{self, Route};
 use crate::http::{Call, HTML, Reply};
 use crate::run::audit::refusals;

@@ -3,9 +3,9 @@
 
 use crate::app::App;
 use crate::auth::User;
-use crate::local::pcs_files::PCS_DIRECTORY;
 use crate::local::settings::Settings;
 use crate::peers::known_hosts::KnownHosts;
+use crate::replication::pcs_files::PCS_DIRECTORY;
 use crate::run::Sink;
 use anyhow::{Context, ensure};
 use rhapsody_host::{Paths, files};

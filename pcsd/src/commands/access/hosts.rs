@@ -223,17 +223,6 @@ async fn log_in(
     Err(last_error)
 }
 
-/// Tells a command that has missed a host about a known-hosts file in which its user may expect it.
-pub fn name_unused_file(ctx: &Ctx) {
-    if let Some(mut missed) =
-        ctx.reports.list().into_iter().find(|report| report.message.code == "HOST_NOT_FOUND")
-        && let Some(text) = crate::local::pcs_files::unused_known_hosts(&ctx.app)
-    {
-        missed.message.message = text;
-        ctx.warning(missed.message);
-    }
-}
-
 /// Builds the error report for a failed request to a node.
 pub fn unreachable_report(node: &str, request: &str, error: &PeerError) -> Report {
     Report::error(error.message(request)).on_node(node)

@@ -5,12 +5,14 @@ pub mod api_tokens;
 pub mod certificate;
 pub mod hosts;
 pub mod permissions;
+pub mod renewal;
 pub mod sync_options;
 pub mod tokens;
 
 use super::cib;
 use crate::auth::permissions::{Access, Permission};
 use crate::auth::{self, User, accounts, local};
+use crate::local::pam;
 use crate::run::{Ctx, Done};
 use rhapsody_cib::acl::{self, Who};
 use rhapsody_cib::{Cib, secrets};
@@ -79,7 +81,7 @@ async fn readers(ctx: &Ctx) -> accounts::Lookup<Vec<User>> {
     let paths = &ctx.app.paths;
     let entries = auth::permissions::list(paths).map(|list| list.permissions).unwrap_or_default();
     let mut names = BTreeSet::from_iter(entries.into_iter().filter(|it| it.kind == "user").map(|it| it.name));
-    names.extend(if auth::uses_pam(paths) { Vec::new() } else { local::names(paths) });
+    names.extend(if pam::is_used(paths) { Vec::new() } else { local::names(paths) });
     if paths.is_system() {
         names.extend(accounts::in_place(|| accounts::members_of(auth::GROUP))?);
     }

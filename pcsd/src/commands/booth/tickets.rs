@@ -52,7 +52,7 @@ async fn change_state(ctx: &Ctx, request: BoothTicket, values: Option<TicketValu
     if !ticket_ids(ctx).await?.contains(&ticket) {
         return Err(ctx.stop(messages::booth_ticket_does_not_exist(&ticket)));
     }
-    ctx.app.engine().set_ticket(ticket, values).await.map_err(|error| cluster::refused(ctx, &error))
+    ctx.app.engine().set_ticket(ticket, values).await.map_err(|error| ctx.refused(&error))
 }
 
 /// The tickets that have a state in the CIB.

@@ -1,12 +1,13 @@
 //! `cluster start`, `stop`, `enable`, `disable` and `destroy`, for this node, for named nodes or for all.
 
+use super::node;
 use super::start_progress::until_overdue;
 use super::{edited_cib, unstored};
 use crate::commands::access::hosts::unreachable_report;
 use crate::commands::quorum::view::{self, QuorumView};
 use crate::commands::runner;
 use crate::commands::stonith::sbd;
-use crate::local::{cluster_files, node};
+use crate::local::cluster_files;
 use crate::peers::{self, PeerError, PeerRequest};
 use crate::run::{Ctx, Done, stop_unless};
 use futures_util::StreamExt;

@@ -3,6 +3,7 @@
 pub mod edited_cib;
 pub mod join;
 pub mod lifecycle;
+pub mod node;
 pub mod report;
 pub mod setup;
 pub mod start_progress;
@@ -18,8 +19,8 @@ use crate::run::{Ctx, Done, Stop};
 use crate::status::{self, Options};
 use rhapsody_cib::Cib;
 use rhapsody_engine::EngineError;
-use rhapsody_reports::core::{CoreError, FenceAction};
-use rhapsody_reports::{Report, messages};
+use rhapsody_reports::core::FenceAction;
+use rhapsody_reports::messages;
 use rhapsody_requests::Nothing;
 use rhapsody_requests::fencing::{Confirm, Fence};
 use rhapsody_requests::files::ConfOf;
@@ -35,23 +36,6 @@ const EVENTS_MAX: usize = 1000;
 const EVENTS_QUIET: Duration = Duration::from_millis(50);
 /// Limits the concurrent readers of events, because each has its own connection to the engine.
 static EVENT_READERS: tokio::sync::Semaphore = tokio::sync::Semaphore::const_new(4);
-
-/// Reports an error of the engine, and stops the command.
-pub fn refused(ctx: &Ctx, error: &EngineError) -> Stop {
-    // The engine advises a start, which cannot work before a setup.
-    if matches!(error, EngineError::NotRunning)
-        && matches!(ctx.app.paths.corosync_conf().try_exists(), Ok(false))
-    {
-        let mut message = messages::cluster_not_set_up();
-        if let Some(advice) = crate::detectors::state_files::scan::lost_conf(&ctx.app.paths) {
-            message.message += &format!(". To keep the earlier one: {advice}");
-        }
-        return ctx.stop(message);
-    }
-    let report = Report::error(error.message());
-    let forceable = *error == EngineError::Core(CoreError::NoQuorum);
-    ctx.fail(if forceable { report.forceable("FORCE") } else { report })
-}
 
 /// Checks that the ACLs allow this user actions that change the status or a node.
 pub async fn check_acls(ctx: &Ctx) -> Done {
@@ -81,7 +65,7 @@ pub async fn fence(ctx: &Ctx, params: Fence) -> Done {
     check_acls(ctx).await?;
     crate::detectors::probes::fencings::fence_and_record(&ctx.app, &node, action)
         .await
-        .map_err(|error| refused(ctx, &error))?;
+        .map_err(|error| ctx.refused(&error))?;
     ctx.info(messages::node_fenced(&node));
     Ok(())
 }
@@ -100,17 +84,17 @@ pub async fn confirm(ctx: &Ctx, params: Confirm) -> Done {
     let mut node = params.node;
     respell(ctx, &mut node);
     check_acls(ctx).await?;
-    ctx.app.engine().confirm_fenced(node.clone()).await.map_err(|error| refused(ctx, &error))?;
+    ctx.app.engine().confirm_fenced(node.clone()).await.map_err(|error| ctx.refused(&error))?;
     ctx.info(messages::node_confirmed_fenced(&node));
     Ok(())
 }
 
 /// Returns one page of the events after `params.since`, without waiting for new ones.
 pub async fn events(ctx: &Ctx, params: Events) -> Done<Page> {
-    let filter = crate::auth::event_filter::EventFilter::for_user(ctx).await?;
+    let filter = crate::commands::log::event_filter::EventFilter::for_user(ctx).await?;
     let _reading = EVENT_READERS.acquire().await;
     let mut subscription =
-        ctx.app.engine().subscribe(params.since).await.map_err(|error| refused(ctx, &error))?;
+        ctx.app.engine().subscribe(params.since).await.map_err(|error| ctx.refused(&error))?;
     let limit = params.limit.unwrap_or(EVENTS_MAX).min(EVENTS_MAX);
     let mut events = Vec::new();
     while events.len() < limit
@@ -124,15 +108,15 @@ pub async fn events(ctx: &Ctx, params: Events) -> Done<Page> {
 }
 
 pub async fn statistics(ctx: &Ctx, _: Nothing) -> Done<Value> {
-    ctx.app.engine().statistics().await.map_err(|error| refused(ctx, &error))
+    ctx.app.engine().statistics().await.map_err(|error| ctx.refused(&error))
 }
 
 pub async fn members(ctx: &Ctx, _: Nothing) -> Done<Members> {
-    ctx.app.engine().members().await.map_err(|error| refused(ctx, &error))
+    ctx.app.engine().members().await.map_err(|error| ctx.refused(&error))
 }
 
 pub async fn quorum(ctx: &Ctx, _: Nothing) -> Done<QuorumStatus> {
-    let quorum = ctx.app.engine().quorum().await.map_err(|error| refused(ctx, &error))?;
+    let quorum = ctx.app.engine().quorum().await.map_err(|error| ctx.refused(&error))?;
     Ok(QuorumStatus { text: status::quorum_text(&quorum), quorum })
 }
 
@@ -141,13 +125,13 @@ pub async fn expected_votes(ctx: &Ctx, params: Votes) -> Done {
     if params.votes == 0 {
         return Err(ctx.stop(messages::invalid_option_value_expected_votes(params.votes)));
     }
-    ctx.app.engine().set_expected_votes(params.votes).await.map_err(|error| refused(ctx, &error))?;
+    ctx.app.engine().set_expected_votes(params.votes).await.map_err(|error| ctx.refused(&error))?;
     Ok(())
 }
 
 /// `quorum unblock`: stops waiting for all nodes (`wait_for_all`).
 pub async fn unblock(ctx: &Ctx, _: Nothing) -> Done {
-    ctx.app.engine().cancel_wait_for_all().await.map_err(|error| refused(ctx, &error))?;
+    ctx.app.engine().cancel_wait_for_all().await.map_err(|error| ctx.refused(&error))?;
     Ok(())
 }
 
@@ -171,7 +155,7 @@ async fn render_status(ctx: &Ctx, options: Options) -> Done<Arc<status::Rendered
         super::runner::entry::unfinished(&ctx.app).into_iter().for_each(|message| ctx.warning(message));
         match start_error(ctx).filter(|_| error == EngineError::NotRunning && !options.as_pcs) {
             Some(reason) => ctx.stop(messages::cluster_could_not_start(&reason)),
-            None => refused(ctx, &error),
+            None => ctx.refused(&error),
         }
     })
 }
@@ -190,7 +174,7 @@ async fn pcsd_states(ctx: &Ctx) -> Vec<(String, String)> {
 }
 
 pub async fn status_xml(ctx: &Ctx, _: Nothing) -> Done<String> {
-    status::xml(&ctx.app, &ctx.user).await.map_err(|error| refused(ctx, &error))
+    status::xml(&ctx.app, &ctx.user).await.map_err(|error| ctx.refused(&error))
 }
 
 /// The text of `pcs status`.

@@ -1,7 +1,6 @@
 //! Finds the units and disks that delay the start of the cluster on a node, and decides when a start is overdue.
 
 use super::lifecycle;
-use crate::commands::cluster;
 use crate::local::cluster_files;
 use crate::peers;
 use crate::run::{Ctx, Done};
@@ -23,7 +22,7 @@ pub async fn waits_for(ctx: &Ctx, params: Where) -> Done<BTreeMap<String, Vec<St
     if !nodes.is_empty() {
         return Ok(query_nodes(ctx, &nodes).await);
     }
-    let units = awaited_here(ctx).await.map_err(|error| cluster::refused(ctx, &error))?;
+    let units = awaited_here(ctx).await.map_err(|error| ctx.refused(&error))?;
     Ok([(cluster_files::own_name(&ctx.app), units)].into())
 }
 

@@ -8,9 +8,10 @@ pub mod whole;
 
 use super::stonith::sbd;
 use super::{runner, services};
-use crate::local::cluster_files::{self, Target};
+use crate::local::cluster_files;
 use crate::local::daemons::Daemon;
 use crate::peers::known_hosts::Host;
+use crate::replication::node_files::Target;
 use crate::run::{Ctx, Done, Stop};
 use rhapsody_conf::Conf;
 use rhapsody_ops::Outcome;

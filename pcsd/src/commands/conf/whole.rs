@@ -5,7 +5,8 @@ use super::{validate, version};
 use crate::commands::cluster::setup;
 use crate::commands::quorum::view::{self, QuorumView};
 use crate::commands::runner;
-use crate::local::cluster_files::{self, Target};
+use crate::replication::node_files;
+use crate::replication::node_files::Target;
 use crate::run::{Ctx, Done, stop_unless};
 use base64::Engine as _;
 use rhapsody_conf::Conf;
@@ -94,7 +95,7 @@ pub async fn reload(ctx: &Ctx, _: Nothing) -> Done {
 
 /// Replaces the file on this node only, without a reload.
 pub async fn set(ctx: &Ctx, params: SetConf) -> Done {
-    cluster_files::overwrite_corosync_conf(&ctx.app, &params.file_content).map_err(|error| {
+    node_files::overwrite_corosync_conf(&ctx.app, &params.file_content).map_err(|error| {
         ctx.stop(messages::corosync_config_distribution_node_error_here(&format!("{error:#}")))
     })
 }

@@ -2,9 +2,9 @@
 
 use crate::commands::guards::review;
 use crate::commands::preview::Scenario;
-use crate::commands::resource::awaited::Expectation;
 use crate::commands::{cib, resource, wait};
 use crate::local::corosync;
+use crate::run::Expectation;
 use crate::run::commit::{apply, attempts};
 use crate::run::{Ctx, Done, Stop};
 use rhapsody_agents_run::installed::Installed;

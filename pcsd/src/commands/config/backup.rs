@@ -3,9 +3,9 @@
 
 use super::cib_file;
 use super::newest::{self, Copies, Newest};
+use super::tarball::{self, Backup};
 use crate::commands::cluster::unstored;
 use crate::commands::runner;
-use crate::local::backup::{self, Backup};
 use crate::local::cluster_files;
 use crate::run::{Ctx, Done, stop_unless};
 use anyhow::anyhow;
@@ -41,7 +41,7 @@ pub async fn backup(ctx: &Ctx, params: files::Backup) -> Done<String> {
             return Ok(tarball);
         }
     }
-    let bytes = backup::create(&ctx.app, unstored::configuration(ctx).await)
+    let bytes = tarball::create(&ctx.app, unstored::configuration(ctx).await)
         .map_err(|error| ctx.stop(messages::config_backup_failed(error)))?;
     Ok(BASE64_STANDARD.encode(bytes))
 }
@@ -60,7 +60,7 @@ pub async fn restore(ctx: &Ctx, params: Restore) -> Done {
     };
     let backup = Backup::parse(&bytes).map_err(failed)?;
     if params.local {
-        return restore_here(ctx, bytes, backup::Scope::Node, &params.force_flags).await.map_err(failed);
+        return restore_here(ctx, bytes, tarball::Scope::Node, &params.force_flags).await.map_err(failed);
     }
     let nodes = nodes_of(&backup);
     let seen = runner::nodes::require_stopped(ctx, &nodes).await?;
@@ -80,7 +80,7 @@ pub async fn restore(ctx: &Ctx, params: Restore) -> Done {
 pub async fn restore_here(
     ctx: &Ctx,
     tarball: Vec<u8>,
-    scope: backup::Scope,
+    scope: tarball::Scope,
     flags: &ForceFlags,
 ) -> anyhow::Result<()> {
     let (tarball, doubts) = with_present_data_state(ctx, tarball, flags).await?;
@@ -116,7 +116,7 @@ async fn with_present_data_state(
     } else {
         cib_push::keep_data_state(&present, &mut restored, Replacement::Copy)
     };
-    let tarball = if kept.is_some() { backup::with_cib(&tarball, &restored)? } else { tarball };
+    let tarball = if kept.is_some() { tarball::with_cib(&tarball, &restored)? } else { tarball };
     ctx.report_all(kept.into_iter().chain(guards::mirror_warnings(&present, &restored)).collect());
     Ok((tarball, doubts))
 }

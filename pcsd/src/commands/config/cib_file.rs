@@ -1,7 +1,8 @@
 //! `config restore` with a CIB in place of a backup, which is how the configuration of a stopped cluster is changed.
 
 use super::newest::Copies;
-use crate::local::{backup, cluster_files};
+use super::tarball;
+use crate::local::cluster_files;
 use crate::run::Ctx;
 use anyhow::{Context, anyhow, bail, ensure};
 use rhapsody_cib::{Cib, secrets, unsupported};
@@ -35,7 +36,7 @@ pub async fn to_tarball(ctx: &Ctx, xml: &str) -> anyhow::Result<Vec<u8>> {
         bail!("{setting}");
     }
     check_up_to_date(ctx).await?;
-    backup::create_minimal(&cib, &conf)
+    tarball::create_minimal(&cib, &conf)
 }
 
 /// A node that stopped early lacks the later changes, and an edited copy of its files would undo them.

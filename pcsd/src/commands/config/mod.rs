@@ -6,3 +6,4 @@ pub mod checkpoint;
 mod cib_file;
 pub mod newest;
 pub mod push;
+pub mod tarball;

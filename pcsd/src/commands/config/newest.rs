@@ -1,9 +1,9 @@
 //! Finds the newest configuration of all nodes. A node without quorum may have missed changes.
 
+use super::tarball::Backup;
 use crate::commands::cluster::unstored;
 use crate::commands::runner::nodes::QUERY_TIMEOUT;
 use crate::commands::workstation;
-use crate::local::backup::Backup;
 use crate::local::cluster_files;
 use crate::peers;
 use crate::peers::PeerError;

@@ -2,7 +2,8 @@
 
 use crate::app::App;
 use crate::detectors::spares::{Masks, automounts, is_shared_file_system, mounts};
-use crate::local::cluster_files::{self, Target};
+use crate::local::cluster_files;
+use crate::replication::node_files::Target;
 use rhapsody_procedures::copy::{Content, Found, digest};
 use std::fs::Metadata;
 use std::os::unix::fs::MetadataExt;

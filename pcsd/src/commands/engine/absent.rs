@@ -3,7 +3,6 @@
 
 use super::census::Census;
 use super::state::State;
-use crate::commands::cluster::refused;
 use crate::local::cluster_files;
 use crate::peers::PeerError;
 use crate::run::{Ctx, Done};
@@ -100,7 +99,7 @@ async fn online_members(ctx: &Ctx) -> Vec<String> {
 pub async fn fence(ctx: &Ctx, state: &mut State) -> Done {
     let engine = ctx.app.engine();
     while let Some((node, since)) = state.to_fence.pop_first() {
-        let history = engine.fence_history().await.map_err(|error| refused(ctx, &error))?;
+        let history = engine.fence_history().await.map_err(|error| ctx.refused(&error))?;
         if !history.iter().any(|event| has_fenced(event, &node, since))
             && !online_members(ctx).await.contains(&node)
             && let Err(error) = engine.fence(node.clone(), FenceAction::Reboot).await
@@ -111,8 +110,8 @@ pub async fn fence(ctx: &Ctx, state: &mut State) -> Done {
             return Err(ctx.stop(messages::engine_switch_refused(state.to, &reason)));
         }
     }
-    if !state.left_out.is_empty() && !engine.quorum().await.map_err(|error| refused(ctx, &error))?.quorate {
-        engine.cancel_wait_for_all().await.map_err(|error| refused(ctx, &error))?;
+    if !state.left_out.is_empty() && !engine.quorum().await.map_err(|error| ctx.refused(&error))?.quorate {
+        engine.cancel_wait_for_all().await.map_err(|error| ctx.refused(&error))?;
     }
     Ok(())
 }

@@ -1,7 +1,6 @@
 //! Protects booth and its tickets during an engine switch. A boothd keeps calling the tools of the engine that started
 //! it, and no ticket can be revoked during a switch.
 
-use crate::commands::cluster::refused;
 use crate::commands::{cib, resource};
 use crate::run::{Ctx, Done};
 use rhapsody_cib::Cib;
@@ -50,7 +49,7 @@ pub async fn revoke_expired(ctx: &Ctx, began: u64) -> Done {
     for (ticket, expires) in leases(&cib::whole(ctx).await?) {
         if (began..unix_seconds()).contains(&expires) {
             let revoked = [("granted".to_owned(), Some("false".to_owned()))].into();
-            ctx.app.engine().set_ticket(ticket, Some(revoked)).await.map_err(|error| refused(ctx, &error))?;
+            ctx.app.engine().set_ticket(ticket, Some(revoked)).await.map_err(|error| ctx.refused(&error))?;
         }
     }
     Ok(())

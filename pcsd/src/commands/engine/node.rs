@@ -147,7 +147,7 @@ async fn catch_up(app: &App, to: EngineKind, finished: &Finished) -> anyhow::Res
         old.stop_membership().await?;
         old.release_units().await?;
         erase(app, to)?;
-        crate::local::node::mark_as_added(app).map_err(anyhow::Error::msg)?;
+        crate::commands::cluster::node::mark_as_added(app).map_err(anyhow::Error::msg)?;
         app.engines.record(to)?;
     }
     app.engine().set_enabled(finished.enabled.contains(&cluster_files::own_name(app))).await?;

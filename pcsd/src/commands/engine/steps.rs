@@ -3,7 +3,6 @@
 use super::last_status::LastStatus;
 use super::state::{State, Step};
 use super::task::{self, Facts, Task, everywhere, participants};
-use crate::commands::cluster::refused;
 use crate::commands::{cib, wait};
 use crate::run::{Ctx, Done, Stop, commit};
 use rhapsody_cib::Cib;
@@ -145,12 +144,12 @@ async fn restore(ctx: &Ctx, state: &State) -> Done {
         facts.iter().any(|(node, facts)| update.node.as_ref() == Some(node) && !facts.has_rebooted)
     });
     for update in updates {
-        engine.set_attribute(update).await.map_err(|error| refused(ctx, &error))?;
+        engine.set_attribute(update).await.map_err(|error| ctx.refused(&error))?;
     }
     // Ticket changes on the new engine are newer than the saved ones.
     migration::update_tickets(&mut saved, migration::tickets(&cib::whole(ctx).await?));
     for (ticket, values) in migration::tickets(&saved) {
-        engine.set_ticket(ticket, Some(values)).await.map_err(|error| refused(ctx, &error))?;
+        engine.set_ticket(ticket, Some(values)).await.map_err(|error| ctx.refused(&error))?;
     }
     nodes.retain(|node| state.enabled.contains(node));
     task::run_on::<()>(ctx, &nodes, Task::Enable).await.map(drop)
@@ -186,7 +185,7 @@ async fn resume(ctx: &Ctx, state: &State, forced: bool) -> Done {
 /// Returns the actions that the scheduler of `engine` would take on resources and nodes, given this CIB.
 pub async fn planned_actions(ctx: &Ctx, engine: EngineKind, cib: Cib) -> Done<Vec<String>> {
     let simulation = ctx.app.engines.get(engine).simulate(cib.clone()).await;
-    Ok(migration::planned_actions(&cib, &simulation.map_err(|error| refused(ctx, &error))?))
+    Ok(migration::planned_actions(&cib, &simulation.map_err(|error| ctx.refused(&error))?))
 }
 
 /// Fails if the new engine would take any action, or only warns if `forced`.

@@ -1,14 +1,24 @@
-//! Runs the guards that need the running cluster, for a change that a user asks for. Those that need only the
-//! configuration have run with its operations. [`rhapsody_ops::guards`] has the table of both.
+//! The table of the guards that need the running cluster, in the order in which a command meets them.
 
 pub mod addresses;
 pub mod checks;
 
-use super::{access, rolling};
+use super::stonith::sbd;
+use super::{access, engine, remote_node, rolling};
+use crate::auth::changes;
 use crate::run::{Ctx, Done};
 use rhapsody_cib::Cib;
 use rhapsody_ops::guards::{self, LiveGuard};
+use rhapsody_requests::Declaration;
+use serde_json::Value;
 
+/// The guard of every command. Nothing overrides it.
+pub async fn before_command(ctx: &Ctx, command: &Declaration, params: &Value) -> Done {
+    access::check_limit(ctx, command, params).await
+}
+
+/// The guards of a change that a user asks for. Those that need only the configuration have run with its operations.
+/// [`rhapsody_ops::guards`] has the policies of both.
 pub async fn review(ctx: &Ctx, old: &Cib, new: &Cib, forced: bool, tries_checks: bool) -> Done {
     for guard in guards::live() {
         match guard {
@@ -26,4 +36,17 @@ pub async fn review(ctx: &Ctx, old: &Cib, new: &Cib, forced: bool, tries_checks:
         }
     }
     Ok(())
+}
+
+/// The guard of every commit that an engine switch does not make itself.
+pub fn outside_switch(ctx: &Ctx, old: &Cib, new: &Cib, forced: bool) -> Done {
+    engine::guard::check_change(ctx, old, new, forced)
+}
+
+/// The guards of every commit. `forced` overrides only the last one.
+pub async fn before_commit(ctx: &Ctx, old: &Cib, new: &Cib, forced: bool) -> Done {
+    changes::authorize(&ctx.app.paths, &ctx.user, old, new).map_err(|denied| ctx.stop(denied))?;
+    sbd::timeout_property::check_change(ctx, old, new).await?;
+    ctx.reports.versions().check(old).map_err(|mismatch| ctx.stop(mismatch))?;
+    Box::pin(remote_node::secrets::before_change(ctx, old, new, forced)).await
 }

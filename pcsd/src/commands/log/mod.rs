@@ -1,14 +1,15 @@
 //! `log`: readable events of this node or of all nodes. They are read from the journal's files, so the cluster does not
 //! have to run.
 
+pub mod event_filter;
 mod selection;
 
 use super::access::hosts::warn_unreachable;
-use crate::auth::event_filter::EventFilter;
 use crate::local::cluster_files;
 use crate::peers;
 use crate::peers::Responses;
 use crate::run::{Ctx, Done};
+use event_filter::EventFilter;
 use rhapsody_reports::core::Event;
 use rhapsody_reports::{Report, messages};
 use rhapsody_requests as requests;

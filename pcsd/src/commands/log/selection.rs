@@ -3,7 +3,7 @@
 //! The client words the events and applies the exact filter. Its lines depend on earlier events, so a failover is kept
 //! or dropped as a whole, and the rare events about members and fencing are always kept.
 
-use crate::auth::event_filter::EventFilter;
+use super::event_filter::EventFilter;
 use rhapsody_event_log::failover::Tracker;
 use rhapsody_reports::core::{Event, EventData, Topic};
 use serde_json::Value;

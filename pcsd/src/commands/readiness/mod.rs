@@ -3,7 +3,7 @@
 pub mod planned;
 pub mod preview;
 
-use super::{cib, cluster};
+use super::cib;
 use crate::app::App;
 use crate::auth::acl_filter;
 use crate::auth::permissions::{Access, Permission};
@@ -58,7 +58,7 @@ fn sees_whole_cib(ctx: &Ctx, whole: Cib) -> bool {
 /// `cluster check`. New probes call the agents, so they run only for a user who may write.
 pub async fn check(ctx: &Ctx, request: Check) -> Done<Checked> {
     require_whole_view(ctx).await?;
-    let refused = |error| cluster::refused(ctx, &error);
+    let refused = |error| ctx.refused(&error);
     if request.probe && Access::Needs(Permission::Write).allows(&ctx.user, &ctx.app.paths) {
         let probing = probes::renew(&ctx.app, resources::Depth::Validate);
         let looking = Box::pin(crate::detectors::warnings::apart::look(&ctx.app));
@@ -82,7 +82,7 @@ pub async fn check(ctx: &Ctx, request: Check) -> Done<Checked> {
 }
 
 async fn predict_request(ctx: &Ctx, request: Check) -> Done<Checked> {
-    let refused = |error| cluster::refused(ctx, &error);
+    let refused = |error| ctx.refused(&error);
     if !request.fail.is_empty() {
         return check_combination(ctx, cib::whole(ctx).await?, request.fail).await;
     }
@@ -102,7 +102,7 @@ async fn check_combination(ctx: &Ctx, cib: Cib, failures: Vec<String>) -> Done<C
     let site = site(&ctx.app).await;
     let predicted =
         blocking(move || rhapsody_readiness::check_combination_with_facts(&cib, &site, &failures)).await;
-    let predicted = predicted.map_err(|error| cluster::refused(ctx, &error))?;
+    let predicted = predicted.map_err(|error| ctx.refused(&error))?;
     predicted.map_err(|reason| ctx.stop(messages::request_refused(reason)))
 }
 

@@ -9,7 +9,7 @@ use crate::duties::{Next, Work};
 use crate::local::cluster_files;
 use crate::peers::PeerError;
 use crate::replication::Records;
-use crate::replication::secrets::store;
+use crate::replication::secrets::{needed, store};
 use futures_util::future::join_all;
 use rhapsody_cib::Cib;
 use rhapsody_engine::{VersionKey, node_state};
@@ -72,7 +72,7 @@ pub async fn send(
 
 async fn ask(app: &Arc<App>, node: &str, request: Request, timeout: Duration) -> Result<Response, PeerError> {
     let answer = host::ask(app, node, request, timeout).await;
-    app.secrets.remote.lock().insert(node.to_owned(), answer.clone());
+    app.remote_secrets.lock().insert(node.to_owned(), answer.clone());
     answer
 }
 
@@ -95,7 +95,7 @@ fn removal(received: &[SecretName], needs: Option<&Needs>, records: &Records) ->
 
 fn removals(app: &App, nodes: &ByNode) -> Vec<(String, Request)> {
     let records = app.secrets.store().records().unwrap_or_default();
-    let answers = app.secrets.remote.lock();
+    let answers = app.remote_secrets.lock();
     let of_node = |(node, answer): (&String, &Result<Response, PeerError>)| {
         Some((node.clone(), removal(&answer.as_ref().ok()?.received, nodes.get(node), &records)?))
     };
@@ -121,8 +121,8 @@ pub async fn withdraw(app: &Arc<App>, nodes: &ByNode) -> Result<(), String> {
 
 /// Names each node that lacks a secret, or that is online and cannot be sent any.
 pub fn warnings(app: &App, cib: &Cib) -> Vec<Condition> {
-    let answers = app.secrets.remote.lock().clone();
-    if answers.is_empty() {
+    let answers = app.remote_secrets.lock().clone();
+    if answers.is_empty() || needed(cib).is_empty() || cluster_files::is_remote_node(app) {
         return Vec::new();
     }
     let describe = |(node, needs): (String, Needs)| {
@@ -183,7 +183,7 @@ impl SendSecrets {
             self.sent_at = Some(Instant::now());
             send(app, &self.nodes, false, TIMEOUT).await?;
             withdraw(app, &self.nodes).await?;
-            app.secrets.remote.lock().retain(|node, answer| {
+            app.remote_secrets.lock().retain(|node, answer| {
                 self.nodes.contains_key(node) || answer.as_ref().is_ok_and(|it| !it.received.is_empty())
             });
         } else {
@@ -194,7 +194,7 @@ impl SendSecrets {
 
     /// The nodes that need secrets, and have not answered.
     fn awaited(&self, app: &App) -> ByNode {
-        let (mut nodes, answers) = (self.nodes.clone(), app.secrets.remote.lock());
+        let (mut nodes, answers) = (self.nodes.clone(), app.remote_secrets.lock());
         let is_silent = |node: &String| matches!(answers.get(node), Some(Err(error)) if error.is_silence());
         nodes.retain(|node, needs| !needs.secrets.is_empty() && is_silent(node));
         nodes

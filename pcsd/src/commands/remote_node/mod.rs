@@ -6,7 +6,7 @@ pub mod host;
 pub mod reach;
 pub mod secrets;
 
-use super::cluster::{self, setup};
+use super::cluster::setup;
 use super::resource::{self, Step, Trial};
 use super::services::{self, state_in};
 use super::{cib, conf, live, runner, wait};
@@ -145,7 +145,7 @@ async fn remove_nodes(ctx: &Ctx, command: &str, params: Value, hosts: Hosts) -> 
     wait::idle_quietly(ctx, Wait::AsLongAsUsual).await?;
     let torn_down = tear_down(ctx, &hosts.reached).await;
     for node in hosts.requested {
-        ctx.app.engine().purge_node(node).await.map_err(|error| cluster::refused(ctx, &error))?;
+        ctx.app.engine().purge_node(node).await.map_err(|error| ctx.refused(&error))?;
     }
     torn_down.map(|()| result)
 }

@@ -4,9 +4,10 @@
 
 use crate::app::App;
 use crate::commands::readiness::planned;
-use crate::commands::rolling::{background_ctx, own_name};
+use crate::commands::rolling::own_name;
 use crate::duties::observer::{self, Interest};
 use crate::duties::{Id, Next, Work};
+use crate::run::background_ctx;
 use crate::run::{Ctx, Done};
 use rhapsody_procedures::gaps;
 use rhapsody_procedures::runner::{Cluster as _, Process as _};

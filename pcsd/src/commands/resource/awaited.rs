@@ -10,15 +10,13 @@ mod units;
 use super::{Roles, Step, simulate};
 use crate::commands::cib::current;
 use crate::commands::wait;
-use crate::run::{Ctx, Done};
+use crate::run::{Ctx, Done, Expectation};
 use placement::Placement;
-use rhapsody_cib::{Cib, Element};
+use rhapsody_cib::Cib;
 use rhapsody_ops::awaited::{Awaited, Wish};
-use rhapsody_ops::resource::tree;
 use rhapsody_reports::{Message, messages};
 use rhapsody_requests::wait::Wait;
 use shortfall::Shortfall;
-use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -27,17 +25,6 @@ use tokio::time::Instant;
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The most shortfalls that are explained, because each explanation takes a run of the scheduler.
 const EXPLAINED_MAX: usize = 5;
-
-/// The state that a change requests for some resources.
-pub struct Expectation {
-    /// The CIB before the change.
-    old: Cib,
-    resources: Vec<Awaited>,
-    /// True if the command names the resources. Their location is then reported on success too.
-    are_named: bool,
-    /// The resource of a restart, whose members are in `resources`.
-    restarted: Option<String>,
-}
 
 /// The outcome for one resource.
 struct Finding {
@@ -58,11 +45,6 @@ struct Evaluation {
 }
 
 impl Expectation {
-    /// Expects only an idle cluster.
-    pub fn nothing() -> Expectation {
-        Expectation { old: Cib::empty(), resources: Vec::new(), are_named: false, restarted: None }
-    }
-
     /// The expectation of a command that turns `old` into `new`.
     pub fn of_command(step: &Step, old: &Cib, new: &Cib) -> Expectation {
         if rhapsody_requests::declaration(&step.command).is_some_and(|command| command.replaces_cib) {
@@ -70,16 +52,6 @@ impl Expectation {
         }
         let resources = rhapsody_ops::awaited(&step.command, step.params.clone(), new);
         Expectation { old: old.clone(), resources, are_named: true, restarted: None }
-    }
-
-    /// The expectation of a command that names one resource.
-    pub fn of_resource(id: &str, wish: Wish, old: &Cib) -> Expectation {
-        Expectation {
-            old: old.clone(),
-            resources: vec![Awaited { resource: id.to_owned(), wish }],
-            are_named: true,
-            restarted: None,
-        }
     }
 
     /// The expectation of a restart. `wish` applies to the members of `id` that ran in `old`, and the other enabled
@@ -96,24 +68,6 @@ impl Expectation {
         };
         let resources = before.primitives(id).into_iter().filter_map(awaited).collect();
         Expectation { old: old.clone(), resources, are_named: true, restarted: Some(id.to_owned()) }
-    }
-
-    /// The expectation for the resources that `new` adds or changes.
-    pub fn of_difference(old: &Cib, new: &Cib) -> Expectation {
-        let definition = |cib: &Cib, resource: Element| (tree::id(cib, resource), cib.compact(resource));
-        let before: HashMap<String, String> =
-            top_level(old).map(|resource| definition(old, resource)).collect();
-        let after = top_level(new).map(|resource| definition(new, resource));
-        let changed = after.filter(|(id, xml)| before.get(id) != Some(xml));
-        let resources = changed.map(|(resource, _)| Awaited { resource, wish: Wish::Any }).collect();
-        Expectation { old: old.clone(), resources, are_named: false, restarted: None }
-    }
-
-    /// The expectation of a file that describes the whole configuration. A failure of an unchanged resource counts too.
-    pub fn of_configuration(old: &Cib, new: &Cib) -> Expectation {
-        let resources =
-            top_level(new).map(|resource| Awaited { resource: tree::id(new, resource), wish: Wish::Any });
-        Expectation { old: old.clone(), resources: resources.collect(), are_named: false, restarted: None }
     }
 
     /// Waits for an idle cluster and reports where the resources are. Fails if one is not in its requested state.
@@ -208,9 +162,4 @@ impl Expectation {
 /// The failures that may keep a resource stopped, with the command that clears them.
 pub fn recorded_failures(cib: &Cib, id: &str) -> Option<String> {
     explanation::recorded_failures(&Placement::new(cib), id)
-}
-
-/// The children of the `resources` section.
-fn top_level(cib: &Cib) -> impl Iterator<Item = Element> {
-    cib.resources().into_iter().flat_map(move |section| cib.children(section))
 }

@@ -1,11 +1,11 @@
 //! `resource cleanup` and `resource refresh`.
 
-use super::awaited::Expectation;
 use super::{active_nodes, budget};
 use crate::commands::cib;
-use crate::commands::cluster::{check_acls, refused, respell};
+use crate::commands::cluster::{check_acls, respell};
 use crate::commands::engine::guard;
 use crate::commands::preview::Scenario;
+use crate::run::Expectation;
 use crate::run::{Ctx, Done};
 use rhapsody_cib::{Cib, Element, duration};
 use rhapsody_engine::{AttributeUpdate, Scope, node_state};
@@ -38,7 +38,7 @@ pub async fn cleanup(ctx: &Ctx, mut params: Cleanup) -> Done<Cleaned> {
     for resource in [resource.clone()].into_iter().chain(checks.into_iter().map(Some)) {
         let scope = Scope { resource, node: node.clone(), strict };
         let cleaned = ctx.app.engine().cleanup(scope, operation.clone(), interval_ms).await;
-        cleaned.map_err(|error| refused(ctx, &error))?;
+        cleaned.map_err(|error| ctx.refused(&error))?;
     }
     let scope = Scope { resource: resource.clone(), node, strict };
     end_retried(ctx, &cib, &scope, operation.as_deref(), interval_ms).await;
@@ -55,7 +55,7 @@ pub async fn refresh(ctx: &Ctx, mut params: Refresh) -> Done<Cleaned> {
     let nodes = affected_nodes(ctx, node.as_deref()).await;
     let message = messages::resource_refresh_done(resource.as_deref(), &nodes);
     let (scope, cib) = (Scope { resource, node, strict }, cib::whole(ctx).await?);
-    ctx.app.engine().refresh(scope.clone()).await.map_err(|error| refused(ctx, &error))?;
+    ctx.app.engine().refresh(scope.clone()).await.map_err(|error| ctx.refused(&error))?;
     end_retried(ctx, &cib, &scope, None, None).await;
     Ok(report_success(ctx, message))
 }

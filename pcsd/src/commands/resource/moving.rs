@@ -4,7 +4,6 @@
 mod promotion;
 mod switchover;
 
-use super::awaited::Expectation;
 use super::undo_log::UndoEntry;
 use super::{
     Consequences, Roles, Step, Trial, budget, constraint_ids, effects_of, nodes_in_roles, primitives_of,
@@ -16,6 +15,7 @@ use crate::commands::preview::Scenario;
 use crate::commands::rolling::{advice, stale};
 use crate::commands::wait;
 use crate::local::cluster_files::own_name;
+use crate::run::Expectation;
 use crate::run::{Ctx, Done, Stop, commit};
 use rhapsody_cib::{Cib, ids};
 use rhapsody_engine::node_state;

@@ -1,6 +1,6 @@
 //! `resource.restart`: stops and starts a resource, everywhere or on one node, and leaves the configuration as it was.
 
-use super::awaited::{Expectation, recorded_failures};
+use super::awaited::recorded_failures;
 use super::stopping::StopLease;
 use super::undo_log::UndoEntry;
 use super::{Step, Trial, active_nodes, budget, retry, simulate};
@@ -8,6 +8,7 @@ use crate::commands::cib::{self, current};
 use crate::commands::cluster::respell;
 use crate::commands::preview::Scenario;
 use crate::commands::wait;
+use crate::run::Expectation;
 use crate::run::{Ctx, Done};
 use rhapsody_cib::{Cib, acl};
 use rhapsody_ops::awaited::Wish;

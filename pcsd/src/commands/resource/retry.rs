@@ -2,11 +2,10 @@
 
 use super::simulate;
 use crate::app::App;
-use crate::commands::cluster;
 use crate::commands::engine::guard;
-use crate::commands::rolling::background_ctx;
 use crate::duties::observer::{self, Interest};
 use crate::duties::{Next, Work};
+use crate::run::background_ctx;
 use crate::run::{Ctx, Done};
 use rhapsody_cib::Cib;
 use rhapsody_engine::{Scope, VersionKey};
@@ -77,7 +76,7 @@ pub async fn clear(ctx: &Ctx, clearings: Vec<Clearing>) -> Done {
         let scope = Scope { resource: Some(resource), node: Some(node), strict: true };
         let interval_ms = operation.map(|_| 0);
         let cleaned = ctx.app.engine().cleanup(scope, operation.map(str::to_owned), interval_ms).await;
-        cleaned.map_err(|error| cluster::refused(ctx, &error))?;
+        cleaned.map_err(|error| ctx.refused(&error))?;
     }
     Ok(())
 }

@@ -1,7 +1,7 @@
 //! `resource.disable_safe`, which disables resources only if no others are affected, and `resource.disable_simulate`.
 
-use super::awaited::Expectation;
 use super::{Consequences, Step, Trial, primitives_of};
+use crate::run::Expectation;
 use crate::run::{Ctx, Done, Stop, commit};
 use rhapsody_ops::resource::switch::Request;
 use rhapsody_ops::table;

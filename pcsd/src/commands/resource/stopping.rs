@@ -3,7 +3,6 @@
 
 use super::active_nodes;
 use crate::commands::cib::current;
-use crate::commands::cluster;
 use crate::run::{Ctx, Done, Stop};
 use rhapsody_cib::{Cib, Element};
 use rhapsody_engine::EngineError;
@@ -103,7 +102,7 @@ impl StopLease {
 
     async fn renew(&self, ctx: &Ctx, time: Duration) -> Done {
         let renewed = ctx.app.engine().keep_stopped(self.resource_ids.clone(), time, self.holder).await;
-        renewed.map_err(|error| cluster::refused(ctx, &error))
+        renewed.map_err(|error| ctx.refused(&error))
     }
 }
 
@@ -112,7 +111,7 @@ async fn becomes_idle(ctx: &Ctx) -> Done<bool> {
     match ctx.app.engine().wait_idle(POLL_INTERVAL).await {
         Ok(_) => Ok(true),
         Err(EngineError::Core(CoreError::Timeout) | EngineError::Timeout(_)) => Ok(false),
-        Err(error) => Err(cluster::refused(ctx, &error)),
+        Err(error) => Err(ctx.refused(&error)),
     }
 }
 

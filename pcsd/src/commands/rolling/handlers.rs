@@ -1,10 +1,11 @@
 //! The commands that begin or change a drain, a rolling reboot or a rehearsal. Each needs an unrestricted user.
 
-use super::{background_ctx, own_name, waits};
-use crate::commands::cluster::{self, lifecycle};
+use super::{own_name, waits};
+use crate::commands::cluster::lifecycle;
 use crate::commands::preview::Scenario;
 use crate::commands::readiness::planned::authorize;
 use crate::commands::{cib, remote_node};
+use crate::run::background_ctx;
 use crate::run::{Ctx, Done};
 use rhapsody_cib::Cib;
 use rhapsody_engine::Scope;
@@ -75,7 +76,7 @@ async fn reconnect(ctx: &Ctx, node: &str) -> Done {
     let is_down = view.node(node).is_some_and(|state| !state.online && !state.is_unclean());
     if is_down && view.members().all(|member| member != node) {
         let scope = Scope { resource: Some(node.to_owned()), node: None, strict: true };
-        ctx.app.engine().cleanup(scope, None, None).await.map_err(|error| cluster::refused(ctx, &error))?;
+        ctx.app.engine().cleanup(scope, None, None).await.map_err(|error| ctx.refused(&error))?;
     }
     Ok(())
 }

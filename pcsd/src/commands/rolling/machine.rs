@@ -77,7 +77,7 @@ impl Work for StartAfterReboot {
         if boot_id() == Some(previous_boot) {
             return Next::NEVER;
         }
-        let error = crate::local::node::start(app).await.err();
+        let error = crate::commands::cluster::node::start(app).await.err();
         clear_start_request(app);
         Next::NEVER.with_error(
             error.map(|error| {

@@ -8,7 +8,6 @@ pub mod handlers;
 mod inhibitors;
 pub mod machine;
 pub mod monitors;
-pub mod seen;
 pub mod stale;
 pub mod standby;
 pub mod start_state;
@@ -16,9 +15,8 @@ pub mod survey;
 pub mod waits;
 
 use crate::app::App;
-use crate::auth::User;
 use crate::duties::{Next, Work, observer};
-use crate::run::{Ctx, Sink};
+use crate::run::background_ctx;
 use rhapsody_procedures::Watch;
 use std::sync::Arc;
 
@@ -30,11 +28,6 @@ pub(super) fn now() -> i64 {
 /// The name of this node, from the engine if that is running.
 pub(super) async fn own_name(app: &App) -> String {
     app.engine().local_node().await.unwrap_or_else(|_| crate::local::cluster_files::own_name(app))
-}
-
-/// A superuser context for work that no client waits for.
-pub fn background_ctx(app: &Arc<App>) -> Ctx {
-    Ctx::new(app.clone(), User::superuser(), Default::default(), Sink::default())
 }
 
 /// Carries on the work of interrupted commands.

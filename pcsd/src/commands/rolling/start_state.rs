@@ -3,10 +3,11 @@
 //! The core joins with a transient `standby`, so that no resource starts before the configuration can be changed.
 //! This turns it into the permanent attribute that Pacemaker sets.
 
-use super::{background_ctx, now};
+use super::now;
 use crate::app::App;
-use crate::commands::{cib, cluster};
+use crate::commands::cib;
 use crate::duties::{Next, Work, observer};
+use crate::run::background_ctx;
 use crate::run::{Ctx, Done};
 use rhapsody_cib::Cib;
 use rhapsody_engine::AttributeUpdate;
@@ -69,7 +70,7 @@ async fn make_permanent(ctx: &Ctx, node: &str, value: &str) -> Done {
     update_cib(ctx, edit).await?;
     for name in ["standby", START_STATE] {
         let update = AttributeUpdate { node: None, name: name.to_owned(), value: None, dampen_ms: None };
-        ctx.app.engine().set_attribute(update).await.map_err(|error| cluster::refused(ctx, &error))?;
+        ctx.app.engine().set_attribute(update).await.map_err(|error| ctx.refused(&error))?;
     }
     Ok(())
 }

@@ -1,19 +1,16 @@
 //! Shows a client what its drain, return or rehearsal is waiting for. A command's reports arrive only with its response.
 
 use crate::commands::readiness::planned::authorize;
-use crate::run::{Ctx, Done};
+use crate::run::{Ctx, Done, sink::WaitSlot};
 use rhapsody_requests::rolling::WaitOf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
-/// The sentence about one command's wait.
-pub type Slot = Mutex<Option<String>>;
-
 /// The commands that run. An entry is dead once its command has ended.
 #[derive(Default)]
-pub struct Waits(Mutex<Vec<(WaitOf, Weak<Slot>)>>);
+pub struct Waits(Mutex<Vec<(WaitOf, Weak<WaitSlot>)>>);
 
 impl Waits {
-    fn running(&self) -> MutexGuard<'_, Vec<(WaitOf, Weak<Slot>)>> {
+    fn running(&self) -> MutexGuard<'_, Vec<(WaitOf, Weak<WaitSlot>)>> {
         let mut commands = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         commands.retain(|(_, slot)| slot.strong_count() > 0);
         commands

@@ -2,10 +2,11 @@
 
 use crate::commands::readiness::{self, planned};
 use crate::commands::resource::{retry, simulate};
-use crate::commands::rolling::{self, machine, monitors, seen, survey};
+use crate::commands::rolling::{self, machine, monitors, survey};
 use crate::commands::stonith::fence_test::probe::boot_id;
-use crate::commands::{cib, cluster, engine, replicas};
+use crate::commands::{cib, engine, replicas};
 use crate::duties::observer;
+use crate::local::seen;
 use crate::run::commit::{Attempt, apply};
 use crate::run::{Ctx, Done, cluster_lock};
 use rhapsody_cib::Cib;
@@ -43,7 +44,7 @@ impl Cluster for Ctx {
                 return Cluster::snapshot(self).await;
             };
             let read = observer::snapshot(&self.app, version).await;
-            let snapshot = read.map_err(|error| cluster::refused(self, &error))?;
+            let snapshot = read.map_err(|error| self.refused(&error))?;
             Ok((snapshot.cib, snapshot.key.map_or(0, |(_, epoch, ..)| epoch)))
         })
     }
@@ -73,12 +74,7 @@ impl Cluster for Ctx {
         let update =
             AttributeUpdate { node: Some(node.to_owned()), name: name.to_owned(), value, dampen_ms: None };
         Box::pin(async {
-            self.app
-                .engine()
-                .set_attribute(update)
-                .await
-                .map(drop)
-                .map_err(|error| cluster::refused(self, &error))
+            self.app.engine().set_attribute(update).await.map(drop).map_err(|error| self.refused(&error))
         })
     }
 

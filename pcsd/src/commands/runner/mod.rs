@@ -87,7 +87,7 @@ impl Process for Ctx {
     }
 
     fn background(&self) -> Arc<dyn Runner> {
-        Arc::new(rolling::background_ctx(&self.app))
+        Arc::new(crate::run::background_ctx(&self.app))
     }
 
     fn user(&self) -> String {

@@ -10,8 +10,7 @@ use rhapsody_requests::Nothing;
 use rhapsody_requests::fencing::CleanHistory;
 
 pub async fn show(ctx: &Ctx, _: Nothing) -> Done<Vec<FenceEvent>> {
-    let mut history =
-        ctx.app.engine().fence_history().await.map_err(|error| cluster::refused(ctx, &error))?;
+    let mut history = ctx.app.engine().fence_history().await.map_err(|error| ctx.refused(&error))?;
     if history.iter().any(|event| event.reason.is_none())
         && let Ok(snapshot) = ctx.app.engine().snapshot().await
         && let Ok(mut cib) = Cib::parse(&snapshot.cib)
@@ -28,7 +27,7 @@ pub async fn cleanup(ctx: &Ctx, mut params: CleanHistory) -> Done {
     params.node.iter_mut().for_each(|node| cluster::respell(ctx, node));
     cluster::check_acls(ctx).await?;
     let cleaned = messages::fence_history_cleaned_up(params.node.as_deref());
-    ctx.app.engine().clean_fence_history(params.node).await.map_err(|error| cluster::refused(ctx, &error))?;
+    ctx.app.engine().clean_fence_history(params.node).await.map_err(|error| ctx.refused(&error))?;
     ctx.info(cleaned);
     Ok(())
 }

@@ -2,6 +2,7 @@
 //! keeps log lines out of the CIB, which every reader sees.
 
 pub mod agent_log;
+pub mod boot_hold;
 pub mod containers;
 pub mod failures;
 pub mod journal;

@@ -4,8 +4,8 @@
 use super::survey::{self, Unfinished};
 use super::{Part, ask};
 use crate::app::App;
-use crate::commands::rolling::background_ctx;
 use crate::local::cluster_files;
+use crate::run::background_ctx;
 use futures_util::future::join_all;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

@@ -15,7 +15,7 @@ const STEPS_MAX: usize = 8;
 pub struct Starters {
     /// The starters of each unit that has been looked up.
     of: BTreeMap<String, Vec<String>>,
-    /// The units whose start a boot drops; see [`crate::local::boot_hold`].
+    /// The units whose start a boot drops; see [`crate::commands::units::boot_hold`].
     pub held: BTreeSet<String>,
 }
 

@@ -20,7 +20,6 @@ use super::{blocking, by_node, spares};
 use crate::app::App;
 use crate::auth::User;
 use crate::commands::calls::{CLUSTER_CHECK_NODE, CLUSTER_CHECK_READ, CLUSTER_CHECK_RESULTS, Json};
-use crate::commands::cluster;
 use crate::commands::remote_node::reach;
 use crate::commands::stonith::fence_test::survey;
 use crate::local::cluster_files;
@@ -182,7 +181,7 @@ async fn probe_node(ctx: &Ctx, depth: Depth) -> Done<NodeResults> {
         (cib, candidates, layout, remote, evidence)
     });
     let (cib, candidates, layout, remote, mut evidence) =
-        probed.await.map_err(|error| cluster::refused(ctx, &error))?;
+        probed.await.map_err(|error| ctx.refused(&error))?;
     let (connections, replica_findings, ()) = tokio::join!(
         reach::probe(&ctx.app, &here, remote),
         replication::probe(ctx, &cib, &here, &layout, &candidates),

@@ -8,12 +8,14 @@ use super::sharing::{self, Outcome};
 use crate::app::App;
 use crate::detectors::probes;
 use crate::duties::{Next, Work, observer};
+use crate::run::events::{ClusterEvent, EventKind, Hub};
 use rhapsody_cib::ClusterOptions;
 use rhapsody_engine::{EngineError, VersionKey, node_state};
 use rhapsody_readiness::budget::Effort;
 use rhapsody_readiness::tested::Checked;
 use rhapsody_readiness::{Evidence, ResourceProblem, Scope, Verdict, text};
 use rhapsody_reports::conditions::Trait;
+use serde_json::json;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -167,7 +169,7 @@ impl CheckReadiness {
         if verdict != self.announced {
             self.announced = verdict;
             tracing::info!("cluster check: {}", text::conclusion(readiness));
-            crate::http::v1::readiness::announce(app, readiness).await;
+            publish_verdict(app, readiness).await;
         }
     }
 }
@@ -200,6 +202,22 @@ async fn may_probe(app: &App, version: VersionKey) -> bool {
         node_state::dc(&view.cib) == Some(here.as_str())
             && !ClusterOptions::at(&view.cib, now).maintenance_mode()
     })
+}
+
+/// Publishes an event for a changed verdict.
+async fn publish_verdict(app: &Arc<App>, readiness: &Checked) {
+    let time_ms = jiff::Timestamp::now().as_millisecond() as u64;
+    let event = ClusterEvent {
+        id: format!("{time_ms}-readiness"),
+        kind: EventKind::Readiness,
+        code: "readiness".to_owned(),
+        time_ms,
+        text: text::conclusion(readiness),
+        failed: !readiness.ready,
+        fields: json!({"ready": readiness.ready, "verdict": Verdict::of(readiness).as_str()}),
+        ..Default::default()
+    };
+    Hub::get(app).await.push(event);
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 use super::NodeResults;
 use super::boot::{STARTERS, Starters, property, starters_in, units_in};
 use crate::app::App;
-use crate::local::boot_hold;
+use crate::commands::units::boot_hold;
 use rhapsody_agents_run::units;
 use rhapsody_cib::boolean;
 use rhapsody_engine::systemd;

@@ -37,7 +37,7 @@ pub use users::users_of;
 use super::probes::handed_cib;
 use super::{blocking, by_node};
 use crate::commands::calls::{CLUSTER_CHECK_COMPARE, CLUSTER_CHECK_USAGE, Json};
-use crate::commands::{cib, cluster};
+use crate::commands::cib;
 use crate::peers;
 use crate::run::{Ctx, Done};
 use host::Host;
@@ -120,7 +120,7 @@ pub async fn container_harms(ctx: &Ctx, candidates: Vec<Candidate>) -> Done<Harm
         containers::harms::find(&host)
     };
     match tokio::time::timeout(STEP_TIMEOUT, blocking(find)).await {
-        Ok(harms) => harms.map_err(|error| cluster::refused(ctx, &error)),
+        Ok(harms) => harms.map_err(|error| ctx.refused(&error)),
         Err(_) => {
             Ok(Harms { unknown: ["reading the units takes too long".to_owned()].into(), ..Harms::default() })
         }
@@ -158,7 +158,7 @@ async fn with_cib<T: Send + 'static>(
         return Err(ctx.stop(messages::request_refused("reading the files of the services takes too long")));
     };
     result
-        .map_err(|error| cluster::refused(ctx, &error))?
+        .map_err(|error| ctx.refused(&error))?
         .map_err(|error| ctx.stop(messages::account_lookup_failed(error)))
 }
 

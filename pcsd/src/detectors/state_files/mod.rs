@@ -256,7 +256,7 @@ pub fn warnings(app: &App, cib: &Cib) -> Vec<Condition> {
     // The duty that renews this node's report may be among them.
     let failing = of_each_node(app, app.duties.failing(), |report| report.failing_duties.clone());
     let mut warnings = findings_of(app, &app.state_files.known());
-    warnings.extend(scan::lost_conf(&app.paths).map(|text| Kind::FileDamaged.says(text)));
+    warnings.extend(crate::local::corosync::lost_conf(&app.paths).map(|text| Kind::FileDamaged.says(text)));
     warnings.extend(notices::warnings(&ignored(app), cib));
     for (node, duties) in failing {
         for (name, reason) in duties {

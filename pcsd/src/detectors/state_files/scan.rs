@@ -2,8 +2,8 @@
 
 use crate::app::App;
 use crate::auth::{permissions, tls};
-use crate::local::cluster_files::Target;
 use crate::local::settings::Settings;
+use crate::replication::node_files::Target;
 use rhapsody_conf::{Conf, Severity};
 use rhapsody_engine::corosync_conf;
 use rhapsody_engine::files::names_in;
@@ -184,19 +184,6 @@ fn json_files(app: &App) -> impl Iterator<Item = PathBuf> {
     let listed = [paths.state(), paths.pcsd(""), paths.cib()].into_iter().flat_map(in_directory);
     let others = [Target::DisasterRecovery.path(app), paths.sync_options()];
     listed.filter(move |path| *path != cache).chain(others)
-}
-
-/// Says how to restore a corosync.conf that was deleted, as a purge of the package corosync does. `cluster destroy`
-/// removes the copy too.
-pub fn lost_conf(paths: &rhapsody_host::Paths) -> Option<String> {
-    let (path, copy) = (paths.corosync_conf(), paths.corosync_conf_intact());
-    if !matches!(path.try_exists(), Ok(false)) {
-        return None;
-    }
-    let conf = Conf::parse(&rhapsody_host::text_file::read_settings(&copy).ok()?).ok()?;
-    let mode = if conf.inline_key().is_some() { 600 } else { 644 };
-    let (path, copy) = (path.display(), copy.display());
-    Some(format!("{path} is missing on this node; restore it with 'install -D -m {mode} {copy} {path}'"))
 }
 
 fn conf_damage(app: &App) -> Option<Damage> {

@@ -3,8 +3,8 @@
 use super::Refusal;
 use super::session::Session;
 use crate::app::App;
+use crate::http::admission::Peer;
 use crate::http::v1::events::{CONTENT_TYPE, Listener};
-use crate::server::Peer;
 use axum::body::Body;
 use axum::extract::{Extension, State};
 use axum::http::{HeaderMap, header};

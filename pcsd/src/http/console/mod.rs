@@ -4,8 +4,8 @@ mod backend;
 mod events;
 mod session;
 
+use super::admission::Peer;
 use crate::app::App;
-use crate::server::Peer;
 use axum::Router;
 use axum::body::Body;
 use axum::extract::{Extension, Path, State};

@@ -12,6 +12,7 @@ mod v0_cluster;
 mod v0_command;
 mod v0_daemons;
 mod v0_files;
+mod v0_nodes;
 mod v0_permissions;
 mod v0_sbd;
 mod v0_status;
@@ -102,9 +103,9 @@ pub static ROUTES: &[Route] = &[
 
     route!(Post "/remote/auth", Public, v0::auth),
     // Its body is authenticated by the cluster's key.
-    route!(Post "/remote/node_proof", Public, crate::auth::cluster_key::respond),
+    route!(Post "/remote/node_proof", Public, v0_nodes::node_proof),
     // Its body has a join token.
-    route!(Post "/remote/join", Public, crate::commands::cluster::join::member::respond),
+    route!(Post "/remote/join", Public, v0_nodes::join),
     route!(Any "/remote/check_auth", Token, v0::check_auth),
     route!(Any "/remote/renew_token", Token, v0::renew_token),
     route!(Any "/remote/capabilities", Token, v0::capabilities),
@@ -121,7 +122,7 @@ pub static ROUTES: &[Route] = &[
 
     route!(Any "/remote/known_hosts_change", Needs(Full), v0_sync::known_hosts_change),
     route!(Any "/remote/get_configs", Needs(Full), v0_sync::get_configs),
-    route!(Get "/remote/get_digests", Needs(Full), crate::replication::digests::respond),
+    route!(Get "/remote/get_digests", Needs(Full), v0_nodes::get_digests),
     route!(Any "/remote/set_configs", Needs(Full), v0_sync::set_configs),
     route!(Any "/remote/get_sync_capabilities", Token, v0_sync::get_sync_capabilities),
     route!(Any "/remote/get_cluster_known_hosts", Needs(Full), v0_sync::get_cluster_known_hosts),

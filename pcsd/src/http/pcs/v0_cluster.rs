@@ -2,8 +2,9 @@
 
 use super::v0_command::{self, context, reply};
 use crate::app::App;
+use crate::commands::cluster::node;
 use crate::http::{Call, Form, Reply};
-use crate::local::{cluster_files, node};
+use crate::local::cluster_files;
 use crate::run::Sink;
 use rhapsody_engine::EngineError;
 use rhapsody_reports::core::CoreError;

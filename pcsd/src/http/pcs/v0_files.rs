@@ -1,9 +1,10 @@
 //! v0: the files that other hosts write, remove and fetch on this one.
 
 use crate::commands::config::backup::restore_here;
+use crate::commands::config::tarball::{Backup, Scope};
 use crate::http::{Call, Reply};
-use crate::local::backup::{Backup, Scope};
-use crate::local::cluster_files::{self, Overwrite, Target};
+use crate::replication::node_files;
+use crate::replication::node_files::{Overwrite, Target};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use rhapsody_host::files;
 use serde_json::{Map, Value, json};
@@ -135,8 +136,8 @@ pub async fn set_corosync_conf(call: Call) -> Reply {
     // Only Rhapsody sends `if_newer`. pcs's clients expect exactly "Failed" as the error.
     let if_newer = form.get("if_newer").is_some();
     let generated_text = form.get("by_hand").is_none().then_some(text);
-    let result = cluster_files::replace_corosync_conf(&call.app, text, if_newer)
-        .and_then(|()| cluster_files::record_changed_conf(&call.app, generated_text));
+    let result = node_files::replace_corosync_conf(&call.app, text, if_newer)
+        .and_then(|()| node_files::record_changed_conf(&call.app, generated_text));
     match result {
         Ok(()) => Reply::text("Succeeded"),
         Err(error) => {

@@ -3,8 +3,9 @@
 use crate::app::App;
 use crate::auth::permissions;
 use crate::http::{Call, Reply};
-use crate::local::cluster_files::{self, Outcome, Overwrite, Target};
+use crate::local::cluster_files;
 use crate::peers::known_hosts::{Host, HostsFile};
+use crate::replication::node_files::{Outcome, Overwrite, Target};
 use crate::replication::{self, Kind};
 use serde::Serialize;
 use serde_json::{Map, Value, json};
@@ -79,9 +80,7 @@ pub async fn get_configs(call: Call) -> Result<Reply, Reply> {
     });
     let mut response = json!({"status": "ok", "cluster_name": name, "configs": configs});
     // The members would otherwise send their tokens to a host whose join may still fail.
-    if !crate::commands::access::sync_options::is_on(&call.app.paths)
-        || crate::commands::cluster::join::is_joining()
-    {
+    if !crate::local::sync_options::is_on(&call.app.paths) || crate::commands::cluster::join::is_joining() {
         response["paused"] = json!(true);
     }
     Ok(Reply::v0(&response))

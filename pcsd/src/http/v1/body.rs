@@ -5,7 +5,7 @@ use super::problem::Problem;
 use super::route::{Body, Route, Run};
 use super::{cluster_file, schema, validation, vocabulary};
 use crate::http::JSON;
-use crate::server::admission::header_text;
+use crate::http::admission::header_text;
 use axum::body::Bytes;
 use axum::http::{HeaderMap, Method, header};
 use rhapsody_ops::plan::Wanted;

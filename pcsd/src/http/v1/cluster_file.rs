@@ -3,7 +3,7 @@
 use super::dispatch::{Call, HandlerResult};
 use super::problem::Problem;
 use super::{conditions, view};
-use crate::server::admission::header_text;
+use crate::http::admission::header_text;
 use axum::body::Bytes;
 use axum::http::{HeaderMap, header};
 use rhapsody_agents_run::installed::Installed;

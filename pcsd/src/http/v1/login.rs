@@ -5,7 +5,7 @@ use super::dispatch::{Call, HandlerResult};
 use super::problem::Problem;
 use super::route::Route;
 use crate::auth::{self, refusals};
-use crate::server::admission;
+use crate::http::admission;
 use rhapsody_reports::messages;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -40,12 +40,6 @@ pub use dispatch::router;
 #[derive(Default)]
 pub struct State {
     views: view::Cache,
-    pub events: events::Hub,
     idempotency: idempotency::Store,
     requests: metrics::Requests,
-}
-
-/// No update under these locks leaves its data inconsistent, so poisoning is ignored.
-fn lock<T>(mutex: &std::sync::Mutex<T>) -> std::sync::MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
 }

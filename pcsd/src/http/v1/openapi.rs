@@ -199,7 +199,7 @@ fn responses(route: &Route, generator: &mut SchemaGenerator) -> Value {
         Action::Serve { content_type: events::CONTENT_TYPE, .. } => {
             responses["200"]["description"] = json!("Server-sent events; the data of each is a ClusterEvent");
             responses["200"]["content"][content_type]["x-data-schema"] =
-                schema::for_type::<events::ClusterEvent>(generator);
+                schema::for_type::<crate::run::events::ClusterEvent>(generator);
         }
         Action::Serve { .. } if route.is_health_check() => {
             responses["503"] = response("Not healthy", JSON, body)

@@ -1,7 +1,7 @@
 //! Query parameters. An unknown one is refused: a misspelt `dry_run` must not change the cluster.
 
-use super::events::EventKind;
 use super::problem::Problem;
+use crate::run::events::EventKind;
 use rhapsody_cib::time::input::duration_s;
 use schemars::SchemaGenerator;
 use serde_json::{Value, json};

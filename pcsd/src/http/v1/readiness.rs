@@ -1,17 +1,14 @@
-//! `/v1/problems`, `/v1/readiness`, and the verdict as an event.
+//! `/v1/problems` and `/v1/readiness`.
 
 use super::dispatch::{Call, HandlerResult};
-use super::events::{ClusterEvent, EventKind, Hub};
 use super::{execute, view};
-use crate::app::App;
 use crate::http::JSON;
+use rhapsody_readiness::Verdict;
 use rhapsody_readiness::tested::Checked;
-use rhapsody_readiness::{Verdict, text};
 use rhapsody_reports::conditions::Condition;
 use rhapsody_reports::messages;
 use rhapsody_requests::readiness::ReadinessAnswer;
 use serde_json::json;
-use std::sync::Arc;
 
 pub async fn problems(call: Call) -> HandlerResult {
     let view = view::get(&call.app, &call.user).await?;
@@ -29,20 +26,4 @@ pub async fn get(call: Call) -> HandlerResult {
     let readiness: Checked = serde_json::from_value(result).map_err(|_| messages::internal_error())?;
     let response = ReadinessAnswer::new(&readiness, Verdict::of(&readiness).as_str());
     Ok(call.reply(200, JSON, json!(response).to_string().into()))
-}
-
-/// Publishes an event for a changed verdict.
-pub async fn announce(app: &Arc<App>, readiness: &Checked) {
-    let time_ms = jiff::Timestamp::now().as_millisecond() as u64;
-    let event = ClusterEvent {
-        id: format!("{time_ms}-readiness"),
-        kind: EventKind::Readiness,
-        code: "readiness".to_owned(),
-        time_ms,
-        text: text::conclusion(readiness),
-        failed: !readiness.ready,
-        fields: json!({"ready": readiness.ready, "verdict": Verdict::of(readiness).as_str()}),
-        ..Default::default()
-    };
-    Hub::get(app).await.push(event);
 }

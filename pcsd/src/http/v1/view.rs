@@ -1,8 +1,8 @@
 //! The cluster as one user may see it. It is computed once for each state of the CIB and shared by all reads.
 
-use super::lock;
 use super::problem::Problem;
 use crate::app::App;
+use crate::app::lock;
 use crate::auth::User;
 use crate::auth::acl_filter;
 use crate::run::versions;

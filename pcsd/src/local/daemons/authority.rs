@@ -45,7 +45,7 @@ fn issue(
 
 /// Generates the authority and the witness's server certificate.
 pub fn create(paths: &Paths) -> Result<()> {
-    let (authority_key, server_key) = (crate::auth::tls::new_key()?, crate::auth::tls::new_key()?);
+    let (authority_key, server_key) = (crate::local::keys::new_key()?, crate::local::keys::new_key()?);
     let server = issue(SERVER_NAME, ExtendedKeyUsagePurpose::ServerAuth, &server_key, &authority_key)?;
     // The last file marks the set as complete.
     for (path, text) in [

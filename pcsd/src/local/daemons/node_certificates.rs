@@ -14,7 +14,7 @@ use std::path::Path;
 /// Generates a key and the PKCS#10 request for it.
 pub fn request(cluster: &str) -> Result<(KeyPair, Vec<u8>)> {
     nss::check_cluster_name(cluster)?;
-    let key = crate::auth::tls::new_key()?;
+    let key = crate::local::keys::new_key()?;
     let request = authority::params_for(cluster).serialize_request(&key)?.der().to_vec();
     Ok((key, request))
 }

@@ -1,7 +1,7 @@
 //! Copies of the files with a site's limits on pcsd. The files belong to the package pcs, whose purge deletes them.
 //! While a file is missing, its copy takes its place, because a missing rule is no permission.
 
-use crate::auth::pam;
+use crate::local::pam;
 use anyhow::Context;
 use rhapsody_agents_run::environment_file;
 use rhapsody_host::{Paths, files};

@@ -11,7 +11,7 @@ mod tests;
 mod units;
 mod variables;
 
-use crate::auth::{self, pam};
+use super::pam;
 use kept::PAM_FILE;
 use rhapsody_engine::EngineKind;
 use rhapsody_host::Paths;
@@ -88,7 +88,7 @@ impl List {
         if !std::fs::read(paths.at(PAM_FILE)).is_ok_and(|rules| !pam::is_file_of_pcs(&rules)) {
             return;
         }
-        if paths.is_system() && !auth::uses_pam(paths) {
+        if paths.is_system() && !pam::is_used(paths) {
             let fix = "pcsd uses PAM only if libpam is installed and /etc/pam.d/rhapsody exists";
             self.ignore(PAM_FILE, &format!("The rules in {PAM_FILE} have no effect"), fix);
         } else {
@@ -99,7 +99,7 @@ impl List {
     fn add_missing(&mut self, paths: &Paths, file: &str) {
         let Some(copy) = kept::in_use(paths, file) else { return };
         let copy = copy.to_string_lossy();
-        let result = if file == PAM_FILE && auth::uses_pam(paths) && !pam::reads_copies() {
+        let result = if file == PAM_FILE && pam::is_used(paths) && !pam::reads_copies() {
             "refuses all logins, because this PAM cannot read its last copy"
         } else {
             "goes on with its last copy"

@@ -5,7 +5,6 @@ pub mod store;
 
 use crate::app::App;
 use crate::auth::User;
-use crate::commands::remote_node::delivery;
 use crate::local::cluster_files;
 use crate::peers::{self, PeerError, Responses};
 use crate::replication::{self, Kind, Occasion, Records};
@@ -30,16 +29,11 @@ pub struct Secrets {
     store: Mutex<Store>,
     /// The secrets that each other node had at the last exchange with it.
     names_by_peer: Mutex<BTreeMap<String, Vec<SecretName>>>,
-    pub remote: delivery::Answers,
 }
 
 impl Secrets {
     pub fn new(paths: &Paths) -> Secrets {
-        Secrets {
-            store: Mutex::new(Store::new(paths)),
-            names_by_peer: Mutex::default(),
-            remote: Default::default(),
-        }
+        Secrets { store: Mutex::new(Store::new(paths)), names_by_peer: Mutex::default() }
     }
 
     pub fn store(&self) -> MutexGuard<'_, Store> {
@@ -175,11 +169,7 @@ pub fn warnings(app: &App, cib: &Cib) -> Vec<Condition> {
     }
     let mut names_by_node = app.secrets.names_by_peer().clone();
     names_by_node.insert(cluster_files::own_name(app), app.secrets.store().names());
-    needed
-        .iter()
-        .filter_map(|name| missing_warning(name, &names_by_node))
-        .chain(delivery::warnings(app, cib))
-        .collect()
+    needed.iter().filter_map(|name| missing_warning(name, &names_by_node)).collect()
 }
 
 fn missing_warning(

@@ -1,14 +1,14 @@
-//! `/remote/join`: the member's side of a join.
+//! The member's side of a join.
 
 use super::store::{self, Grant};
 use super::tokens::stored;
 use super::{Application, PATH, Verdict, problems};
+use crate::app::App;
 use crate::auth::{Login, User};
 use crate::commands::access::hosts;
 use crate::commands::cluster::lifecycle;
 use crate::commands::conf::nodes;
 use crate::commands::{conf, runner};
-use crate::http::{Call, HTML, Reply};
 use crate::local::cluster_files;
 use crate::peers::known_hosts::Host;
 use crate::peers::{self, PeerRequest};
@@ -25,6 +25,7 @@ use rhapsody_requests::wait::Wait;
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
+use std::sync::Arc;
 use std::time::Duration;
 
 /// The user under which wrong tokens are throttled and logged. No account can have this name.
@@ -33,30 +34,35 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(30);
 /// A host has at most one address for each link, and one for each that the member is known by.
 const ADDRESSES_MAX: usize = 16;
 
-pub async fn respond(call: Call) -> Reply {
-    let Some(application) = serde_json::from_slice(&call.body).ok().filter(is_well_formed) else {
-        return Reply::refused("This is no request of 'rhapsody cluster join'");
-    };
-    let ctx = Ctx::new(call.app.clone(), User::superuser(), Default::default(), Sink::default());
+/// Why a request gets no verdict.
+pub enum Refusal {
+    Malformed,
+    TooManyAttempts,
+}
+
+/// Handles the request of the client at the address `peer`.
+pub async fn handle(app: &Arc<App>, peer: &Arc<str>, body: &[u8]) -> Result<Verdict, Refusal> {
+    let application = serde_json::from_slice(body).ok().filter(is_well_formed).ok_or(Refusal::Malformed)?;
+    let ctx = Ctx::new(app.clone(), User::superuser(), Default::default(), Sink::default());
     let mut grant = None;
     let check = async {
         let found = find(&ctx, &application);
         grant = found.inspect_err(|reason| tracing::error!("{reason}")).ok().flatten();
         grant.is_some()
     };
-    if call.app.logins.attempt(&call.peer, THROTTLED_AS, check).await == Login::TooMany {
-        return Reply::new(429, HTML, "Too many attempts to join are waiting; try again later");
+    if app.logins.attempt(peer, THROTTLED_AS, check).await == Login::TooMany {
+        return Err(Refusal::TooManyAttempts);
     }
     let Some(grant) = grant else {
-        call.app.refusals.log(THROTTLED_AS, &call.peer);
+        app.refusals.log(THROTTLED_AS, peer);
         let reports = vec![Report::error(messages::join_token_not_accepted())];
-        return Reply::json(&Verdict { reports, ..Verdict::default() });
+        return Ok(Verdict { reports, ..Verdict::default() });
     };
 
     let (name, mut creator) = (grant.node.name, User::named(&grant.created_by));
-    creator.origin.address = Some(call.peer.clone());
+    creator.origin.address = Some(peer.clone());
     let words = format!("{} {name}", crate::run::words(CLUSTER_JOIN.name));
-    let record = audit::PendingRecord::begin(&call.app, &creator, words).await;
+    let record = audit::PendingRecord::begin(app, &creator, words).await;
     let mut verdict = Verdict::default();
     let has_joined = join(&ctx, &name, &application, &mut verdict).await.is_ok();
     ctx.unlock_cluster();
@@ -68,7 +74,7 @@ pub async fn respond(call: Call) -> Reply {
     } else if !ctx.reports.has_errors() {
         reports.push(Report::error(messages::internal_error()));
     }
-    Reply::json(&Verdict { reports, ..verdict })
+    Ok(Verdict { reports, ..verdict })
 }
 
 /// The entry is stored on all nodes, and its token becomes part of a header.

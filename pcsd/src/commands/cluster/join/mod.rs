@@ -35,7 +35,7 @@ struct Application {
 
 /// The response. The join has failed if it has an error.
 #[derive(Default, Serialize, Deserialize)]
-struct Verdict {
+pub struct Verdict {
     reports: Vec<Report>,
     /// The name of the cluster, if the host may have got its files, and the members have taken it out again.
     #[serde(default)]

@@ -3,8 +3,9 @@
 use super::addresses::{self, Network};
 use super::{Application, PATH, Verdict, has_cluster, own_entry, require_no_cluster};
 use crate::auth::permissions;
+use crate::commands::cluster::node;
 use crate::commands::conf;
-use crate::local::{cluster_files, node};
+use crate::local::cluster_files;
 use crate::peers::known_hosts::Host;
 use crate::peers::{self, PeerError};
 use crate::run::{Ctx, Done, Stop, stop_unless};

@@ -1,7 +1,7 @@
 //! `cluster node remove` and `cluster node clear`.
 
 use super::run_on_copy;
-use crate::commands::cluster::{self, lifecycle};
+use crate::commands::cluster::lifecycle;
 use crate::commands::conf::{self, version};
 use crate::commands::config::newest::Copies;
 use crate::commands::stonith::sbd;
@@ -121,7 +121,7 @@ pub async fn clear(ctx: &Ctx, params: ClearNode) -> Done {
     let name = &params.node_name;
     let forced = params.allow_clear_cluster_node || params.force_flags.force();
     if cluster_files::node_names(&ctx.app).contains(name) {
-        let members = ctx.app.engine().members().await.map_err(|error| cluster::refused(ctx, &error))?;
+        let members = ctx.app.engine().members().await.map_err(|error| ctx.refused(&error))?;
         if members.members.iter().any(|member| member.name == *name && member.online) {
             return Err(ctx.stop(messages::node_to_clear_is_still_in_cluster_online(name)));
         }

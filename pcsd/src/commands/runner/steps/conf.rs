@@ -3,8 +3,9 @@
 use super::Results;
 use crate::commands::access::hosts::unreachable_report;
 use crate::commands::runner::nodes::{QUERY_TIMEOUT, skippable};
-use crate::local::cluster_files::{self, NOT_NEWER};
+use crate::local::cluster_files;
 use crate::peers::{self, PeerError, PeerRequest};
+use crate::replication::node_files::NOT_NEWER;
 use crate::run::Ctx;
 use rhapsody_procedures::files::Outcome;
 use rhapsody_reports::{Report, messages};

@@ -3,12 +3,12 @@
 use super::send_each;
 use crate::auth::permissions;
 use crate::commands::access::hosts::unreachable_report;
+use crate::commands::cluster::node;
 use crate::commands::cluster::setup::put_files;
 use crate::commands::conf;
-use crate::local::cluster_files::Target;
-use crate::local::node;
 use crate::peers::known_hosts::Host;
 use crate::peers::{self, PeerRequest};
+use crate::replication::node_files::Target;
 use crate::run::{Ctx, Done, Stop};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use rhapsody_conf::Conf;

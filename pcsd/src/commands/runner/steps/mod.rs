@@ -10,8 +10,8 @@ use crate::commands::access::hosts::unreachable_report;
 use crate::commands::cluster::setup;
 use crate::commands::quorum::device;
 use crate::commands::services;
-use crate::http;
 use crate::local::daemons::Daemon;
+use crate::peers::form;
 use crate::peers::{self, PeerError, PeerRequest};
 use crate::run::{Ctx, Done};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
@@ -182,7 +182,7 @@ async fn control_sbd(ctx: &Ctx, nodes: &[String], action: ServiceAction) -> Outc
 }
 
 async fn restore(ctx: &Ctx, nodes: &[String], tarball: &[u8]) -> Outcome {
-    let form = http::encode_bytes(&[("tarball", tarball), ("as_is", b"1")]);
+    let form = form::encode_bytes(&[("tarball", tarball), ("as_is", b"1")]);
     let request = PeerRequest { form: Some(form), ..PeerRequest::get("remote/config_restore", &ctx.user) };
     let judge = |text: &str| match text.trim() {
         "Succeeded" => Ok(Some(messages::config_restore_success())),

@@ -119,7 +119,7 @@ async fn test(ctx: &Ctx, request: Test, is_forced: bool) -> Done<Vec<TestedNode>
         Some(node) => return Err(ctx.stop(messages::node_not_found_in_cluster(&[node], &facts.nodes))),
         None => facts.nodes.clone(),
     };
-    let quorum = ctx.app.engine().quorum().await.map_err(|error| cluster::refused(ctx, &error))?;
+    let quorum = ctx.app.engine().quorum().await.map_err(|error| ctx.refused(&error))?;
     if request.really
         && let Some(reason) = reboot::refusal(&facts.conf, &quorum, request.node.as_deref())
     {
@@ -152,7 +152,7 @@ async fn read_cluster(ctx: &Ctx) -> Done<Facts> {
     let conf =
         crate::local::corosync::text(&ctx.app.paths).ok().flatten().and_then(|text| Conf::parse(&text).ok());
     let conf = conf.ok_or_else(|| ctx.stop(messages::unable_to_read_corosync_config_no_cluster()))?;
-    let view = ctx.app.engine().members().await.map_err(|error| cluster::refused(ctx, &error))?;
+    let view = ctx.app.engine().members().await.map_err(|error| ctx.refused(&error))?;
     let mut members: Vec<_> =
         view.members.iter().filter(|member| member.online).map(|member| member.name.clone()).collect();
     members.sort_by_key(|name| *name != view.local);

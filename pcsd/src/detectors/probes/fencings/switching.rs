@@ -5,8 +5,8 @@
 use super::{boots, share, update};
 use crate::app::App;
 use crate::commands::log;
-use crate::commands::rolling::background_ctx;
 use crate::run::Ctx;
+use crate::run::background_ctx;
 use rhapsody_cib::sbd::WATCHDOG_AGENT;
 use rhapsody_engine::EngineError;
 use rhapsody_fencing::devices::Device;

@@ -8,7 +8,6 @@ use super::cache::{Cache, Inputs, PREDICTION_AGE_MAX, Prediction, REST_MAX, now_
 use crate::app::App;
 use crate::auth::User;
 use crate::commands::calls::{CLUSTER_CHECK_PREDICTION, Json};
-use crate::commands::cluster;
 use crate::duties::observer;
 use crate::peers;
 use crate::run::{Ctx, Done};
@@ -164,7 +163,7 @@ where
 /// Handles another node's request for the prediction of the inputs with this digest.
 pub async fn serve(ctx: &Ctx, request: Json<Digest>) -> Done<Json<Answer>> {
     let answered = answer(&ctx.app.readiness, request.json, Box::pin(Inputs::read(&ctx.app))).await;
-    answered.map(Json::from).map_err(|error| cluster::refused(ctx, &error))
+    answered.map(Json::from).map_err(|error| ctx.refused(&error))
 }
 
 /// `present` is awaited only if no recent prediction has the wanted inputs.

@@ -2,7 +2,6 @@
 
 use super::{Record, Records, Run};
 use crate::app::App;
-use crate::commands::rolling::background_ctx;
 use crate::detectors::probes::cache::SMALL_CIB_BYTES;
 use crate::detectors::probes::fencings::{self, Tracker};
 use crate::detectors::spares::reader::Reader;
@@ -10,6 +9,7 @@ use crate::detectors::spares::usage::Port;
 use crate::detectors::spares::{Host, collect, in_round, on_host};
 use crate::duties::{Next, Work, observer};
 use crate::local::cluster_files;
+use crate::run::background_ctx;
 use crate::run::{Ctx, Done};
 use rhapsody_cib::Cib;
 use rhapsody_engine::VersionKey;

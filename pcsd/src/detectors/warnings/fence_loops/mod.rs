@@ -3,18 +3,17 @@
 //! Nothing here ends such a loop. That would take an end of the probes, which alone find a second copy of the service.
 
 mod notice;
-mod record;
 #[cfg(test)]
 mod tests;
 
 pub use notice::Notice;
-pub use record::Record;
 
 use crate::app::App;
 use crate::duties::observer::{self, Interest};
 use crate::duties::{Next, Work};
-use crate::http::v1::events::Hub;
-use record::FailedStop;
+use crate::run::events::Hub;
+use crate::run::events::fencings;
+use crate::run::events::fencings::FailedStop;
 use rhapsody_cib::Cib;
 use rhapsody_host::now_ms;
 use rhapsody_ops::plan::FENCING_BAN_PREFIX;
@@ -64,7 +63,7 @@ impl WatchFencings {
 }
 
 fn failed_stops(app: &App) -> Vec<FailedStop> {
-    app.v1.events.read_fencings(|record| record.failed_stops().to_vec())
+    app.events.read_fencings(|record| record.failed_stops().to_vec())
 }
 
 /// Whether [`notices`] may have changed without a change of the configuration.
@@ -84,17 +83,17 @@ pub fn warnings(app: &App, cib: &Cib) -> Vec<Condition> {
 /// Adds the reasons that the engine does not know. Pacemaker knows none, and ours lacks that of a DC which has had itself
 /// fenced. `secrets` are masked.
 pub fn add_reasons(app: &App, history: &mut [FenceEvent], secrets: &BTreeSet<String>) {
-    app.v1.events.read_fencings(|journal| {
+    app.events.read_fencings(|journal| {
         for event in history.iter_mut().filter(|event| event.reason.is_none()) {
             let is_test = app
                 .readiness
                 .switched_at(&event.target)
                 .zip(event.completed)
-                .is_some_and(|(at, end)| at.abs_diff(end) <= record::SKEW_S);
+                .is_some_and(|(at, end)| at.abs_diff(end) <= fencings::SKEW_S);
             let is_requested =
                 (is_test || event.client.starts_with("stonith_admin")) && event.state != FenceState::Failed;
             let cause = if is_requested { Some("it was asked for") } else { journal.cause(event) };
-            event.reason = cause.map(|cause| record::quote(cause, secrets));
+            event.reason = cause.map(|cause| fencings::quote(cause, secrets));
         }
     });
 }

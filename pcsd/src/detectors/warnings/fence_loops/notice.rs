@@ -1,6 +1,6 @@
 //! Words the fencing loops, and the bans that version 0.5.0 has stored.
 
-use super::record::{BOOT_MS, FailedStop, quote};
+use crate::run::events::fencings::{BOOT_MS, FailedStop, quote};
 use rhapsody_cib::{Cib, constraints, secrets};
 use rhapsody_engine::node_state;
 use rhapsody_ops::plan::FENCING_BAN_PREFIX;

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::commands::test_clusters::{DB, WEB, cluster};
+use crate::run::events::fencings::Record;
 use rhapsody_reports::core::{Detection, Event, EventData};
 
 const GROUP: &str = "<group id='g'><primitive id='link' class='ocf' provider='heartbeat' type='Dummy'/>\
@@ -16,7 +17,7 @@ fn journal(text: &str) -> Record {
         wall_ms += 10_000;
         let data = match entry.split(' ').collect::<Vec<_>>()[..] {
             ["later"] => {
-                wall_ms += 2 * record::BOOT_MS;
+                wall_ms += 2 * fencings::BOOT_MS;
                 continue;
             }
             ["started"] => EventData::Started { incarnation: None, epoch: None },

@@ -1,11 +1,12 @@
 //! One reader of the hub's events, for `/v1/events` or the console. It sees only what its user may see.
 
-use super::{ClusterEvent, Hub, KEEP_ALIVE, authorize};
+use super::{KEEP_ALIVE, authorize};
 use crate::app::App;
+use crate::app::lock;
 use crate::auth::User;
-use crate::http::v1::lock;
+use crate::http::admission::Peer;
 use crate::http::v1::problem::Problem;
-use crate::server::Peer;
+use crate::run::events::{ClusterEvent, Hub};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -68,7 +69,7 @@ impl Listener {
             return Some(vec![gap]);
         }
         let batch = loop {
-            let batch = lock(&self.app.v1.events.log).read(self.id)?;
+            let batch = lock(&self.app.events.log).read(self.id)?;
             if !batch.is_empty() || tokio::time::timeout(KEEP_ALIVE, self.published.changed()).await.is_err()
             {
                 break batch;
@@ -93,7 +94,7 @@ impl Listener {
 
 impl Drop for Listener {
     fn drop(&mut self) {
-        lock(&self.app.v1.events.log).unregister(self.id);
+        lock(&self.app.events.log).unregister(self.id);
         let close = self.close.clone();
         if let Ok(runtime) = tokio::runtime::Handle::try_current() {
             runtime.spawn(async move {

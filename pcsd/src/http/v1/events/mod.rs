@@ -1,17 +1,11 @@
-//! The cluster's events and recent failovers, and who may see them.
+//! The cluster's events and recent failovers for clients, and who may see them.
 //!
-//! The [`Hub`] follows the engine and appends each event to a log. Each [`Listener`] reads that log at its own pace.
+//! Each [`Listener`] reads the log of the [`Hub`] at its own pace.
 
-mod event;
-mod hub;
 mod listener;
-mod log;
 mod sse;
 
-pub use event::{ClusterEvent, EventKind};
-pub use hub::{FollowEvents, Hub};
 pub use listener::Listener;
-pub use log::LISTENERS_MAX;
 pub use sse::{CONTENT_TYPE, serve};
 
 use super::problem::Problem;
@@ -19,6 +13,7 @@ use super::view;
 use crate::app::App;
 use crate::auth::User;
 use crate::auth::permissions::{Access, Permission};
+use crate::run::events::Hub;
 use rhapsody_event_log::failover::Failover;
 use rhapsody_reports::messages;
 use std::collections::BTreeSet;

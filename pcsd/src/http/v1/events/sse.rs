@@ -1,8 +1,9 @@
 //! `GET /v1/events`: a listener's events as server-sent events.
 
-use super::{EventKind, KEEP_ALIVE, Listener};
+use super::{KEEP_ALIVE, Listener};
+use crate::http::admission::{self, header_text};
 use crate::http::v1::dispatch::{Call, HandlerResult};
-use crate::server::admission::{self, header_text};
+use crate::run::events::EventKind;
 use axum::body::Body;
 use axum::http::{HeaderName, header};
 use axum::response::IntoResponse;

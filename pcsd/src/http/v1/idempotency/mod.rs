@@ -11,10 +11,10 @@ pub use store::Store;
 
 use super::dispatch::{Call, HandlerResult};
 use super::execute::Outcome;
-use super::lock;
 use super::problem::Problem;
 use super::query::DRY_RUN;
 use super::route::{Route, declaration};
+use crate::app::lock;
 use crate::commands::calls::{IDEMPOTENCY_PART, Json};
 use crate::local::cluster_files;
 use crate::peers::Responses;

@@ -1,7 +1,7 @@
 //! This node's records of requests with an `Idempotency-Key`: one file for each, which survives a power cut.
 
+use crate::app::lock;
 use crate::http::v1::execute::Outcome;
-use crate::http::v1::lock;
 use crate::http::v1::problem::Problem;
 use rhapsody_engine::files::names_in;
 use rhapsody_host::state::StateFile;

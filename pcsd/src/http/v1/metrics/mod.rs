@@ -11,11 +11,11 @@ mod volumes;
 pub use requests::Requests;
 
 use super::dispatch::{Call, HandlerResult};
-use super::events::Hub;
 use super::view::{self, View};
 use crate::app::App;
 use crate::detectors::warnings::link_quality;
-use crate::server::admission::{self, header_text};
+use crate::http::admission::{self, header_text};
+use crate::run::events::Hub;
 use axum::http::header;
 use rhapsody_reports::messages;
 use scrape::Scrape;

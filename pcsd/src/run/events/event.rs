@@ -106,7 +106,7 @@ impl From<Event> for ClusterEvent {
 
 impl ClusterEvent {
     /// The event for the start of a failover, or for its end if it has a duration.
-    pub(super) fn from_failover(failover: Failover, time_ms: u64) -> ClusterEvent {
+    pub fn from_failover(failover: Failover, time_ms: u64) -> ClusterEvent {
         let (phase, text) = match failover.duration_ms {
             Some(ms) => ("end", format!("the failover ended after {ms} ms")),
             None => ("start", failover.reason()),
@@ -126,7 +126,7 @@ impl ClusterEvent {
     }
 
     /// The event that warns a listener that it may have missed others.
-    pub(super) fn gap(time_ms: u64, reason: &str) -> ClusterEvent {
+    pub fn gap(time_ms: u64, reason: &str) -> ClusterEvent {
         ClusterEvent {
             id: format!("{time_ms}-gap"),
             kind: EventKind::Gap,
@@ -138,7 +138,7 @@ impl ClusterEvent {
     }
 
     /// Returns a copy in whose text and string fields the secrets are masked.
-    pub(super) fn without_secrets(&self, hidden: &BTreeSet<String>) -> ClusterEvent {
+    pub fn without_secrets(&self, hidden: &BTreeSet<String>) -> ClusterEvent {
         let mut event = self.clone();
         for value in event.fields.as_object_mut().into_iter().flat_map(|fields| fields.values_mut()) {
             if let Value::String(text) = value {
@@ -150,7 +150,7 @@ impl ClusterEvent {
     }
 
     /// Formats the event as a server-sent event. Compact JSON has no line breaks, so one `data` line suffices.
-    pub(super) fn frame(&self) -> String {
+    pub fn frame(&self) -> String {
         let (kind, data) = (json!(self.kind), serde_json::to_string(self).unwrap_or_default());
         format!("id: {}\nevent: {}\ndata: {data}\n\n", self.id, kind.as_str().unwrap_or_default())
     }

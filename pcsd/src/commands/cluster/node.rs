@@ -1,8 +1,8 @@
 //! This node's part of the commands that run on many nodes: start, stop, destroy and status.
 
-use super::cluster_files;
 use crate::app::App;
 use crate::duties::{Id, Job, Next, Work};
+use crate::replication::node_files;
 use rhapsody_engine::{EngineError, Leftovers, Snapshot};
 use rhapsody_host::files;
 use rhapsody_procedures::records;
@@ -73,7 +73,7 @@ pub async fn destroy(app: &App) -> Result<(), String> {
         tracing::warn!("systemd daemon-reload failed: {error}");
     }
     crate::local::daemons::leave_cluster(app).await.map_err(|error| format!("{error:#}"))?;
-    cluster_files::remove_all(app).await.map_err(|error| {
+    node_files::remove_all(app).await.map_err(|error| {
         tracing::error!("{error:#}");
         format!("{error:#}")
     })

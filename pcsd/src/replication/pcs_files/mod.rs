@@ -8,9 +8,9 @@ mod pcs;
 
 pub use pcs::{DIRECTORY as PCS_DIRECTORY, PcsFiles, is_foreign, unused_known_hosts};
 
-use super::stamps::Stamps;
 use crate::app::App;
 use crate::duties::{Id, Job, Next, Work};
+use crate::local::stamps::Stamps;
 use rhapsody_host::Paths;
 use rustix::fs::inotify::{self, CreateFlags, WatchFlags};
 use std::path::PathBuf;

@@ -3,9 +3,9 @@
 
 mod period;
 
-use super::host_info;
 use crate::app::App;
 use crate::auth::User;
+use crate::local::host_info;
 use crate::status;
 use period::Period;
 use rhapsody_cib::{Cib, secrets};

@@ -1,15 +1,19 @@
 //! Admission of requests. Every route authenticates the caller first, and only then reads the body, with limits on its
 //! size and time.
 
-use super::request_cost::{cost, is_too_costly};
-use super::{Peer, kib};
+pub mod connection_limits;
+pub mod request_cost;
+
 use crate::app::App;
 use crate::auth::accounts::Lookup;
 use crate::auth::permissions::{Access, Permission};
 use crate::auth::{User, api_tokens, cookies, expired, pcs_users};
 use axum::body::{Body, Bytes, HttpBody};
 use axum::http::{HeaderMap, HeaderName, header};
+use connection_limits::Slot;
+use request_cost::{cost, is_too_costly};
 use rhapsody_host::home;
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::OwnedSemaphorePermit;
 
@@ -22,6 +26,16 @@ const PERMIT_TIME_MAX: Duration = Duration::from_secs(60);
 
 /// The HTTP status and the reason with which a request is refused.
 type Rejection = (u16, String);
+
+/// The other end of a connection.
+#[derive(Clone)]
+pub struct Peer {
+    /// The client's address, or `unix` on the local socket.
+    pub name: Arc<str>,
+    /// The user of a local socket. Over TLS it is `None`, and a token identifies the user.
+    pub uid: Option<u32>,
+    pub slot: Arc<Slot>,
+}
 
 /// The value of a header. It is empty if the header is present but not ASCII.
 pub fn header_text(headers: &HeaderMap, name: HeaderName) -> Option<&str> {
@@ -136,4 +150,9 @@ pub async fn read_body(
         return Err((413, "The request has too many parts for its length".to_owned()));
     }
     Ok((body, permit))
+}
+
+/// Converts bytes to KiB, the unit of the memory budget for large requests.
+pub fn kib(bytes: usize) -> u32 {
+    u32::try_from(bytes.div_ceil(1 << 10)).unwrap_or(u32::MAX)
 }

@@ -1,15 +1,14 @@
-//! The files that make this host a node of a cluster: keys, corosync.conf, and Rhapsody's state.
+//! Stores the files that make this host a node, as other hosts send them, and removes them: keys, corosync.conf, and
+//! Rhapsody's state.
 
 mod corosync_conf;
-mod names;
 mod target;
 
 pub use corosync_conf::{NOT_NEWER, overwrite_corosync_conf, record_changed_conf, replace_corosync_conf};
-pub use names::{cluster_name, is_remote_node, node_names, other_names, own_name};
 pub use target::{Outcome, Overwrite, Target};
 
 use crate::app::App;
-use crate::commands::rolling::seen;
+use crate::local::seen;
 use crate::replication::{self, Kind};
 use anyhow::Context;
 use rhapsody_engine::files::{entries_of, remove_tree};

@@ -5,9 +5,10 @@
 //! shown a node's token is closed.
 
 use crate::app::App;
+use crate::auth::throttle::network;
 use crate::local::{cluster_files, corosync};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::net::IpAddr;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
@@ -46,16 +47,6 @@ impl Source {
             (Source::User(uid), Source::User(other_uid)) => (uid == ROOT_UID) == (other_uid == ROOT_UID),
             _ => false,
         }
-    }
-}
-
-/// Maps an address to the network that counts as one source. A host can use a whole IPv6 /64, and a local user all of
-/// 127.0.0.0/8.
-pub fn network(address: IpAddr) -> IpAddr {
-    match address.to_canonical() {
-        IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() & !((1 << 64) - 1)).into(),
-        address if address.is_loopback() => Ipv4Addr::LOCALHOST.into(),
-        address => address,
     }
 }
 

@@ -1,7 +1,9 @@
 //! `cluster report`: collects the diagnostic files of all nodes in one tarball.
 
-use crate::local::backup::Tar;
-use crate::local::{cluster_files, report};
+pub mod host_files;
+
+use crate::commands::config::tarball::Tar;
+use crate::local::cluster_files;
 use crate::peers;
 use crate::run::{Ctx, Done};
 use base64::prelude::{BASE64_STANDARD, Engine};
@@ -15,7 +17,7 @@ const NODE_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// This node's files, in base64 by name.
 pub async fn local_files(ctx: &Ctx, params: Period) -> Done<Files> {
-    let files = report::collect(&ctx.app, params.from..=params.to).await;
+    let files = host_files::collect(&ctx.app, params.from..=params.to).await;
     Ok(files.into_iter().map(|(name, bytes)| (name, BASE64_STANDARD.encode(bytes))).collect())
 }
 
@@ -26,12 +28,14 @@ pub async fn run(ctx: &Ctx, params: ReportOf) -> Done<String> {
         return Err(ctx.stop(messages::command_invalid_payload_report()));
     }
     let by_node = collect(ctx, Period { from, to }).await?;
-    for (node, _) in by_node.iter().filter(|(_, files)| files.contains_key(report::UNKNOWN_SECRETS_FILE)) {
-        let message = messages::report_may_contain_secrets(report::UNKNOWN_SECRETS_FILE);
+    for (node, _) in by_node.iter().filter(|(_, files)| files.contains_key(host_files::UNKNOWN_SECRETS_FILE))
+    {
+        let message = messages::report_may_contain_secrets(host_files::UNKNOWN_SECRETS_FILE);
         ctx.report(Report::warning(message).on_node(node.clone()));
     }
-    for (node, _) in by_node.iter().filter(|(_, files)| files.contains_key(report::MISSING_EVENTS_FILE)) {
-        let message = messages::log_incomplete(&format!("see {} in the report", report::MISSING_EVENTS_FILE));
+    for (node, _) in by_node.iter().filter(|(_, files)| files.contains_key(host_files::MISSING_EVENTS_FILE)) {
+        let message =
+            messages::log_incomplete(&format!("see {} in the report", host_files::MISSING_EVENTS_FILE));
         ctx.report(Report::warning(message).on_node(node.clone()));
     }
     let bytes = pack(&directory, &by_node).map_err(|error| ctx.stop(messages::report_failed(error)))?;

@@ -1,11 +1,18 @@
-//! The one subscription to the engine that all listeners share. It starts when it is first needed.
+//! The cluster's recent events, from one subscription to the engine that all readers share. It starts when it is first
+//! needed.
 
-use super::ClusterEvent;
-use super::log::Log;
+mod event;
+pub mod fencings;
+mod log;
+
+pub use event::{ClusterEvent, EventKind};
+pub use log::LISTENERS_MAX;
+
 use crate::app::App;
-use crate::detectors::warnings::fence_loops::Record;
+use crate::app::lock;
 use crate::duties::{Id, Job, Next, Work, observer};
-use crate::http::v1::lock;
+use fencings::Record;
+use log::Log;
 use rhapsody_engine::Subscription;
 use rhapsody_event_log::failover::{Failover, Tracker};
 use rhapsody_host::now_ms;
@@ -37,10 +44,10 @@ impl From<&Event> for Position {
 /// The recent events and failovers of the cluster.
 #[derive(Default)]
 pub struct Hub {
-    pub(super) log: Mutex<Log>,
+    pub log: Mutex<Log>,
     /// Has two uses. Its receivers, the listeners, are notified of each new event. Its value becomes true once the
     /// journal has been read for the first time, which [`Hub::get`] waits for.
-    pub(super) published: watch::Sender<bool>,
+    pub published: watch::Sender<bool>,
     failovers: Mutex<Failovers>,
     fencings: Mutex<Record>,
     /// The position of the last event that was published.
@@ -58,7 +65,7 @@ struct Failovers {
 impl Hub {
     /// Returns the hub once it has read the journal, or keeps failing to. The first call starts it.
     pub async fn get(app: &Arc<App>) -> &Hub {
-        let hub = &app.v1.events;
+        let hub = &app.events;
         if !hub.is_needed.swap(true, Ordering::Relaxed) {
             app.duties.wake(Id::FollowEvents);
         }
@@ -118,7 +125,7 @@ impl Hub {
     fn publish(&self, mut event: Event) {
         // It is set first, so that an event which causes a panic is not replayed.
         *lock(&self.last) = Position::from(&event);
-        crate::auth::event_filter::mask_attribute(&mut event);
+        crate::run::redaction::mask_attribute(&mut event);
         lock(&self.fencings).observe(&event);
         self.expire_failover(event.wall_ms);
         let failovers = self.track(event.wall_ms, |tracker| tracker.observe(&event));
@@ -149,7 +156,7 @@ pub struct FollowEvents(Job);
 
 impl Work for FollowEvents {
     async fn step(&mut self, app: &Arc<App>) -> Next {
-        let hub = &app.v1.events;
+        let hub = &app.events;
         if !hub.is_needed.load(Ordering::Relaxed) || self.0.is_running() {
             return Next::WHEN_WOKEN;
         }
@@ -180,7 +187,7 @@ impl Work for FollowEvents {
         };
         let own_app = app.clone();
         self.0 = app.duties.wake_after(Id::FollowEvents, async move {
-            let hub = &own_app.v1.events;
+            let hub = &own_app.events;
             hub.follow(subscription, is_remote).await;
             hub.push(ClusterEvent::gap(now_ms(), "the connection to the cluster on this node ended"));
             tokio::time::sleep(TICK).await;
@@ -191,13 +198,13 @@ impl Work for FollowEvents {
 
 /// Publishes the journal's events that follow the last published one.
 fn replay_journal(app: &App) {
-    let after = *lock(&app.v1.events.last);
+    let after = *lock(&app.events.last);
     let period_s = after.wall_ms / 1000..=u64::MAX;
     // `journal` collects the events that its filter accepts. This filter publishes each event and then rejects it, so
     // that the whole journal is never in memory at once.
     app.engine().journal(&period_s, &|event| {
         if Position::from(event) > after {
-            app.v1.events.publish(event.clone());
+            app.events.publish(event.clone());
         }
         false
     });

@@ -50,7 +50,7 @@ pub fn logs(directory: &Path, period: &Period) -> Files {
 fn events(journal: &Path, period: &Period, bytes_max: usize) -> (Vec<u8>, Vec<String>) {
     let (mut lines, mut bytes, mut cut_ms) = (VecDeque::new(), 0, None);
     let mut gaps = rhapsody_engine::journal::visit(journal, period, &mut |mut event| {
-        crate::auth::event_filter::mask_attribute(&mut event);
+        crate::run::redaction::mask_attribute(&mut event);
         let line = serde_json::to_string(&event).unwrap_or_default() + "\n";
         bytes += line.len();
         lines.push_back((event.wall_ms, line));

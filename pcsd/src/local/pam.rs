@@ -209,6 +209,11 @@ extern "C" fn converse(
     PAM_SUCCESS
 }
 
+/// Whether PAM checks passwords, which needs its service file. A tree below `RHAPSODY_ROOT` has its own users.
+pub fn is_used(paths: &Paths) -> bool {
+    paths.is_system() && paths.pam_service().exists() && available()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

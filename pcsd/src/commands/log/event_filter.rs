@@ -1,11 +1,11 @@
 //! Authorizes the reading of events, and removes secrets from them.
 
-use super::acl_filter;
+use crate::auth::acl_filter;
 use crate::commands::cib;
+use crate::run::redaction::mask_attribute;
 use crate::run::{Ctx, Done};
 use rhapsody_cib::secrets;
-use rhapsody_ops::cib_diff::masked;
-use rhapsody_reports::core::{Event, EventData};
+use rhapsody_reports::core::Event;
 use rhapsody_reports::messages;
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -54,20 +54,6 @@ impl EventFilter {
     fn scrub(&self, text: &mut String) {
         *text = secrets::scrub(std::mem::take(text), &self.hidden);
     }
-}
-
-/// Masks the value of a secret node attribute for every user, because events end up in other systems' logs. It decides
-/// by the attribute's name, so it also covers values that have left the CIB. Returns whether the event changed.
-pub fn mask_attribute(event: &mut Event) -> bool {
-    let EventData::Attribute { node, name, value: Some(value), .. } = event.data() else { return false };
-    let shown = masked(&name, &value);
-    if shown == value {
-        return false;
-    }
-    event.text = format!("{name} of {node} is {shown} now");
-    // The threshold is dropped, because its rule expression may give the value away.
-    event.set_data(EventData::Attribute { node, name, value: Some(shown), threshold: None });
-    true
 }
 
 #[cfg(test)]

@@ -1,10 +1,11 @@
 //! The tarball of `config backup`, with the files that make this host a node. It has pcs's format (version 1, bzip2),
 //! so that each program can restore the other's backups.
 
-use super::cluster_files::{self, Overwrite, Target};
 use crate::app::App;
 use crate::auth::accounts;
-use crate::commands::rolling::seen;
+use crate::local::seen;
+use crate::replication::node_files;
+use crate::replication::node_files::{Overwrite, Target};
 use anyhow::{Context, anyhow, bail};
 use rhapsody_cib::Cib;
 use rhapsody_host::{Paths, files};
@@ -236,7 +237,7 @@ impl Backup {
             target.write(app, bytes, Overwrite::Anything).map_err(|error| anyhow!("{error:#}"))?;
         }
         app.engines.record_current()?;
-        cluster_files::overwrite_corosync_conf(app, &self.corosync_conf())
+        node_files::overwrite_corosync_conf(app, &self.corosync_conf())
     }
 }
 
