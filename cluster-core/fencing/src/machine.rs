@@ -62,6 +62,24 @@ const NOT_ADDRESSING: &[&str] = &[
     "verbose_level",
 ];
 
+/// Agents that speak one protocol, with its default port. They reach the same board at the same address.
+const PROTOCOLS: &[(&str, &[&str])] = &[
+    (
+        "623",
+        &[
+            "fence_ipmilan",
+            "fence_ipmilanplus",
+            "fence_idrac",
+            "fence_ilo3",
+            "fence_ilo4",
+            "fence_ilo5",
+            "fence_imm",
+        ],
+    ),
+    ("443", &["fence_ilo", "fence_ilo2"]),
+    ("443", &["fence_redfish"]),
+];
+
 /// The value of a parameter whose real value is in a file of the device.
 const SECRET: &str = "lrm://";
 
@@ -99,6 +117,8 @@ impl Machine {
             !is_cluster_parameter(name)
                 && !NOT_ADDRESSING.contains(&name)
                 && !name.ends_with("_timeout")
+                // A board has one machine for all its users. A hypervisor may show each user other guests.
+                && !(is_board && matches!(current_name(name), "username" | "userid"))
                 && !(name == "hostname" && device.lists_its_hostname())
         };
         let addressing =
@@ -107,7 +127,12 @@ impl Machine {
             let value = if value == SECRET { format!("{SECRET}{}", device.id) } else { value.clone() };
             (current_name(name).to_owned(), value)
         });
-        Some(Machine { agent: device.agent.clone(), parameters: parameters.collect() })
+        let mut machine = Machine { agent: device.agent.clone(), parameters: parameters.collect() };
+        if let Some((port, agents)) = PROTOCOLS.iter().find(|(_, agents)| agents.contains(&&*device.agent)) {
+            machine.agent = agents[0].to_owned();
+            machine.parameters.entry("ipport".to_owned()).or_insert_with(|| (*port).to_owned());
+        }
+        Some(machine)
     }
 }
 

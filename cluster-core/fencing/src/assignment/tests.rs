@@ -114,6 +114,7 @@ fn two_devices_share_a_machine_only_if_all_addressing_parameters_are_equal() {
     for (second, expected) in [
         ("ip=b", "a: b:"),
         ("ipaddr=b password=other delay=15 power_timeout=9 pcmk_delay_base=5s", "a: b:"),
+        ("ip=b ipport=623 username=other", "a: b:"),
         ("ip=c", "a:n1 b:n2"),
         ("ip=b ipport=6231", "a:n1 b:n2"),
         ("ip=b target=0x82", "a:n1 b:n2"),
@@ -127,6 +128,7 @@ fn two_devices_share_a_machine_only_if_all_addressing_parameters_are_equal() {
     }
     let pair = |a: &str, b: &str| counts(&cib(2, &[a, b], ""));
     assert_eq!(pair("external/ipmi ipaddr=b hostname=n1", "external/ipmi ipaddr=b hostname=n2"), "a: b:");
+    assert_eq!(pair("fence_idrac ip=b pcmk_host_list=n1", "fence_ipmilan ip=b pcmk_host_list=n2"), "a: b:");
     assert_eq!(pair("fence_apc plug=1 pcmk_host_list=n1", "fence_apc port=1 pcmk_host_list=n2"), "a: b:");
     assert_eq!(pair("fence_apc plug=1 pcmk_host_list=n1", "fence_apc plug=1 pcmk_host_list=n1"), "a:n1 b:n1");
     let secret = |node| format!("fence_ilo ip=lrm:// pcmk_host_list={node}");

@@ -59,8 +59,9 @@ def add_devices(cib: Configuration, devices: Devices) -> None:
         login = {"ssh_path": "/usr/lib/twin/ssh", "identity_file": "/etc/hostname"}
         add("hypervisor", "fence_virsh", pcmk_host_list=" ".join(cib.nodes), **login)
         return
-    for node in cib.nodes:
-        add(f"board-{node}", "fence_ipmilan", pcmk_host_list=node, ipmitool_path="/usr/lib/twin/ipmitool")
+    for port, node in enumerate(cib.nodes, 6231):
+        board = {"ipport": str(port), "ipmitool_path": "/usr/lib/twin/ipmitool"}
+        add(f"board-{node}", "fence_ipmilan", pcmk_host_list=node, **board)
         cib.constraint("location", rsc=f"board-{node}", node=node, score="-INFINITY")
 
 
