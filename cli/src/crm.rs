@@ -275,7 +275,9 @@ impl rhapsody_crm::Host for LocalHost {
             return self.run_tool_as_child(name, words, Stdio::inherit());
         }
         let words: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();
-        tools::run(name, &words).unwrap_or(1)
+        // `crm resource move ... force` passes its word on as the tool's option.
+        let is_given = self.accepts_harm || words.iter().any(|word| word == "--force");
+        guards::Override { is_given, usage: OVERRIDE }.during(|| tools::run(name, &words)).unwrap_or(1)
     }
 
     fn quietly(&mut self, name: &str, words: &[&str]) -> u8 {

@@ -29,6 +29,8 @@ pub struct Override {
 
 thread_local! {
     static OVERRIDE: Cell<Override> = const { Cell::new(Override { is_given: false, usage: "--force" }) };
+    /// That of crm, while it runs a tool whose options its user cannot choose.
+    static OF_CALLER: Cell<Option<Override>> = const { Cell::new(None) };
 }
 
 impl Override {
@@ -43,12 +45,20 @@ impl Override {
     }
 
     pub(super) fn current() -> Override {
-        OVERRIDE.get()
+        OF_CALLER.get().unwrap_or(OVERRIDE.get())
     }
 
     /// Applies to all changes until the next call, which every tool makes when it has parsed its options.
     pub fn set(self) {
         OVERRIDE.set(self);
+    }
+
+    /// Applies to the changes of `run`, whatever the tools in it have parsed.
+    pub fn during<T>(self, run: impl FnOnce() -> T) -> T {
+        let outer = OF_CALLER.replace(Some(self));
+        let result = run();
+        OF_CALLER.set(outer);
+        result
     }
 }
 
