@@ -20,10 +20,14 @@ pub(crate) fn is_ban_or_preference(id: &str) -> bool {
     id.starts_with(BAN_PREFIX) || id.starts_with(PREFERENCE_PREFIX)
 }
 
-/// Whether `new` has the preference of a move that `old` lacks, or has in another form.
+/// Whether `new` draws a resource to a node by a location constraint that `old` lacks, or has in another form. That
+/// moves it as the preference of a move does. A ban is none.
 pub fn adds_preference(old: &Cib, new: &Cib) -> bool {
     let preferences = |cib: &Cib| -> HashSet<String> {
-        let found = constraints::all(cib).filter(|it| it.id().starts_with(PREFERENCE_PREFIX));
+        let attracts = |part| cib.attr(part, "score").is_some_and(|score| !score.starts_with('-'));
+        let found = constraints::all(cib).filter(|it| {
+            cib.name(it.element()) == "rsc_location" && cib.descendants(it.element()).any(attracts)
+        });
         found.map(|it| cib.compact(it.element())).collect()
     };
     !preferences(new).is_subset(&preferences(old))
@@ -201,6 +205,29 @@ mod tests {
             assert_eq!(find(&cib, Some("r"), None).len(), 1, "{end:?}");
             assert_eq!(find(&cib, Some("r"), Some("n1")).len(), 1, "{end:?}");
             assert_eq!(find(&cib, Some("r"), Some("n2")).len(), 0, "{end:?}");
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn any_location_that_attracts_is_a_preference_and_no_ban_is() {
+        let cib = |constraints: &str| {
+            Cib::parse(&format!(
+                "<cib><configuration><constraints>{constraints}</constraints></configuration></cib>"
+            ))
+            .unwrap()
+        };
+        for (location, expected) in [
+            ("<rsc_location id='l' rsc='db' node='n1' score='INFINITY'/>", true),
+            ("<rsc_location id='l' rsc='db'><rule id='r' role='Promoted' score='50'/></rsc_location>", true),
+            ("<rsc_location id='l' rsc='db' node='n1' score='-INFINITY'/>", false),
+        ] {
+            assert_eq!(adds_preference(&cib(""), &cib(location)), expected, "{location}");
+            assert!(!adds_preference(&cib(location), &cib(location)));
         }
     }
 }
