@@ -63,3 +63,10 @@ fn parse_address(message: &AddressMessage) -> Option<LocalAddress> {
         interface: message.header.index,
     })
 }
+
+/// The name under which the kernel lists the interface that it also finds as `name`. `None` if it finds none.
+pub fn interface_name(name: &str) -> Option<String> {
+    use rustix::net::netdevice;
+    let socket = std::os::unix::net::UnixDatagram::unbound().ok()?;
+    netdevice::index_to_name(&socket, netdevice::name_to_index(&socket, name).ok()?).ok()
+}

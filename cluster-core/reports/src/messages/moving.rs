@@ -80,6 +80,15 @@ pub fn resource_move_constraint_kept(id: &str, nodes: &BTreeSet<String>, constra
         .with("constraint_id", constraint)
 }
 
+/// The address `id` names its interface by `nic`, which is only another name for `name`.
+pub fn address_on_alternative_name(id: &str, nic: &str, name: &str) -> Message {
+    let text = format!(
+        "'{id}' would stay on every node that it leaves, because its agent does not find its address under the \
+         alternative name {nic}; give it nic={name}, or use the agent ocf:rhapsody:IPaddr2"
+    );
+    resource_message(code::ADDRESS_ON_ALTERNATIVE_NAME, id, text).with("nic", nic).with("name", name)
+}
+
 /// A move promotes a replica of the primitive `id` that lacks data. `reason` is a clause.
 pub fn resource_move_loses_data(id: &str, node: &str, reason: &str) -> Message {
     let text = format!(

@@ -11,6 +11,7 @@ mod consent;
 mod drbd;
 mod fenced_machines;
 mod fencing;
+mod interfaces;
 mod lost_mounts;
 mod mounts;
 pub(crate) mod notifications;

@@ -56,6 +56,9 @@ pub(super) const GUARDS: &[Guard] = &[
         LiveGuard::WatchdogTimeout,
         properties::sets_watchdog_timeout,
     ),
+    live(Policy::Refuse, &["ADDRESS_ON_ALTERNATIVE_NAME"], LiveGuard::Interfaces, |change| {
+        !change.added_interfaces().is_empty()
+    }),
     live(Policy::Refuse, &["UNIT_CONTAINER_UNSAFE"], LiveGuard::Containers, units::adds_unit),
     live(
         Policy::Refuse,
@@ -105,6 +108,7 @@ pub(super) enum Judge {
 pub enum LiveGuard {
     Drains,
     Addresses,
+    Interfaces,
     Checks,
     WatchdogTimeout,
     Containers,

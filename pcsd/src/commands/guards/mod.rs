@@ -24,6 +24,7 @@ pub async fn review(ctx: &Ctx, old: &Cib, new: &Cib, forced: bool, tries_checks:
         match guard {
             LiveGuard::Drains => rolling::drains::check_put(ctx, old, new, forced)?,
             LiveGuard::Addresses => addresses::check(ctx, new, old, forced).await?,
+            LiveGuard::Interfaces => addresses::check_interfaces(ctx, old, new, forced)?,
             LiveGuard::Checks if tries_checks => checks::before_change(ctx, old, new, forced).await?,
             LiveGuard::Checks => {}
             // Nothing overrides this one, so it runs with every commit.
