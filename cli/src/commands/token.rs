@@ -30,8 +30,7 @@ fn create(context: &mut Context, words: &[String]) -> Done {
 
 /// Parses the options `scope=`, `resources=` and `expires=`.
 fn create_request(name: &str, options: &[String]) -> Result<NewToken, Failure> {
-    let mut request = NewToken::default();
-    request.name = name.to_owned();
+    let mut request = NewToken { name: name.to_owned(), ..Default::default() };
     for (option, value) in grammar::pairs(options)? {
         match option.as_str() {
             "scope" => {

@@ -68,8 +68,7 @@ fn accepted(list: &str) -> Vec<String> {
 
 fn create(context: &mut Context, words: &[String]) -> Done {
     let [name, options @ ..] = words else { return Err(usage()) };
-    let mut request = CreateVolume::default();
-    request.name = name.clone();
+    let mut request = CreateVolume { name: name.clone(), ..Default::default() };
     for (option, value) in grammar::pairs(options)? {
         match (option.as_str(), option.strip_prefix("disk.")) {
             (_, Some(node)) => drop(request.disks.insert(node.to_owned(), value)),

@@ -26,10 +26,12 @@ pub fn join(context: &mut Context, words: &[String]) -> Done {
     let addrs = words.iter().map(|word| word.strip_prefix("addr=").map(str::to_owned)).collect::<Option<_>>();
     let text = "'cluster join' takes only addr=. It reads the token from a prompt or standard input, because other \
                 users can see arguments";
-    let mut request = JoinCluster::default();
-    request.addrs = addrs.ok_or_else(|| Failure::message(text))?;
-    request.token = paste::read_token()?;
-    request.force_flags = context.force_flags();
+    let request = JoinCluster {
+        addrs: addrs.ok_or_else(|| Failure::message(text))?,
+        token: paste::read_token()?,
+        force_flags: context.force_flags(),
+        ..Default::default()
+    };
     context.run(requests::CLUSTER_JOIN, &request)
 }
 

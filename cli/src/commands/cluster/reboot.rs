@@ -66,11 +66,13 @@ fn local_node(context: &mut Context) -> Result<Option<String>, Failure> {
 
 /// Shows the plan, and after a confirmation starts the rolling reboot and follows it.
 pub fn start(context: &mut Context, words: &[String]) -> Done {
-    let mut request = RebootRequest::default();
-    request.nodes = words.to_vec();
-    request.wait_timeout = configure_timeouts(context)?;
-    request.watch_s = watch_seconds(context)?;
-    request.force_flags = context.force_flags();
+    let mut request = RebootRequest {
+        nodes: words.to_vec(),
+        wait_timeout: configure_timeouts(context)?,
+        watch_s: watch_seconds(context)?,
+        force_flags: context.force_flags(),
+        ..Default::default()
+    };
     let script = Script::from_options(context)?;
     if script.is_some() {
         // The command of `--run` is run by this process, which has the user's ssh keys. A reboot of this node ends the
@@ -204,9 +206,11 @@ fn follow(context: &mut Context, script: Option<&Script>) -> Done {
 /// If the state has changed meanwhile, for example because the rolling reboot was cancelled, the result is dropped: the
 /// cluster no longer waits for it.
 fn run_command_step(context: &mut Context, script: &Script, node: &str, reboot: &RollingReboot) -> Done {
-    let mut ended = CommandEnded::default();
-    ended.node = node.to_owned();
-    ended.error = script.execute(node, &script.text).err();
+    let ended = CommandEnded {
+        node: node.to_owned(),
+        error: script.execute(node, &script.text).err(),
+        ..Default::default()
+    };
     if await_state(context, reboot.timeout_s)? == *reboot {
         context.run(requests::CLUSTER_REBOOT_COMMAND_ENDED, &ended)?;
     }

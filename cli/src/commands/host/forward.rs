@@ -25,9 +25,11 @@ fn forward(context: &mut Context, names: &[&str], replace_nodes: bool) -> Done {
     }
     let warn = |reason: &str| eprintln!("Warning: your logins were not passed to the cluster: {reason}");
     let Ok(own) = known_hosts::load().inspect_err(|error| warn(&error.to_string())) else { return Ok(()) };
-    let mut request = Logins::default();
-    request.hosts = own.known_hosts.into_iter().filter(|(name, _)| names.contains(&name.as_str())).collect();
-    request.replace_nodes = replace_nodes;
+    let request = Logins {
+        hosts: own.known_hosts.into_iter().filter(|(name, _)| names.contains(&name.as_str())).collect(),
+        replace_nodes,
+        ..Default::default()
+    };
     if request.hosts.is_empty() {
         return Ok(());
     }

@@ -45,12 +45,14 @@ fn optional_node(words: &[String]) -> Result<Option<String>, Failure> {
 }
 
 pub fn drain(context: &mut Context, words: &[String]) -> Done {
-    let mut request = NodeDrain::default();
-    request.node = optional_node(words)?;
-    request.wait_timeout = configure_timeouts(context)?;
-    request.watch_s = watch_seconds(context)?;
-    request.reason = context.options.value("--reason").map(str::to_owned);
-    request.force_flags = context.force_flags();
+    let request = NodeDrain {
+        node: optional_node(words)?,
+        wait_timeout: configure_timeouts(context)?,
+        watch_s: watch_seconds(context)?,
+        reason: context.options.value("--reason").map(str::to_owned),
+        force_flags: context.force_flags(),
+        ..Default::default()
+    };
     if !context.options.has("--dry-run") {
         announce(context, &request)?;
     }
@@ -78,9 +80,11 @@ fn announce(context: &mut Context, request: &NodeDrain) -> Done {
 
 /// Runs `node return`.
 pub fn bring_back(context: &mut Context, words: &[String]) -> Done {
-    let mut request = NodeReturn::default();
-    request.node = optional_node(words)?;
-    request.wait_timeout = configure_timeouts(context)?;
-    request.force_flags = context.force_flags();
+    let request = NodeReturn {
+        node: optional_node(words)?,
+        wait_timeout: configure_timeouts(context)?,
+        force_flags: context.force_flags(),
+        ..Default::default()
+    };
     context.run(requests::NODE_RETURN, &request)
 }

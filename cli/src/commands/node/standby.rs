@@ -97,10 +97,12 @@ fn enter_with_reason(context: &mut Context, words: &[String], mode: Mode) -> Don
     if context.target()?.is_file() {
         return Err(Failure::message("--reason and --until cannot be used in a batch"));
     }
-    let mut request = NodesOut::default();
-    request.nodes = words.to_vec();
-    request.all = context.options.has("--all");
-    request.reason = context.options.value("--reason").map(str::to_owned);
+    let request = NodesOut {
+        nodes: words.to_vec(),
+        all: context.options.has("--all"),
+        reason: context.options.value("--reason").map(str::to_owned),
+        ..Default::default()
+    };
     let force = context.options.has("--force");
     request.until =
         context.options.value("--until").map(|text| grammar::end_time(text, force)).transpose()?;

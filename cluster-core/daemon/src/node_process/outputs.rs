@@ -31,7 +31,6 @@ impl Shell {
         None
     }
 
-    #[deny(clippy::wildcard_enum_match_arm)]
     fn carry_out(&mut self, effect: Effect) -> Option<i32> {
         match effect {
             Effect::Datagram(to, bytes) => self.links.send(to, bytes),
@@ -84,7 +83,6 @@ impl Shell {
             Effect::Leave => return Some(self.leave()),
             Effect::Detach(stand_in) => return Some(self.detach(stand_in)),
             Effect::Restart(reason) => return Some(self.restart(&reason)),
-            _ => unreachable!("the lint above rejects an effect without an arm"),
         }
         None
     }

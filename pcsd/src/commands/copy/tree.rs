@@ -238,8 +238,7 @@ impl Tree {
                 return Err(format!("{} holds too much: {}", roots.join(" with "), too_much()));
             }
             if version.content != Content::Absent {
-                let mut found = Found::default();
-                found.version = version.clone();
+                let mut found = Found { version: version.clone(), ..Default::default() };
                 let is_kept = version.inode.is_some_and(|inode| self.kept_inodes.contains(&inode));
                 found.has_other_names = *names > 1 + u64::from(is_kept);
                 if has_odd_attributes(&place, &present) {

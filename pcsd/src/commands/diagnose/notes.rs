@@ -91,9 +91,11 @@ impl Notes {
     }
 
     pub fn conclude(mut self, resource: &str) -> Diagnosis {
-        let mut diagnosis = Diagnosis::default();
-        diagnosis.resource = resource.to_owned();
-        diagnosis.steps = STEPS.iter().map(|(step, id, title, _)| self.describe(*step, id, title)).collect();
+        let mut diagnosis = Diagnosis {
+            resource: resource.to_owned(),
+            steps: STEPS.iter().map(|(step, id, title, _)| self.describe(*step, id, title)).collect(),
+            ..Default::default()
+        };
         let has_failure = self.has_failure();
         // A service's own error says more than the output of its agent.
         self.0.sort_by_key(|note| {
@@ -106,8 +108,8 @@ impl Notes {
             diagnosis.summary = self.without_cause(resource, &diagnosis.steps);
             return diagnosis;
         };
-        let mut cause = DiagnosedCause::default();
-        cause.step = STEPS[first.step as usize].1.to_owned();
+        let mut cause =
+            DiagnosedCause { step: STEPS[first.step as usize].1.to_owned(), ..Default::default() };
         (cause.text, cause.is_guess) = (first.in_summary().to_owned(), first.weight == Weight::Guess);
         diagnosis.summary.push(match first.weight {
             Weight::Cause => format!("Most likely cause: {}", first.in_summary()),

@@ -122,8 +122,10 @@ mod tests {
     #[test]
     fn the_cap_keeps_a_short_log_whole_and_the_end_of_a_long_one() {
         let mut logs = [10, 501].map(|count| {
-            let mut log = ResourceLog::default();
-            log.lines = (0..count).map(|number| number.to_string()).collect();
+            let log = ResourceLog {
+                lines: (0..count).map(|number| number.to_string()).collect(),
+                ..Default::default()
+            };
             log
         });
         assert!(cap(&mut logs) && !cap(&mut logs));

@@ -124,8 +124,7 @@ pub async fn require_stopped(ctx: &Ctx, nodes: &[String]) -> Done<Nodes> {
             }
         }
     }
-    let mut seen = Nodes::default();
-    seen.reached = nodes.to_vec();
+    let seen = Nodes { reached: nodes.to_vec(), ..Default::default() };
     if all_ok { Ok(seen) } else { Err(Stop) }
 }
 

@@ -107,16 +107,18 @@ fn describe(
 ) -> UnitFailure {
     let (failure, unit) = (failed.failure, failed.unit);
     let (id, node) = (failure.resource(), &failure.node);
-    let mut described = UnitFailure::default();
-    described.resource = id.to_owned();
-    described.node = node.clone();
-    described.unit = unit.to_owned();
-    described.summary = match (&excerpt.exit, failure.exit_reason.as_str()) {
-        (Some(exit), _) => format!("{id} on {node}: the unit {unit} {exit}"),
-        (None, "") => format!("{id} on {node}: its {} has failed", failure.task),
-        (None, reason) => format!("{id} on {node}: {reason}"),
+    let mut described = UnitFailure {
+        resource: id.to_owned(),
+        node: node.clone(),
+        unit: unit.to_owned(),
+        summary: match (&excerpt.exit, failure.exit_reason.as_str()) {
+            (Some(exit), _) => format!("{id} on {node}: the unit {unit} {exit}"),
+            (None, "") => format!("{id} on {node}: its {} has failed", failure.task),
+            (None, reason) => format!("{id} on {node}: {reason}"),
+        },
+        exit: excerpt.exit,
+        ..Default::default()
     };
-    described.exit = excerpt.exit;
     if let Some(known_secrets) = known_secrets {
         described.log =
             excerpt.lines.iter().map(|line| secrets::scrub(mask_line(line), known_secrets)).collect();

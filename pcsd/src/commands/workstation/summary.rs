@@ -16,10 +16,12 @@ use tokio::time::timeout;
 const QUORUM_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub async fn summary(ctx: &Ctx, _: Nothing) -> Done<HostSummary> {
-    let mut summary = HostSummary::default();
-    summary.is_complete = true;
-    summary.release = Some(env!("CARGO_PKG_VERSION").to_owned());
-    summary.login_expires = ctx.user.origin.login_expires;
+    let mut summary = HostSummary {
+        is_complete: true,
+        release: Some(env!("CARGO_PKG_VERSION").to_owned()),
+        login_expires: ctx.user.origin.login_expires,
+        ..Default::default()
+    };
     // Such a token gets only the name and the quorum, which the status shows too.
     summary.is_limited = ctx.user.limit().is_some();
     // The client's next request reports a damaged file, and may be the one that repairs it.

@@ -68,8 +68,8 @@ async fn find(app: &Arc<App>, mut ours: Members) -> Option<Apart> {
     }
     nodes = still_apart(app, &ours, nodes).await?;
     let conf = rhapsody_engine::corosync_conf::in_force(&app.paths).ok()??;
-    let mut apart = Apart::default();
-    apart.ports = conf.settings().links.iter().map(|link| link.port).collect();
+    let mut apart =
+        Apart { ports: conf.settings().links.iter().map(|link| link.port).collect(), ..Default::default() };
     let grown = dropped(app)
         .await
         .into_iter()

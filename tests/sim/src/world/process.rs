@@ -26,7 +26,6 @@ impl World {
         }
     }
 
-    #[deny(clippy::wildcard_enum_match_arm)]
     fn carry_out(&mut self, m: usize, effect: Effect) {
         match effect {
             Effect::Datagram(to, bytes) => self.send_data(m, to, bytes),
@@ -76,7 +75,6 @@ impl World {
             }
             // No simulated client asks for a permit, and the feeder is read within the step.
             Effect::Permit(_) | Effect::ReadFeeder => {}
-            _ => unreachable!("the lint above rejects an effect without an arm"),
         }
     }
 

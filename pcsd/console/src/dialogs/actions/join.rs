@@ -10,8 +10,7 @@ pub fn token_form(input: &Input) -> Form {
     let name_field =
         Field::new("node", "Host name", "A new node, or one that was reinstalled under its old name.")
             .required();
-    let mut request = CreateJoinToken::default();
-    request.node = name_field.value(input).trim().to_owned();
+    let request = CreateJoinToken { node: name_field.value(input).trim().to_owned(), ..Default::default() };
     let form = Form::new("Add node".to_owned(), "Create token", JOIN_TOKEN_CREATE, &request).note(
         "Run 'rhapsody cluster join' on that host within an hour, and paste the token. It works once. \
          Whoever uses it gets the cluster's keys.",

@@ -52,10 +52,12 @@ fn end_maintenance(node: &str) -> Form {
 }
 
 fn drain(node: &str, input: &Input) -> Form {
-    let mut request = NodeDrain::default();
-    request.node = Some(node.to_owned());
-    request.reason = input.non_empty("reason").map(str::to_owned);
-    request.force_flags = force_flags(input);
+    let request = NodeDrain {
+        node: Some(node.to_owned()),
+        reason: input.non_empty("reason").map(str::to_owned),
+        force_flags: force_flags(input),
+        ..Default::default()
+    };
     let fields = vec![Field::new("reason", "Reason", "The status shows it until the node has returned.")];
     let form = action_form("Drain", node, requests::NODE_DRAIN, &request)
         .note("The drain is undone if a service does not start elsewhere.")
@@ -64,8 +66,7 @@ fn drain(node: &str, input: &Input) -> Form {
 }
 
 fn return_from_drain(node: &str) -> Form {
-    let mut request = NodeReturn::default();
-    request.node = Some(node.to_owned());
+    let request = NodeReturn { node: Some(node.to_owned()), ..Default::default() };
     action_form("Return", node, requests::NODE_RETURN, &request)
         .note("This ends the standby, and waits until the node's replicas have caught up.")
 }

@@ -21,11 +21,13 @@ pub fn create_form(input: &Input) -> Form {
         "With the scope write: the only resources that it may operate, separated by commas.",
     );
     let resources = Some(resources_field.value(input)).filter(|list| !list.is_empty());
-    let mut request = NewToken::default();
-    request.name = name_field.value(input).to_owned();
-    request.scope = scope;
-    request.expires = Some(lifetime_field.value(input).to_owned());
-    request.resources = resources.map(|list| list.split(',').map(|id| id.trim().to_owned()).collect());
+    let request = NewToken {
+        name: name_field.value(input).to_owned(),
+        scope,
+        expires: Some(lifetime_field.value(input).to_owned()),
+        resources: resources.map(|list| list.split(',').map(|id| id.trim().to_owned()).collect()),
+        ..Default::default()
+    };
     let mut form = Form::new("Add token".to_owned(), "Create", API_TOKEN_CREATE, &request)
         .note("The token will be valid on every node.");
     if scope.is_none() {

@@ -33,8 +33,7 @@ impl Stored for FencingRecord {
 
 /// Handles a peer's request for this node's record.
 pub async fn own_record(ctx: &Ctx, _: Nothing) -> Done<NodeFencings> {
-    let mut own = NodeFencings::default();
-    own.record = update(&ctx.app, |_| {}).await;
+    let mut own = NodeFencings { record: update(&ctx.app, |_| {}).await, ..Default::default() };
     (own.boot, own.uptime_ms) = boots::own(&ctx.app.paths);
     Ok(own)
 }
