@@ -157,6 +157,15 @@ duties! {
         off: "It has no switch.",
         without_pcsd: "`cluster check` does not learn of a run that ends meanwhile.",
     }
+    LearnUnits "learn-units": crate::commands::units::learning::LearnUnits, wakes [Cib Digests], limit QUICK, may WriteOwnFiles {
+        does: "It asks the running nodes which units the cluster has, so that the next boot \
+            [holds the right ones](../systemd.md#enabled-units). It never changes the stored configuration.",
+        cause: "The cluster is stopped on this node. One running node is asked for its version each second, and all \
+            nodes every 10 s.",
+        runs_on: "Each node with systemd.",
+        off: "It has no switch.",
+        without_pcsd: "The next boot holds the units that this node knew last.",
+    }
     CheckFiles "check-files": state_files::CheckFiles, wakes [Digests], limit QUICK, may WriteOwnFiles {
         does: "It looks for damaged files, and reports them to the other nodes. It keeps the last intact \
             corosync.conf and settings of sbd, and restores a damaged `tokens.json`. \

@@ -1,15 +1,14 @@
 //! `rhapsody-pcsd hold-units`: keeps a boot from starting the units that the cluster runs on one node.
 //!
-//! systemd queues all jobs of a boot at once. Two early units run this command, which reads the stored CIB of either
-//! engine, and takes the start jobs of those units out of the queue. Nothing is written and no condition is added. So
+//! systemd queues all jobs of a boot at once. Two early units run this command, which reads the [`Configured`]
+//! units, and takes their start jobs out of the queue. Nothing is written and no condition is added. So
 //! every later start works, and nothing remains to be undone when the resource, the cluster or this program is gone.
 
-use crate::commands::units::resources::unit_resources;
+use super::configured::Configured;
 use crate::detectors::probes::boot::{STARTERS, property, units_in};
 use anyhow::Context;
 use rhapsody_agents_run::units;
-use rhapsody_cib::Cib;
-use rhapsody_engine::{Engines, systemd};
+use rhapsody_engine::systemd;
 use rhapsody_host::Paths;
 use std::collections::BTreeSet;
 use std::os::unix::fs::MetadataExt;
@@ -18,7 +17,7 @@ use std::path::Path;
 /// It runs before the local mounts, and finds the CIB only on the root file system.
 const EARLY_UNIT: &str = "rhapsody-hold-early.service";
 /// It runs after the local mounts, and before all units with the default dependencies.
-const LATE_UNIT: &str = "rhapsody-hold.service";
+pub(super) const LATE_UNIT: &str = "rhapsody-hold.service";
 /// The units that a unit starts.
 const STARTS: [&str; 4] = ["Wants", "Requires", "BindsTo", "Upholds"];
 /// The units that stop with a unit.
@@ -59,27 +58,7 @@ impl Unit {
     }
 }
 
-/// The names of the resources' units.
-#[derive(Default)]
-struct Configured {
-    single: BTreeSet<String>,
-    cloned: BTreeSet<String>,
-}
-
 impl Configured {
-    /// Returns `None` if this host has no cluster, or has stored no configuration.
-    fn read(paths: &Paths) -> anyhow::Result<Option<Configured>> {
-        if !paths.corosync_conf().try_exists()? {
-            return Ok(None);
-        }
-        let Some(xml) = Engines::new(paths)?.current().stored_cib()? else { return Ok(None) };
-        let mut all = Configured::default();
-        for resource in unit_resources(&Cib::parse(&xml).context("cannot read the stored configuration")?) {
-            if resource.is_single { &mut all.single } else { &mut all.cloned }.insert(resource.unit);
-        }
-        Ok(Some(all))
-    }
-
     async fn units_to_hold(self) -> anyhow::Result<Vec<Unit>> {
         let (mut held, mut seen, mut pending) = (Vec::new(), BTreeSet::new(), self.single);
         while !pending.is_empty() {
@@ -106,11 +85,15 @@ async fn show<'a>(names: impl IntoIterator<Item = &'a str>) -> anyhow::Result<Ve
 
 pub fn run() -> anyhow::Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    runtime.block_on(hold(&Paths::from_env())).context("the cluster's units may start outside the cluster")
+    let (configured, reading) = Configured::newest(&Paths::from_env());
+    runtime
+        .block_on(hold(configured))
+        .and(reading)
+        .context("the cluster's units may start outside the cluster")
 }
 
-async fn hold(paths: &Paths) -> anyhow::Result<()> {
-    let Some(configured) = Configured::read(paths)?.filter(|it| !it.single.is_empty()) else { return Ok(()) };
+async fn hold(configured: Option<Configured>) -> anyhow::Result<()> {
+    let Some(configured) = configured.filter(|it| !it.single.is_empty()) else { return Ok(()) };
     // From then on, a queued start may be the cluster's or an administrator's.
     if show(["basic.target"]).await?.iter().any(|target| target.get("ActiveState") == "active") {
         return Ok(());
@@ -136,9 +119,9 @@ async fn hold(paths: &Paths) -> anyhow::Result<()> {
 /// stored configuration may still lack for a moment.
 pub async fn held_units(paths: &Paths, single: Vec<String>) -> anyhow::Result<BTreeSet<String>> {
     let own = paths.clone();
-    let Some(mut configured) = tokio::task::spawn_blocking(move || Configured::read(&own)).await?? else {
-        return Ok(BTreeSet::new());
-    };
+    let (configured, reading) = tokio::task::spawn_blocking(move || Configured::newest(&own)).await?;
+    reading?;
+    let Some(mut configured) = configured else { return Ok(BTreeSet::new()) };
     configured.single.extend(single);
     let holders = show([EARLY_UNIT, LATE_UNIT]).await?;
     let runs = |name: &str| {

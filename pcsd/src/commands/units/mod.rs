@@ -3,9 +3,11 @@
 
 pub mod agent_log;
 pub mod boot_hold;
+mod configured;
 pub mod containers;
 pub mod failures;
 pub mod journal;
+pub mod learning;
 pub mod log;
 mod masks;
 pub mod resources;

@@ -163,6 +163,47 @@ fn power_cut_on_pacemaker() {
     an_enabled_cluster_runs_a_unit_once_after_a_power_cut("pacemaker");
 }
 
+fn a_stopped_node_learns_which_units_to_hold(engine: &str) {
+    const LEARNT: &str = "/var/lib/rhapsody/cluster-units.json";
+    let Some(c) = cluster("learnt", engine) else { return };
+    let units = ["late", "deleted", "cloned"];
+    c.on_each(|node| {
+        units.iter().for_each(|unit| install(&c, node, &format!("{unit}.service"), &[SERVICE, AT_BOOT]));
+        c.ok(node, "systemctl enable late deleted cloned");
+    });
+    let r = |words: &str| c.ok("n2", &format!("rhapsody {words} 2>&1"));
+    r("resource create deleted systemd:deleted --wait=120");
+    r("resource create cloned systemd:cloned --wait=120");
+    r("cluster stop n1");
+    r("cluster disable n1");
+    let stored = || c.ok("n1", "cat /var/lib/pacemaker/cib/cib.xml");
+    let before = stored();
+    r("resource delete deleted");
+    r("resource clone cloned");
+    r(r#"tools cibadmin -C -o resources -X '<primitive id="late" class="systemd" type="late"/>'"#);
+    c.shows("n1", &format!("cat {LEARNT}"), &["late.service"]);
+    assert_eq!(active_after_boot(&c, &units), ["deleted", "cloned"]);
+    assert_eq!(stored(), before);
+
+    c.ok("n1", "systemctl stop deleted && rhapsody cluster start --wait=180");
+    c.shows("n1", &format!("test -e {LEARNT} || echo forgotten"), &["forgotten"]);
+    r("cluster stop n1");
+    c.shows("n1", &format!("cat {LEARNT}"), &["late.service"]);
+    c.ok("n1", &format!("rhapsody cluster destroy --force && test ! -e {LEARNT}"));
+}
+
+#[test]
+#[ignore = "takes long: make test-long"]
+fn a_stopped_node_learns_on_embedded() {
+    a_stopped_node_learns_which_units_to_hold("embedded");
+}
+
+#[test]
+#[ignore = "takes long: make test-long"]
+fn a_stopped_node_learns_on_pacemaker() {
+    a_stopped_node_learns_which_units_to_hold("pacemaker");
+}
+
 #[test]
 #[ignore = "takes long: make test-long"]
 fn a_stop_ends_the_leftovers_of_an_uncloned_unit() {
