@@ -130,9 +130,3 @@ pub struct TokenRecord {
     pub revoked: bool,
     pub token: Token,
 }
-
-/// All tokens that one node stores, including revoked ones.
-#[derive(Default, Serialize, Deserialize, JsonSchema)]
-pub struct Records {
-    pub records: Vec<TokenRecord>,
-}
