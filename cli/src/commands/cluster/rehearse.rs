@@ -71,8 +71,7 @@ fn end(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() || context.options.has("--dry-run") {
         return Err(Failure::message("--end takes no resource and no --dry-run"));
     }
-    let mut request = RehearsalEnd::default();
-    request.force_flags = context.force_flags();
+    let request = RehearsalEnd { force_flags: context.force_flags(), ..Default::default() };
     context.run(requests::CLUSTER_REHEARSAL_END, &request)
 }
 
@@ -81,10 +80,12 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         return end(context, words);
     }
     let is_json = context.format(&["json", "text"])? == "json";
-    let mut request = Rehearse::default();
-    request.wait_timeout = configure_timeouts(context)?;
-    request.watch_s = watch_seconds(context)?;
-    request.force_flags = context.force_flags();
+    let request = Rehearse {
+        wait_timeout: configure_timeouts(context)?,
+        watch_s: watch_seconds(context)?,
+        force_flags: context.force_flags(),
+        ..Default::default()
+    };
     let is_dry_run = context.options.has("--dry-run");
     let plan = request_plan(context, words)?;
     if is_dry_run && !is_json {
@@ -115,10 +116,12 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
 
 /// Returns the moves for the named resources, or for all. Fails if there are none.
 fn request_plan(context: &mut Context, resources: &[String]) -> Result<Vec<RehearsedMove>, Failure> {
-    let mut request = RehearsalRequest::default();
-    request.resources = resources.to_vec();
-    request.dry_run = context.options.has("--dry-run");
-    request.force_flags = context.force_flags();
+    let request = RehearsalRequest {
+        resources: resources.to_vec(),
+        dry_run: context.options.has("--dry-run"),
+        force_flags: context.force_flags(),
+        ..Default::default()
+    };
     let plan = context.run(requests::CLUSTER_REHEARSAL_PLAN, &request)?;
     if plan.is_empty() {
         return Err(Failure::message("there is nothing to rehearse: no running service has a spare"));

@@ -103,12 +103,14 @@ pub fn single_move(
     let prediction =
         Prediction { site, before: view, home, target, constrained, after, arrivals, failed_starts };
 
-    let mut report = RehearsedMove::default();
-    report.resource = resource.to_owned();
-    report.from = home.node.clone();
-    report.to = node.to_owned();
-    report.with = other_affected_resources(&prediction.after, &recoveries, resource);
-    report.start_fails = !prediction.failed_starts.is_empty();
+    let mut report = RehearsedMove {
+        resource: resource.to_owned(),
+        from: home.node.clone(),
+        to: node.to_owned(),
+        with: other_affected_resources(&prediction.after, &recoveries, resource),
+        start_fails: !prediction.failed_starts.is_empty(),
+        ..Default::default()
+    };
     let handovers = handover::between(view, &prediction.after);
     (report.result, report.reason) = match prediction.verdict(findings) {
         Verdict::Possible => match handovers.iter().find_map(Handover::why_irreversible) {

@@ -240,8 +240,7 @@ impl Copies for Pcsd {
             let mut listing = Listing::default();
             listing.found.entry(ROOT.to_owned()).or_default().version.content = Content::Directory;
             for (path, version) in &disk.files {
-                let mut found = Found::default();
-                found.version = version.clone();
+                let found = Found { version: version.clone(), ..Default::default() };
                 listing.found.insert(path.clone(), found);
             }
             (listing.index, listing.notes) = (disk.index.clone(), disk.notes.clone());
