@@ -97,7 +97,7 @@ fn enter_with_reason(context: &mut Context, words: &[String], mode: Mode) -> Don
     if context.target()?.is_file() {
         return Err(Failure::message("--reason and --until cannot be used in a batch"));
     }
-    let request = NodesOut {
+    let mut request = NodesOut {
         nodes: words.to_vec(),
         all: context.options.has("--all"),
         reason: context.options.value("--reason").map(str::to_owned),
