@@ -79,6 +79,7 @@ mod tests {
 
     /// Prefixes of upper-case strings that are not report codes, such as environment variables and enum values.
     const NOT_CODES: &[&str] = &[
+        "DATA_RESTORED",
         "DRBD_RESOURCE",
         "MESSAGE_ID",
         "SUDO_",

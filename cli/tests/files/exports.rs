@@ -82,7 +82,7 @@ fn rebuilt(dir: &TestDir, cib: &str, (export, import): (&str, &str)) -> Result<S
 }
 
 const EXPORTS: [(&str, &str); 4] = [
-    ("config --output-format cmd", "batch"),
+    ("config --output-format cmd", "batch --force"),
     ("config --output-format json", "apply input --force"),
     ("crm configure show", "crm -F configure load update input"),
     ("config export --show-secrets", "apply input --force"),

@@ -158,7 +158,9 @@ fn two_nodes_must_not_share_a_plug() {
         &with_parameters("pcmk_host_list=n1,n2 plug=1 pcmk_host_check=static-list"),
         "wrong machine",
     );
-    assert_fails(&with_parameters("pcmk_host_list=n1,n2 plug=1"), "[]");
+    let fixed_plug =
+        Fixture { agent: "fence_apc", parameters: "pcmk_host_list=n1,n2 plug=1", ..Fixture::default() };
+    assert_fails(&fixed_plug.facts(), "[]");
 }
 
 #[test]
