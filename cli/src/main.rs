@@ -9,10 +9,10 @@
 //! - [`commands`]: the table of nouns, with a module for each noun
 //! - [`help`]: `--help`, manual pages and the command reference, from the texts in `cli/help`
 //! - [`target`]: the target of a command: a file (`-f`), the local pcsd or another host
-//! - [`hold`]: changes held in memory until all have succeeded, for dry runs, batches and plans
+//! - [`target::hold`]: changes held in memory until all have succeeded, for dry runs, batches and plans
 //! - [`grammar`]: parsers for `name=value` pairs and keyword groups
 //! - [`output`]: formats reports and results as text, JSON or commands
-//! - [`compat`]: `crm_mon`, `cibadmin` and the other tools of Pacemaker and Corosync
+//! - [`tools`]: `crm_mon`, `cibadmin` and the other tools of Pacemaker and Corosync
 
 mod agents;
 
