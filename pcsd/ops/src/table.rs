@@ -457,13 +457,13 @@ changes! {
         { effect: Cib, words: "stonith level clear" }, nothing;
 
     ITEM_DELETE "rhapsody.item.delete" Write
-        objects::items::delete: objects::items::ItemId => ()
+        objects::delete: objects::ObjectId => ()
         { effect: Cib, internal, words: "delete {kind} {id}" }, nothing;
     ITEM_PATCH "rhapsody.item.patch" Write
-        objects::items::patch: objects::items::ItemRequest => objects::Written
+        objects::patch: objects::Request => objects::Written
         { effect: Cib, internal, words: "patch {kind} {id} {spec}" }, nothing;
     ITEM_PUT "rhapsody.item.put" Write
-        objects::items::put: objects::items::ItemRequest => objects::Written
+        objects::put: objects::Request => objects::Written
         { effect: Cib, creates, internal, words: "put {kind} {id} {spec}" }, nothing;
 
     /// Set or remove permanent attributes of a node

@@ -8,7 +8,6 @@ mod amendment;
 mod collections;
 mod constraint;
 mod fencing_level;
-pub mod items;
 mod operator_state;
 #[cfg(test)]
 mod property_tests;
@@ -29,7 +28,7 @@ use crate::awaited::{self, Awaited};
 use crate::resource::create::Attributes;
 use crate::resource::{group, tree, update};
 use crate::work::{ForceFlags, Stop, Work};
-use crate::{ids, nvset};
+use crate::{ids, nvset, sections};
 use rhapsody_cib::Cib;
 use rhapsody_reports::{Message, Report, messages};
 use rhapsody_xml::Element;
@@ -53,6 +52,8 @@ pub enum Kind {
     Property,
     // All cluster properties as one object, whose id is empty. A doc comment would split the schema's `enum`.
     Properties,
+    Alert,
+    FencingLevel,
 }
 
 /// Writes one object.
@@ -65,6 +66,14 @@ pub struct Request {
     pub spec: Value,
     #[serde(default)]
     pub force_flags: ForceFlags,
+}
+
+/// Identifies one object.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ObjectId {
+    pub kind: Kind,
+    pub id: String,
 }
 
 /// The result of writing an object.
@@ -82,6 +91,8 @@ impl Kind {
             Kind::Property => (settings::property_set(cib), "name"),
             Kind::Node => (cib.nodes(), "uname"),
             Kind::Constraint => (cib.constraints(), "id"),
+            Kind::Alert => (sections::get(cib, "alerts"), "id"),
+            Kind::FencingLevel => (sections::get(cib, "fencing-topology"), "id"),
             Kind::Resource | Kind::FenceDevice | Kind::Group | Kind::Clone => (cib.resources(), "id"),
         };
         let is_of_kind = |element: &Element| match (self, cib.name(*element)) {
@@ -89,7 +100,9 @@ impl Kind {
             (Kind::FenceDevice, "primitive") => tree::is_stonith(cib, *element),
             (Kind::Group, "group") | (Kind::Clone, "clone" | "master") => true,
             (Kind::Node, "node") | (Kind::Property, "nvpair") => true,
-            (Kind::Constraint, _) => cib.parent(*element) == section,
+            (Kind::Constraint, _) | (Kind::Alert, "alert") | (Kind::FencingLevel, "fencing-level") => {
+                cib.parent(*element) == section
+            }
             _ => false,
         };
         let elements = section.into_iter().flat_map(|section| cib.descendants(section)).filter(is_of_kind);
@@ -116,6 +129,8 @@ impl Kind {
             Kind::Node => json!(settings::read_node(cib, element)),
             Kind::Property => json!({"value": cib.attr(element, "value").unwrap_or_default()}),
             Kind::Properties => json!(settings::read_properties(cib)),
+            Kind::Alert => json!(alert::read(cib, element)),
+            Kind::FencingLevel => json!(fencing_level::read(cib, element)),
         }
     }
 
@@ -129,6 +144,8 @@ impl Kind {
             Kind::Node => generator.subschema_for::<NodeSpec>(),
             Kind::Property => generator.subschema_for::<PropertySpec>(),
             Kind::Properties => generator.subschema_for::<Attributes>(),
+            Kind::Alert => generator.subschema_for::<alert::AlertSpec>(),
+            Kind::FencingLevel => generator.subschema_for::<fencing_level::FencingLevelSpec>(),
         }
     }
 
@@ -143,6 +160,8 @@ impl Kind {
             Kind::Node => "node",
             Kind::Property => "property",
             Kind::Properties => "properties",
+            Kind::Alert => "alert",
+            Kind::FencingLevel => "fencing level",
         }
     }
 
@@ -211,6 +230,8 @@ fn write(work: &mut Work<'_>, request: Request) -> Result<Written, Stop> {
         Kind::Node => parse_and_write(work, target, spec, settings::write_node),
         Kind::Property => parse_and_write(work, target, spec, settings::write_property),
         Kind::Properties => parse_and_write(work, target, spec, settings::write_properties),
+        Kind::Alert => parse_and_write(work, target, spec, alert::write),
+        Kind::FencingLevel => parse_and_write(work, target, spec, fencing_level::write),
     }?;
     shared.check(work, target);
     if let Some(group_id) = group_id {
@@ -252,6 +273,16 @@ pub fn patch(work: &mut Work<'_>, request: Request) -> Result<Written, Stop> {
         return work.stop(request.kind.not_found(&request.id));
     };
     write(work, Request { spec: merge(current, request.spec), ..request })
+}
+
+/// Removes an alert or a fencing level. The other kinds have commands of their own, which stop and check more.
+pub fn delete(work: &mut Work<'_>, ObjectId { kind, id }: ObjectId) -> Result<(), Stop> {
+    if !matches!(kind, Kind::Alert | Kind::FencingLevel) {
+        return work.stop(messages::api_invalid_parameters("the kind must be `alert` or `fencing_level`"));
+    }
+    let Some(element) = kind.find(&work.cib, &id) else { return work.stop(kind.not_found(&id)) };
+    work.cib.remove(element);
+    Ok(())
 }
 
 /// The resources that a wait checks after an object was written.

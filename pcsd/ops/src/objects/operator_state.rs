@@ -19,7 +19,7 @@ pub(super) fn complete(cib: &Cib, request: &mut Request) -> Vec<Message> {
         Kind::Resource | Kind::FenceDevice | Kind::Group | Kind::Clone => {
             copy_missing_in("meta", &current, spec, |name| META_ATTRIBUTES.contains(&name))
         }
-        Kind::Constraint | Kind::Property => Vec::new(),
+        Kind::Constraint | Kind::Property | Kind::Alert | Kind::FencingLevel => Vec::new(),
     };
     let owner = if id.is_empty() { "the cluster".to_owned() } else { format!("'{id}'") };
     // A node has its flags even if they are off.

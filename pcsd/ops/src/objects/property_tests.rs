@@ -1,7 +1,6 @@
 //! Changes one field of generated objects. Nothing else in the XML may change, unless the request is refused with the
 //! name of the part at stake. RHAPSODY_FUZZ_SEED=N starts with that seed; RHAPSODY_FUZZ_ROUNDS=N runs that many.
 
-use super::items::ItemKind;
 use super::{Kind, merge};
 use crate::Env;
 use fastrand::Rng;
@@ -166,15 +165,12 @@ fn outline(cib: &Cib) -> Vec<String> {
 
 /// Sends the change as a PATCH or a PUT. Returns the errors.
 fn send(cib: &mut Cib, kind: &str, change: Value, as_put: bool, force: bool) -> Vec<String> {
-    let (noun, current) = match serde_json::from_value::<ItemKind>(json!(kind)) {
-        Ok(kind) => ("item", kind.spec(cib, kind.find(cib, "x").unwrap())),
-        Err(_) => ("object", serde_json::from_value::<Kind>(json!(kind)).unwrap().get(cib, "x").unwrap()),
-    };
+    let current = serde_json::from_value::<Kind>(json!(kind)).unwrap().get(cib, "x").unwrap();
     let (verb, spec) = if as_put { ("put", merge(current, change)) } else { ("patch", change) };
     let flags = if force { vec!["FORCE"] } else { Vec::new() };
     let request = json!({"kind": kind, "id": "x", "spec": spec, "force_flags": flags});
     let env = Env { agents: &NoAgents, now: 0, live: true, nodes: Vec::new() };
-    let reports = crate::run(&format!("rhapsody.{noun}.{verb}"), request, cib, &env).reports;
+    let reports = crate::run(&format!("rhapsody.object.{verb}"), request, cib, &env).reports;
     reports.into_iter().filter(|report| report.is_error()).map(|report| report.message.message).collect()
 }
 

@@ -112,7 +112,6 @@ async fn prepare(call: &Call, request: Request, mut sink: Sink) -> Result<Work, 
 /// Builds the command's parameters from the body, the path and the query.
 fn params(call: &Call, run: Run, body: Value) -> Value {
     let mut params = match run.body {
-        Body::ItemSpec(kind) => json!({"kind": kind, "spec": body}),
         Body::Spec(kind) => json!({"kind": kind, "spec": body}),
         Body::Configuration => json!({"configuration": body}),
         Body::Fields | Body::None => body,
@@ -142,10 +141,6 @@ async fn require_subject(call: &Call, subject: Subject) -> Result<(), Problem> {
     let (kind, element) = match subject {
         Subject::Unchecked => return Ok(()),
         Subject::Object(kind) => (kind, kind.find(&view().await?.cib, &call.id)),
-        Subject::Item(kind) => {
-            let view = view().await?;
-            return reads::item(&view, kind, &call.id).map(drop);
-        }
         Subject::AnyResource => (Kind::Resource, tree::find(&view().await?.cib, &call.id)),
     };
     match element {

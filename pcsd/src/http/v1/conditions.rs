@@ -155,7 +155,7 @@ impl Conditions {
         }
         // The target of a write is what a GET of the same path returns.
         let get_action = action_of_get(&route.path);
-        let is_cib_object = matches!(get_action, Some(Action::Get(_) | Action::GetItem(_)));
+        let is_cib_object = matches!(get_action, Some(Action::Get(_)));
         let compares_versions = matches!(self.if_none_match, Some(Tags::List(_)));
         if !is_cib_object && !compares_versions {
             // Only the existence of the target matters, and the route table decides that. The CIB is not read, so this
@@ -200,7 +200,6 @@ fn action_of_get(path: &str) -> Option<Action> {
 fn missing_object(get_action: Option<Action>, cib: &Cib, id: &str) -> Option<Message> {
     match get_action? {
         Action::Get(kind) if kind.find(cib, id).is_none() => Some(kind.not_found(id)),
-        Action::GetItem(kind) if kind.find(cib, id).is_none() => Some(kind.not_found(id)),
         _ => None,
     }
 }

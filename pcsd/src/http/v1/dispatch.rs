@@ -117,8 +117,6 @@ async fn act(call: Call, route: &'static Route, body: Body) -> HandlerResult {
     match route.action {
         Action::List(kind) => read(&call, route, &|view| Ok(reads::list(view, kind))).await,
         Action::Get(kind) => read(&call, route, &|view| reads::object(view, kind, &call.id)).await,
-        Action::ListItems(kind) => read(&call, route, &|view| Ok(reads::items(view, kind))).await,
-        Action::GetItem(kind) => read(&call, route, &|view| reads::item(view, kind, &call.id)).await,
         Action::View(render, _) => read(&call, route, &render).await,
         Action::Serve { handler, .. } => handler(call).await,
         Action::Run(run) => Box::pin(command::handle(call, route, run, body)).await,
@@ -157,7 +155,7 @@ async fn read(
     render: &(dyn Fn(&View) -> Result<Value, Problem> + Sync),
 ) -> HandlerResult {
     let part = match route.action {
-        Action::List(_) | Action::Get(_) | Action::ListItems(_) | Action::GetItem(_) => Part::Objects,
+        Action::List(_) | Action::Get(_) => Part::Objects,
         _ => Part::All,
     };
     let view = view::get_part(&call.app, &call.user, part).await?;

@@ -147,9 +147,7 @@ fn parameters(route: &Route, generator: &mut SchemaGenerator) -> Vec<Value> {
         Action::Run(_) => &["If-Match", "If-None-Match"],
         Action::Serve { content_type: events::CONTENT_TYPE, .. } => &["Last-Event-ID"],
         Action::Serve { .. } | Action::Login => &[],
-        Action::List(_) | Action::Get(_) | Action::ListItems(_) | Action::GetItem(_) | Action::View(..) => {
-            &["If-None-Match"]
-        }
+        Action::List(_) | Action::Get(_) | Action::View(..) => &["If-None-Match"],
     };
     let mut parameters = Vec::new();
     if route.path.contains("{id}") {
@@ -205,7 +203,7 @@ fn responses(route: &Route, generator: &mut SchemaGenerator) -> Value {
             responses["503"] = response("Not healthy", JSON, body)
         }
         Action::Serve { .. } | Action::Login => {}
-        Action::List(_) | Action::Get(_) | Action::ListItems(_) | Action::GetItem(_) | Action::View(..) => {
+        Action::List(_) | Action::Get(_) | Action::View(..) => {
             responses["200"]["headers"] = view_headers();
             responses["304"] = json!({"description": "`If-None-Match` names the current ETag"});
         }

@@ -4,7 +4,6 @@ use super::problem::Problem;
 use super::view::View;
 use rhapsody_agents_catalog::NoAgents;
 use rhapsody_ops::objects::Kind;
-use rhapsody_ops::objects::items::ItemKind;
 use rhapsody_ops::{Env, configuration};
 use rhapsody_reports::core::{Member, Quorum};
 use rhapsody_reports::messages;
@@ -60,7 +59,9 @@ fn represent(view: &View, instances: &Instances<'_>, kind: Kind, id: &str, eleme
     let status = match kind {
         // The set of all properties has no id.
         Kind::Properties => return spec,
-        Kind::Constraint | Kind::Property => return json!({"id": id, "spec": spec}),
+        Kind::Constraint | Kind::Property | Kind::Alert | Kind::FencingLevel => {
+            return json!({"id": id, "spec": spec});
+        }
         Kind::Node => json!(view.status.nodes.iter().find(|node| node.name == id)),
         _ => json!(instances.placement(element)),
     };
@@ -96,24 +97,6 @@ pub fn object(view: &View, kind: Kind, id: &str) -> Result<Value, Problem> {
     Ok(represent(view, &Instances::new(&view.cib, &view.status), kind, id, element))
 }
 
-/// Lists the alerts or the fencing levels, which have no status.
-pub fn items(view: &View, kind: ItemKind) -> Value {
-    let item = |(id, element)| json!({"id": id, "spec": kind.spec(&view.cib, element)});
-    kind.elements(&view.cib).into_iter().map(item).collect()
-}
-
-pub fn item(view: &View, kind: ItemKind, id: &str) -> Result<Value, Problem> {
-    let element = kind.find(&view.cib, id).ok_or_else(|| Problem::new(404, kind.not_found(id)))?;
-    Ok(json!({"id": id, "spec": kind.spec(&view.cib, element)}))
-}
-
-/// The schema of what [`item`] returns.
-pub fn item_schema(generator: &mut SchemaGenerator, kind: ItemKind) -> Value {
-    let fields = json!({"id": {"type": "string"}, "spec": kind.schema(generator)});
-    let schema = json!({"type": "object", "properties": fields, "required": ["id", "spec"]});
-    super::schema::define(generator, &format!("{kind:?}Object"), schema)
-}
-
 /// Whether a representation, or the items of a list, can change while the configuration does not.
 pub fn has_status(value: &Value) -> bool {
     value.get(0).unwrap_or(value).get("status").is_some()
@@ -124,7 +107,7 @@ pub fn object_schema(generator: &mut SchemaGenerator, kind: Kind) -> Value {
     let mut fields = json!({"id": {"type": "string"}, "spec": kind.schema(generator)});
     match kind {
         Kind::Properties => return fields["spec"].take(),
-        Kind::Constraint | Kind::Property => {}
+        Kind::Constraint | Kind::Property | Kind::Alert | Kind::FencingLevel => {}
         Kind::Node => fields["status"] = json!(generator.subschema_for::<Option<Node>>()),
         _ => fields["status"] = json!(generator.subschema_for::<Placement>()),
     }

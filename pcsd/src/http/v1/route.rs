@@ -10,7 +10,6 @@ use crate::auth::permissions::{Access, Permission};
 use crate::commands::calls;
 use axum::http::Method;
 use rhapsody_ops::configuration::Configuration;
-use rhapsody_ops::objects::items::ItemKind;
 use rhapsody_ops::objects::{Kind, Written};
 use rhapsody_ops::{Declaration, Effect, Schemas, conf, table};
 use schemars::{JsonSchema, SchemaGenerator};
@@ -45,10 +44,6 @@ pub enum Action {
     List(Kind),
     /// Shows the object that the path's `{id}` names.
     Get(Kind),
-    /// Lists the alerts or the fencing levels.
-    ListItems(ItemKind),
-    /// Shows one alert or fencing level.
-    GetItem(ItemKind),
     /// Responds with a function of the user's view, whose result has this schema.
     View(fn(&View) -> Result<Value, Problem>, SchemaFn),
     /// Runs a command.
@@ -74,7 +69,6 @@ pub struct Run {
 pub enum Subject {
     Unchecked,
     Object(Kind),
-    Item(ItemKind),
     /// A primitive, group, clone or bundle.
     AnyResource,
 }
@@ -87,8 +81,6 @@ pub enum Body {
     Fields,
     /// The settings of an object.
     Spec(Kind),
-    /// The settings of an alert or a fencing level.
-    ItemSpec(ItemKind),
     /// The command's field `configuration`.
     Configuration,
 }
@@ -166,7 +158,6 @@ impl Route {
             Body::Fields => return Some(run.fields_schema(generator)),
             Body::Configuration => return Some(Configuration::json_schema(generator).into()),
             Body::Spec(kind) => kind.schema(generator).into(),
-            Body::ItemSpec(kind) => kind.schema(generator).into(),
         };
         if self.method == Method::PATCH {
             return Some(schema::merge_patch(schema::resolve(&spec, generator.definitions()).clone()));
@@ -178,8 +169,6 @@ impl Route {
         match self.action {
             Action::List(kind) => json!({"type": "array", "items": reads::object_schema(generator, kind)}),
             Action::Get(kind) => reads::object_schema(generator, kind),
-            Action::ListItems(kind) => json!({"type": "array", "items": reads::item_schema(generator, kind)}),
-            Action::GetItem(kind) => reads::item_schema(generator, kind),
             Action::View(_, schema) | Action::Serve { schema, .. } => schema(generator),
             Action::Run(run) => run.outcome_schema(generator),
             Action::Login => schema::for_type::<login::LoginToken>(generator),
@@ -259,7 +248,7 @@ impl Run {
         let mut result = Value::from((schemas(self.command).result)(generator));
         let mut outcome = Value::from(Outcome::json_schema(generator));
         // Most routes share this schema, so that generated clients have one class for them.
-        if result["type"] == "null" || matches!(self.body, Body::Spec(_) | Body::ItemSpec(_)) {
+        if result["type"] == "null" || matches!(self.body, Body::Spec(_)) {
             outcome["properties"]["result"] = schema::for_type::<Option<Written>>(generator);
             return schema::define(generator, "Outcome", outcome);
         }

@@ -10,7 +10,6 @@ use axum::http::Method;
 use rhapsody_event_log::failover::Failover;
 use rhapsody_ops::configuration::Configuration;
 use rhapsody_ops::objects::Kind;
-use rhapsody_ops::objects::items::ItemKind;
 use rhapsody_ops::{conf, table as ops};
 use rhapsody_requests as requests;
 use rhapsody_requests::readiness::ReadinessAnswer;
@@ -97,24 +96,23 @@ fn routes_of_object(path: &str, kind: Kind) -> Vec<Route> {
 
 /// The routes of alerts and fencing levels.
 fn item_routes() -> Vec<Route> {
-    let alerts =
-        routes_of_item("/v1/alerts", ItemKind::Alert, |id| json!({"kind": ItemKind::Alert, "id": id}));
+    let alerts = routes_of_item("/v1/alerts", Kind::Alert, |id| json!({"kind": Kind::Alert, "id": id}));
     let levels = routes_of_item(
         "/v1/fencing-levels",
-        ItemKind::FencingLevel,
-        |id| json!({"kind": ItemKind::FencingLevel, "id": id}),
+        Kind::FencingLevel,
+        |id| json!({"kind": Kind::FencingLevel, "id": id}),
     );
     alerts.into_iter().chain(levels).collect()
 }
 
-fn routes_of_item(collection: &str, kind: ItemKind, delete_fields: fn(&str) -> Value) -> [Route; 5] {
+fn routes_of_item(collection: &str, kind: Kind, delete_fields: fn(&str) -> Value) -> [Route; 5] {
     let (path, noun) = (format!("{collection}/{{id}}"), kind.noun());
-    let put = run(ops::ITEM_PUT.name, Subject::Unchecked, Body::ItemSpec(kind), id_field);
-    let patch = run(ops::ITEM_PATCH.name, Subject::Item(kind), Body::ItemSpec(kind), id_field);
-    let delete = run(ops::ITEM_DELETE.name, Subject::Item(kind), Body::None, delete_fields);
+    let put = run(ops::ITEM_PUT.name, Subject::Unchecked, Body::Spec(kind), id_field);
+    let patch = run(ops::ITEM_PATCH.name, Subject::Object(kind), Body::Spec(kind), id_field);
+    let delete = run(ops::ITEM_DELETE.name, Subject::Object(kind), Body::None, delete_fields);
     [
-        list_route(collection, noun, Action::ListItems(kind)),
-        object_route(Method::GET, &path, "Show", noun, Action::GetItem(kind)),
+        list_route(collection, noun, Action::List(kind)),
+        object_route(Method::GET, &path, "Show", noun, Action::Get(kind)),
         object_route(Method::PUT, &path, "Create or replace", noun, put),
         object_route(Method::PATCH, &path, "Change a part of", noun, patch),
         object_route(Method::DELETE, &path, "Delete", noun, delete),

@@ -3,7 +3,6 @@
 use super::problem::{FieldError, Problem};
 use super::route::Body;
 use rhapsody_ops::objects::Kind;
-use rhapsody_ops::objects::items::ItemKind;
 use serde_json::{Map, Value};
 
 /// The fields of a spec whose values the CIB stores as text.
@@ -28,7 +27,7 @@ pub fn translate(format: Body, id: &str, body: &mut Value) -> Result<(), Problem
     let Some(fields) = body.as_object_mut() else { return Ok(()) };
     match format {
         Body::Spec(Kind::Properties | Kind::Property) => fields.values_mut().for_each(convert_to_text),
-        Body::Spec(_) | Body::ItemSpec(_) => convert_values(fields),
+        Body::Spec(_) => convert_values(fields),
         Body::Fields => fields.get_mut("options").into_iter().for_each(convert_to_text),
         Body::None | Body::Configuration => {}
     }
@@ -37,7 +36,7 @@ pub fn translate(format: Body, id: &str, body: &mut Value) -> Result<(), Problem
             Some(given) if given != id => Err(invalid("id", "must be the id in the path")),
             _ => Ok(()),
         },
-        Body::ItemSpec(ItemKind::FencingLevel) => translate_level(fields),
+        Body::Spec(Kind::FencingLevel) => translate_level(fields),
         _ => Ok(()),
     }
 }
