@@ -48,6 +48,7 @@ RHAPSODY_ROOT=DIR moves all files below DIR.
 fn main() -> ExitCode {
     rhapsody_host::files::reset_umask();
     rhapsody_agents_run::assume_cluster_zone();
+    rhapsody_inspect::reader::use_processes();
     if let Err(error) = rhapsody_host::default_host::restart_without() {
         eprintln!("Error: {error}");
         return ExitCode::FAILURE;
@@ -58,7 +59,7 @@ fn main() -> ExitCode {
     let result = match words.as_slice() {
         [] => run_daemon(),
         ["--stdio"] => crate::server::stdio::serve(),
-        [crate::detectors::spares::reader::WORKER_OPTION] => crate::detectors::spares::reader::serve_stdin(),
+        [rhapsody_inspect::reader::WORKER_OPTION] => rhapsody_inspect::reader::serve_stdin(),
         ["--help" | "-h" | "help"] => {
             print!("{HELP}");
             Ok(())
@@ -154,7 +155,7 @@ async fn serve_until_signal(paths: Paths, settings: Settings) -> anyhow::Result<
     app.digests.close();
     let _ = serving.await;
     app.audit_log.report_unwritten();
-    crate::detectors::spares::reader::kill_stuck_workers();
+    rhapsody_inspect::reader::kill_stuck_workers();
     Ok(())
 }
 

@@ -10,6 +10,8 @@ use crate::auth::token_sync::WholeRecords;
 use crate::detectors::state_files;
 use crate::detectors::{probes, spares};
 use crate::http::v1::idempotency::store as idempotency;
+use rhapsody_inspect::spares::results::Alike;
+use rhapsody_inspect::spares::usage::Usages;
 use rhapsody_ops::{Permission, Schemas, Signature};
 use rhapsody_procedures::files::Entry;
 use rhapsody_readiness::tested::FencingRecord;
@@ -98,7 +100,7 @@ calls! {
     CLUSTER_CHECK_CIB "rhapsody.cluster.check_cib":
         Json<String> => () { secret: &["json"] };
     CLUSTER_CHECK_COMPARE "rhapsody.cluster.check_compare":
-        Json<spares::Usages> => Json<spares::ByService>;
+        Json<Usages> => Json<spares::ByService>;
     CLUSTER_CHECK_FENCED "rhapsody.cluster.check_fenced":
         Json<FencingRecord> => ();
     CLUSTER_CHECK_FILES "rhapsody.cluster.check_files":
@@ -110,9 +112,9 @@ calls! {
     CLUSTER_CHECK_READ "rhapsody.cluster.check_read":
         Nothing => probes::NodeResults;
     CLUSTER_CHECK_RESULTS "rhapsody.cluster.check_results":
-        Json<(probes::Results, spares::Alike)> => ();
+        Json<(probes::Results, Alike)> => ();
     CLUSTER_CHECK_USAGE "rhapsody.cluster.check_usage":
-        Nothing => Json<spares::Usages>;
+        Nothing => Json<Usages>;
     CLUSTER_COPY_PART "rhapsody.cluster.copy_part":
         Json<copying::Part> => Json<Result<copying::Response, String>> { secret: &["json"] };
     CLUSTER_PROCEDURE_PART "rhapsody.cluster.procedure_part":

@@ -149,7 +149,7 @@ duties! {
         off: "It has no switch.",
         without_pcsd: "The other nodes report this node's copy as unknown.",
     }
-    RecordRuns "record-runs": spares::runs::recorder::RecordRuns, wakes [Cib], limit SLOW, may WriteOwnFiles {
+    RecordRuns "record-runs": spares::recorder::RecordRuns, wakes [Cib], limit SLOW, may WriteOwnFiles {
         does: "It records which services have run on this node, with the files that they use, and the outcome of \
             each takeover.",
         cause: "A service has started, stopped or failed, or a node was fenced.",

@@ -1,6 +1,6 @@
 //! The names and addresses by which clients may reach this host, for its certificate.
 
-use rhapsody_host::addresses::LocalAddress;
+use rhapsody_inspect::network::addresses;
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
@@ -12,19 +12,6 @@ pub fn all(host: &str, listening: &[IpAddr]) -> Vec<String> {
     let mut subjects = names(host, &addresses, &read("/etc/hosts"), &read("/etc/resolv.conf"));
     subjects.extend(addresses.iter().map(IpAddr::to_string));
     subjects.into_iter().collect()
-}
-
-/// The addresses of this host's interfaces, without IPv6's link-local ones.
-pub fn interfaces() -> Vec<LocalAddress> {
-    let mut all = rhapsody_host::addresses::locals().unwrap_or_default();
-    all.retain(|own| !matches!(own.address, IpAddr::V6(address) if address.is_unicast_link_local()));
-    all.sort_by_key(|own| own.address);
-    all.dedup_by_key(|own| own.address);
-    all
-}
-
-pub fn addresses() -> Vec<IpAddr> {
-    interfaces().into_iter().map(|own| own.address).collect()
 }
 
 fn read(path: &str) -> String {

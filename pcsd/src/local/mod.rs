@@ -4,7 +4,6 @@ pub mod booth;
 pub mod cluster_files;
 pub mod corosync;
 pub mod daemons;
-pub mod drbd;
 pub mod host_info;
 pub mod host_names;
 pub mod keys;

@@ -1,9 +1,10 @@
 //! The paths that a copy never touches, and the files that belong to one node.
 
 use crate::app::App;
-use crate::detectors::spares::{Masks, automounts, is_shared_file_system, mounts};
 use crate::local::cluster_files;
 use crate::replication::node_files::Target;
+use rhapsody_inspect::files::{automounts, is_shared_file_system, mounts};
+use rhapsody_inspect::masks::Masks;
 use rhapsody_procedures::copy::{Content, Found, digest};
 use std::fs::Metadata;
 use std::os::unix::fs::MetadataExt;

@@ -4,7 +4,7 @@
 //! of a foreign machine would replace the entry in its own neighbour cache.
 
 use super::node::network::{Answer, Survey};
-use super::notes::{Notes, Step, Weight};
+use rhapsody_inspect::diagnosis::notes::{Notes, Step, Weight};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 

@@ -1,8 +1,8 @@
 //! The step "It answers", from the attempts of a health check on the service's node and from another one.
 
 use super::node::network::Attempt;
-use super::node::sockets::Listener;
-use super::notes::{Notes, Step, Weight, ago};
+use rhapsody_inspect::diagnosis::notes::{Notes, Step, Weight, ago};
+use rhapsody_inspect::diagnosis::sockets::Listener;
 use std::net::{IpAddr, SocketAddr};
 
 /// One attempt of a check, or why there was none.

@@ -4,8 +4,8 @@
 //! further back, behind lines of progress. So the reason is the first error of the last burst that is no mere summary.
 //! A harmless error may have got into that burst, so its gravest later error is quoted too.
 
-use super::node::excerpt::{Entry, has_time};
-use super::node::words::{self, Tag, has_any};
+use rhapsody_inspect::diagnosis::excerpt::{Entry, has_time};
+use rhapsody_inspect::diagnosis::words::{self, Tag, has_any};
 
 /// More ordinary lines than this between two errors show that the program has gone on.
 const GAP_MAX: usize = 4;

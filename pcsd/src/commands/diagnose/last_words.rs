@@ -1,11 +1,11 @@
 //! The step "Logs". It masks the lines, and decides which of them may be blamed.
 
-use super::node::excerpt::Line;
 use super::node::logs::Log;
-use super::node::words::{self, Level};
-use super::notes::{Notes, Step, Weight, ago};
 use crate::commands::units::failures::mask_line;
 use rhapsody_cib::secrets;
+use rhapsody_inspect::diagnosis::excerpt::Line;
+use rhapsody_inspect::diagnosis::notes::{Notes, Step, Weight, ago};
+use rhapsody_inspect::diagnosis::words::{self, Level};
 use std::collections::BTreeSet;
 
 const LINE_CHARS_MAX: usize = 300;

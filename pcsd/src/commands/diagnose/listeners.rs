@@ -1,7 +1,7 @@
 //! The step "Something listens there".
 
-use super::node::sockets::Listener;
-use super::notes::{Notes, Step, Weight};
+use rhapsody_inspect::diagnosis::notes::{Notes, Step, Weight};
+use rhapsody_inspect::diagnosis::sockets::Listener;
 use std::net::IpAddr;
 
 /// The most sockets that a line lists.
@@ -117,8 +117,8 @@ fn list<'a>(listeners: impl IntoIterator<Item = &'a Listener>) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::super::node::sockets::Queue;
     use super::*;
+    use rhapsody_inspect::diagnosis::sockets::Queue;
 
     fn listener(address: &str, samples: &[u32]) -> Listener {
         let queue = Some(Queue { samples: samples.to_vec(), limit: 5 });

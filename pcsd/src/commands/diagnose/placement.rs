@@ -1,9 +1,9 @@
 //! The step "The cluster has placed it", from the scheduler's reasons and the list of problems.
 
-use super::notes::{Notes, Step, Weight, ago};
 use super::reasons::Reason;
 use super::scope::{Kind, Part, Scope};
 use rhapsody_cib::Cib;
+use rhapsody_inspect::diagnosis::notes::{Notes, Step, Weight, ago};
 use rhapsody_readiness::problems::Urgency;
 use rhapsody_readiness::problems::failure_result;
 use rhapsody_readiness::{Layout, checks};

@@ -3,10 +3,10 @@
 use super::decisive::{self, Choice, Force};
 use super::gather::Inspected;
 use super::last_words::{mask, quote};
-use super::node::excerpt::Entry;
-use super::node::runs::FailedRun;
-use super::notes::{Notes, Step, Weight, ago};
 use super::scope::{Kind, Part, Scope};
+use rhapsody_inspect::diagnosis::excerpt::Entry;
+use rhapsody_inspect::diagnosis::notes::{Notes, Step, Weight, ago};
+use rhapsody_inspect::diagnosis::runs::FailedRun;
 use rhapsody_requests::services::UnitFailure;
 use rhapsody_status::Failure;
 use std::collections::BTreeSet;

@@ -1,7 +1,7 @@
 //! The disk states of DRBD, from `drbdsetup status`.
 
 use super::{Comparison, Parameters, Reading};
-use crate::local::drbd::state::{CLIENT, State, UP_TO_DATE};
+use rhapsody_inspect::drbd::state::{CLIENT, State, UP_TO_DATE};
 use std::collections::BTreeMap;
 use tokio::process::Command;
 
@@ -12,8 +12,8 @@ pub(super) async fn query(parameters: &Parameters) -> Result<Reading, String> {
     let mut command = Command::new("drbdsetup");
     command.args(["status", "--verbose", parameters.require("drbd_resource")?]);
     parse(
-        &crate::local::drbd::run(&mut command, "", super::QUERY_TIMEOUT).await?,
-        &crate::local::drbd::host_name(),
+        &rhapsody_inspect::drbd::run(&mut command, "", super::QUERY_TIMEOUT).await?,
+        &rhapsody_inspect::drbd::host_name(),
     )
 }
 

@@ -3,9 +3,9 @@
 use super::survey;
 use crate::commands::readiness::planned;
 use crate::commands::replicas::{self, Comparison, Reading, Role};
-use crate::local::drbd::state::UP_TO_DATE;
 use crate::run::{Ctx, Sink};
 use futures_util::future::join_all;
+use rhapsody_inspect::drbd::state::UP_TO_DATE;
 use rhapsody_ops::volume::{self, Mirror};
 use rhapsody_procedures::runner::Cluster as _;
 use rhapsody_procedures::{CopyAtRisk, View};

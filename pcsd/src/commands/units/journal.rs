@@ -2,6 +2,7 @@
 
 use crate::commands::calls::Json;
 use crate::run::{Ctx, Done, on_nodes};
+use rhapsody_inspect::diagnosis::excerpt::LONG_LINE;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -11,8 +12,6 @@ const ENTRIES_MAX: usize = 40;
 pub(super) const LINES_MAX: usize = 8;
 const TAIL_LINES: usize = 15;
 pub(super) const LINE_CHARS_MAX: usize = 300;
-/// Stands for a line that is not shown.
-pub const LONG_LINE: &str = "(a line that is too long to show)";
 /// The journal is read this far beyond the operation's end, whose time is rounded down to seconds.
 pub(super) const END_MARGIN_S: i64 = 2;
 

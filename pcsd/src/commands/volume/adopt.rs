@@ -3,12 +3,12 @@
 use super::survey::{Reading, Wanted};
 use super::{Command, Part, ask, setting};
 use crate::commands::{cib, resource};
-use crate::local::drbd;
-use crate::local::drbd::config::Resource;
-use crate::local::drbd::metadata::Metadata;
 use crate::run::{Ctx, Done, Stop, commit};
 use rhapsody_cib::Cib;
 use rhapsody_host::Paths;
+use rhapsody_inspect::drbd;
+use rhapsody_inspect::drbd::config::Resource;
+use rhapsody_inspect::drbd::metadata::Metadata;
 use rhapsody_ops::resource::tree;
 use rhapsody_ops::volume::{self, NewVolume};
 use rhapsody_procedures::runner::Cluster as _;

@@ -3,9 +3,9 @@
 use super::survey::Reading;
 use super::{Command, Part, ask};
 use crate::commands::resource;
-use crate::local::drbd::config::Resource;
-use crate::local::drbd::state::{DISKLESS, UP_TO_DATE};
 use crate::run::{Ctx, Done};
+use rhapsody_inspect::drbd::config::Resource;
+use rhapsody_inspect::drbd::state::{DISKLESS, UP_TO_DATE};
 use rhapsody_ops::volume::{self, Mirror};
 use rhapsody_procedures::runner::Cluster as _;
 use rhapsody_procedures::volume::{self as procedure, Attachment, Replacement, Reply, Site};

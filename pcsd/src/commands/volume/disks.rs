@@ -1,8 +1,8 @@
 //! Reads a block device: what is on it, and who uses it.
 
 use super::blocking;
-use crate::local::drbd;
 use rhapsody_host::Paths;
+use rhapsody_inspect::drbd;
 use rhapsody_procedures::volume::{Disk, MARK_OFFSET, Reply, Signature, Stamp};
 use rustix::fs::{Advice, major, minor};
 use std::fs::{self, File, OpenOptions};

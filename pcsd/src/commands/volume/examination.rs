@@ -3,11 +3,11 @@
 use super::disks::{self, Mention};
 use super::{blocking, records};
 use crate::app::App;
-use crate::local::drbd;
-use crate::local::drbd::config::Config;
-use crate::local::drbd::handlers::Surroundings;
 use rhapsody_cib::Cib;
 use rhapsody_host::{Paths, addresses, files};
+use rhapsody_inspect::drbd;
+use rhapsody_inspect::drbd::config::Config;
+use rhapsody_inspect::drbd::handlers::Surroundings;
 use rhapsody_procedures::volume::{Examination, Facts, Handlers, PORTS, Reply, path_of_file};
 use std::collections::BTreeSet;
 use std::io::ErrorKind;

@@ -2,8 +2,8 @@
 
 use super::{IO_TIMEOUT, disks, examination, meeting, records};
 use crate::app::App;
-use crate::local::drbd;
 use rhapsody_host::files;
+use rhapsody_inspect::drbd;
 use rhapsody_procedures::volume::{Disk, Host, Record, Reply, Stage, Stamp, Target, path_of_file};
 use std::fs::File;
 use std::path::PathBuf;

@@ -46,7 +46,7 @@ use std::time::{Duration, Instant};
 /// For a read of a disk or a directory, and for a quick program.
 const IO_TIMEOUT: Duration = Duration::from_secs(60);
 const STEP_TIMEOUT: Duration = host::FORMAT_TIMEOUT.saturating_mul(2);
-const READ_TIMEOUT: Duration = crate::local::drbd::READ_TIMEOUT.saturating_add(Duration::from_secs(5));
+const READ_TIMEOUT: Duration = rhapsody_inspect::drbd::READ_TIMEOUT.saturating_add(Duration::from_secs(5));
 /// How often, and how many times, a creation looks whether the cluster has mounted the volume.
 const MOUNT_WAIT: (Duration, u32) = (Duration::from_secs(1), 120);
 

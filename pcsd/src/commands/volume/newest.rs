@@ -1,6 +1,6 @@
 //! Says in plain words which node has the newest data, and why a lone copy stays down. It does no I/O.
 
-use crate::local::drbd::state::{CONSISTENT, DISKLESS, INCONSISTENT, OUTDATED, UP_TO_DATE};
+use rhapsody_inspect::drbd::state::{CONSISTENT, DISKLESS, INCONSISTENT, OUTDATED, UP_TO_DATE};
 use rhapsody_reports::conditions::{Advice, quote};
 use rhapsody_requests::volume::VolumeCopy;
 

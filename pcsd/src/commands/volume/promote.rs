@@ -5,12 +5,12 @@
 use super::survey::{Reading, Wanted};
 use super::{Command, Part, ask, ask_or_silence};
 use crate::commands::{cib, resource};
-use crate::local::drbd;
-use crate::local::drbd::config::Resource;
-use crate::local::drbd::state::{CLIENT, CONSISTENT, DISKLESS, Node, OUTDATED, State, UP_TO_DATE};
 use crate::run::{Ctx, Done, commit};
 use rhapsody_cib::ClusterOptions;
 use rhapsody_host::Paths;
+use rhapsody_inspect::drbd;
+use rhapsody_inspect::drbd::config::Resource;
+use rhapsody_inspect::drbd::state::{CLIENT, CONSISTENT, DISKLESS, Node, OUTDATED, State, UP_TO_DATE};
 use rhapsody_ops::volume::{self, Mirror};
 use rhapsody_procedures::View;
 use rhapsody_procedures::runner::Cluster as _;

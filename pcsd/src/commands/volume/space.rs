@@ -1,10 +1,10 @@
 //! The size and the use of the volumes. They are measured only on request, because a look can keep a mount busy.
 
 use super::{Part, ask, survey};
-use crate::commands::diagnose::node::disks;
-use crate::local::drbd;
 use crate::run::{Ctx, Done};
 use futures_util::future::join_all;
+use rhapsody_inspect::diagnosis::disks;
+use rhapsody_inspect::drbd;
 use rhapsody_ops::volume;
 use rhapsody_procedures::runner::Cluster as _;
 use rhapsody_procedures::volume::Reply;

@@ -8,18 +8,16 @@ use crate::local::cluster_files;
 use futures_util::future::join_all;
 use rhapsody_conf::Conf;
 use rhapsody_engine::systemd;
+use rhapsody_inspect::files::free_if_full;
 use rhapsody_readiness::{Candidate, CertificateExpiry, NodeEvidence};
 use rhapsody_reports::conditions::{Advice, Condition, Kind};
 use rhapsody_watchdog::Announcement;
 use rhapsody_watchdog::sysconfig::Settings;
-use rustix::fs::StatVfs;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use std::net::IpAddr;
 use std::time::Duration;
 
-/// A file system counts as full if it has less than this free, and also less than a tenth of its size.
-const FREE_BYTES_MIN: u64 = 16 << 20;
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
 /// The id with which Corosync lists the quorum device among the members.
 const QUORUM_DEVICE_ID: u32 = 0;
@@ -94,18 +92,12 @@ pub async fn addresses_of(name: &str) -> Vec<IpAddr> {
 
 /// Finds a witness on this node, also under an address that corosync.conf does not give the node.
 async fn witness_here(here: &str, conf: Option<&Conf>) -> Option<Condition> {
-    let (host, own) = (conf?.witness()?.host, crate::detectors::spares::own_addresses());
+    let (host, own) = (conf?.witness()?.host, rhapsody_inspect::network::own_addresses());
     addresses_of(&host).await.iter().any(|address| own.contains(address)).then(|| {
         let text =
             format!("The witness {host} runs on the node {here}, so one failure takes both their votes");
         Kind::WitnessOnNode.says(text).item(&host).on(here).fix("move it to a machine outside the cluster")
     })
-}
-
-/// Returns the free bytes of a file system if it is nearly full.
-pub fn free_if_full(disk: &StatVfs) -> Option<u64> {
-    let free = disk.f_bavail.saturating_mul(disk.f_frsize);
-    (free < FREE_BYTES_MIN && disk.f_bavail < disk.f_blocks / 10).then_some(free)
 }
 
 /// Warns of each of the cluster's own directories whose file system is nearly full.

@@ -140,7 +140,12 @@ async fn probe_nodes(
 }
 
 /// Sends the results to the nodes. Failures are ignored: such a node keeps its earlier evidence until that expires.
-async fn send_results(ctx: &Ctx, nodes: &[String], results: &Results, alike: &spares::Alike) {
+async fn send_results(
+    ctx: &Ctx,
+    nodes: &[String],
+    results: &Results,
+    alike: &rhapsody_inspect::spares::results::Alike,
+) {
     let request = Json::from((results.clone(), alike.clone()));
     peers::call_all(&ctx.app, nodes, CLUSTER_CHECK_RESULTS, &request, &ctx.user, SHARE_TIMEOUT).await;
 }
@@ -157,17 +162,17 @@ pub async fn read_node(ctx: &Ctx, _: Nothing) -> Done<NodeResults> {
 
 /// Runs this node's probes. Agents and parameters come from the CIB, never from the request.
 async fn probe_node(ctx: &Ctx, depth: Depth) -> Done<NodeResults> {
-    let mut own_addresses = spares::own_addresses();
+    let mut own_addresses = rhapsody_inspect::network::own_addresses();
     let cib = handed_cib::or_live(ctx).await?;
     if cluster_files::is_remote_node(&ctx.app) {
-        Box::pin(spares::runs::recorder::record_on_remote_node(&ctx.app, &cib)).await;
+        Box::pin(spares::recorder::record_on_remote_node(&ctx.app, &cib)).await;
     }
     let here = cluster_files::own_name(&ctx.app);
     let (app, node, now) = (ctx.app.clone(), here.clone(), unix_seconds() as i64);
     let probed = blocking(move || {
         let candidates = rhapsody_readiness::candidates(&cib, &node, now);
         let layout = Layout::new(&cib, now);
-        let present = spares::own_addresses();
+        let present = rhapsody_inspect::network::own_addresses();
         let is_moving =
             |address: &_| layout.moving_addresses.iter().any(|text| text.parse().as_ref() == Ok(address));
         own_addresses.retain(|address| present.contains(address) && is_moving(address));
@@ -200,7 +205,10 @@ pub async fn query_devices(ctx: &Ctx, request: ProbeDevices) -> Done<Probed> {
 }
 
 /// Receives the evidence and the comparison of the spares from the node that has collected them.
-pub async fn receive_results(ctx: &Ctx, request: Json<(Results, spares::Alike)>) -> Done {
+pub async fn receive_results(
+    ctx: &Ctx,
+    request: Json<(Results, rhapsody_inspect::spares::results::Alike)>,
+) -> Done {
     let (mut results, alike) = request.json;
     fencings::merge(&ctx.app, vec![results.fencings.clone()]).await;
     // Use this node's clock, because the evidence expires by it.

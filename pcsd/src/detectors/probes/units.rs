@@ -5,9 +5,8 @@ use super::boot::{STARTERS, Starters, property, starters_in, units_in};
 use crate::app::App;
 use crate::commands::units::boot_hold;
 use rhapsody_agents_run::units;
-use rhapsody_cib::boolean;
 use rhapsody_engine::systemd;
-use rhapsody_node::KILL_LEFTOVERS;
+use rhapsody_inspect::unit::{pair_with_properties, unit_name, wants_leftovers_killed};
 use rhapsody_readiness::Candidate;
 use rhapsody_reports::conditions::{Condition, Kind};
 use std::time::Duration;
@@ -46,29 +45,6 @@ pub async fn probe(app: &App, here: &str, candidates: &[Candidate], evidence: &m
             evidence.add(leaves_processes(here, candidate, properties));
         }
     }
-}
-
-/// Pairs the units with their blocks in the output of `systemctl show`. Returns nothing if a block is missing, because
-/// they are matched by position.
-pub fn pair_with_properties<'a>(units: Vec<&'a Candidate>, output: &'a str) -> Vec<(&'a Candidate, &'a str)> {
-    let blocks: Vec<&str> = output.trim().split("\n\n").collect();
-    if blocks.len() != units.len() {
-        return Vec::new();
-    }
-    units.into_iter().zip(blocks).collect()
-}
-
-/// The name of a resource's unit. It is a service unless the agent's name has another suffix.
-pub fn unit_name(candidate: &Candidate) -> String {
-    units::full_name(&candidate.agent.name)
-}
-
-/// Whether the processes that the unit leaves behind are to end with its stop.
-pub fn wants_leftovers_killed(candidate: &Candidate) -> bool {
-    let setting = candidate.meta.iter().find(|(name, _)| name == KILL_LEFTOVERS);
-    candidate.is_single
-        && setting.is_none_or(|(_, value)| boolean::parse(value) == Some(true))
-        && !units::keeps_leftovers(&unit_name(candidate))
 }
 
 /// The finding for an engine that does not end them.
@@ -159,6 +135,7 @@ fn check_unit(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use rhapsody_node::KILL_LEFTOVERS;
     use rhapsody_readiness::NodeEvidence;
     use rhapsody_scheduler::config::Agent;
 

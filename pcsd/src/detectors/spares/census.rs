@@ -1,10 +1,12 @@
 //! Lists the processes of some units and the containers of this node, so that a rehearsal can tell what has survived a
 //! stop.
 
-use super::containers::{Container, commands};
-use super::{Host, masks, on_host, processes};
-use crate::detectors::probes::units::unit_name;
+use super::on_host;
 use crate::run::{Ctx, Done};
+use rhapsody_inspect::containers::{Container, commands};
+use rhapsody_inspect::host::Host;
+use rhapsody_inspect::unit::unit_name;
+use rhapsody_inspect::{masks, processes};
 use rhapsody_procedures::Sighting;
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,37 +1,13 @@
 //! Checks that each spare node has everything that a running service uses. It only reads, and calls no agent.
 //!
-//! There are two steps. The active node describes the service in a [`Usage`], and each other node then reports what it
+//! There are two steps. The active node describes the service in its [`Usages`], and each other node then reports what it
 //! lacks.
 
 pub mod census;
-pub mod certificates;
-mod collect;
-mod compare;
-mod containers;
-pub mod files;
-pub mod firewall;
-mod host;
-mod local_data;
-mod masks;
-pub mod network;
-mod packages;
-pub mod processes;
-mod programs;
-pub mod reader;
-mod results;
-pub mod runs;
-pub mod settings;
-mod standing;
-mod unit;
-mod usage;
+pub mod recorder;
+mod this_host;
 mod users;
 
-pub use containers::harms::Harms;
-pub use files::{automounts, is_shared_file_system, mounts};
-pub use masks::Masks;
-pub use network::own_addresses;
-pub use results::{Alike, Comparisons};
-pub use usage::Port;
 pub use users::users_of;
 
 use super::probes::handed_cib;
@@ -40,16 +16,19 @@ use crate::commands::calls::{CLUSTER_CHECK_COMPARE, CLUSTER_CHECK_USAGE, Json};
 use crate::commands::cib;
 use crate::peers;
 use crate::run::{Ctx, Done};
-use host::Host;
 use rhapsody_cib::Cib;
+use rhapsody_inspect::containers::harms::Harms;
+use rhapsody_inspect::host::Host;
+use rhapsody_inspect::spares::results::Comparisons;
+use rhapsody_inspect::spares::usage::Usages;
 use rhapsody_readiness::Candidate;
 use rhapsody_reports::conditions::Condition;
 use rhapsody_reports::messages;
 use rhapsody_requests::Nothing;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
+use this_host::read_host;
 use tokio::sync::Semaphore;
-use usage::Usage;
 
 /// The timeout for each of the two steps on a node.
 const STEP_TIMEOUT: Duration = Duration::from_secs(15);
@@ -60,10 +39,8 @@ const PEER_TIMEOUT: Duration = Duration::from_secs(20);
 /// not add more such threads.
 static READERS: Semaphore = Semaphore::const_new(2);
 
-/// The usage of each service, by its id.
-pub type Usages = BTreeMap<String, Usage>;
 /// What one node lacks for each service.
-pub type ByService = BTreeMap<String, compare::Comparison>;
+pub type ByService = BTreeMap<String, rhapsody_inspect::spares::compare::Comparison>;
 
 /// Runs both steps on this node and on `others`.
 pub async fn run(ctx: &Ctx, here: &str, others: &[String]) -> Comparisons {
@@ -91,13 +68,15 @@ pub async fn run(ctx: &Ctx, here: &str, others: &[String]) -> Comparisons {
 
 /// The first step: describes the services that are active on this node.
 pub async fn describe_usage(ctx: &Ctx, _: Nothing) -> Done<Json<Usages>> {
-    let usages = in_round(ctx, collect::describe_services).await?;
+    let usages = in_round(ctx, rhapsody_inspect::spares::collect::describe_services).await?;
     Ok(usages.into())
 }
 
 /// The second step: compares this node with the descriptions.
 pub async fn compare_locally(ctx: &Ctx, request: Json<Usages>) -> Done<Json<ByService>> {
-    let comparisons = in_round(ctx, move |host| compare::compare_services(host, &request.json)).await?;
+    let comparisons =
+        in_round(ctx, move |host| rhapsody_inspect::spares::compare::compare_services(host, &request.json))
+            .await?;
     Ok(comparisons.into())
 }
 
@@ -105,8 +84,8 @@ pub async fn compare_locally(ctx: &Ctx, request: Json<Usages>) -> Done<Json<BySe
 pub async fn container_doubts(ctx: &Ctx, id: String) -> Done<Vec<Condition>> {
     let find = move |host: &Host| {
         let candidate = host.candidates.iter().find(|candidate| candidate.id == id)?;
-        let container = containers::Container::of(host, candidate)?;
-        let local_data = local_data::finding(host, &id, &[], Some(&container));
+        let container = rhapsody_inspect::containers::Container::of(host, candidate)?;
+        let local_data = rhapsody_inspect::spares::local_data::finding(host, &id, &[], Some(&container));
         Some(container.doubts(candidate).into_iter().chain(local_data).collect())
     };
     Ok(on_host(ctx, find).await?.unwrap_or_default())
@@ -116,8 +95,13 @@ pub async fn container_doubts(ctx: &Ctx, id: String) -> Done<Vec<Condition>> {
 pub async fn container_harms(ctx: &Ctx, candidates: Vec<Candidate>) -> Done<Harms> {
     let kills_leftovers = ctx.app.engine().capabilities().kills_leftovers;
     let find = move || {
-        let host = Host { candidates, kills_leftovers, reader: reader::Reader::new(&[]), ..Host::default() };
-        containers::harms::find(&host)
+        let host = Host {
+            candidates,
+            kills_leftovers,
+            reader: rhapsody_inspect::reader::Reader::new(&[]),
+            ..Host::default()
+        };
+        rhapsody_inspect::containers::harms::find(&host)
     };
     match tokio::time::timeout(STEP_TIMEOUT, blocking(find)).await {
         Ok(harms) => harms.map_err(|error| ctx.refused(&error)),
@@ -148,7 +132,7 @@ async fn with_cib<T: Send + 'static>(
         blocking(move || {
             // The thread holds the permit, because it outlives a timeout.
             let _permit = permit;
-            let host = Host::read(&app, &cib);
+            let host = read_host(&app, &cib);
             let found = work(&host);
             host.failed_lookup.into_inner().map_or(Ok(found), Err)
         })
@@ -160,18 +144,4 @@ async fn with_cib<T: Send + 'static>(
     result
         .map_err(|error| ctx.refused(&error))?
         .map_err(|error| ctx.stop(messages::account_lookup_failed(error)))
-}
-
-/// Texts of randomly chosen pieces for the tests of the parsers. They are the same in every run.
-#[cfg(test)]
-fn random_texts(pieces: &[&str]) -> Vec<String> {
-    const TEXTS: usize = 2000;
-    const PIECES_PER_TEXT: usize = 12;
-    let mut state = 1_usize;
-    let mut next_piece = || {
-        // A linear congruential generator, whose low bits are poor.
-        state = state.wrapping_mul(1_103_515_245).wrapping_add(12_345);
-        pieces[(state >> 16) % pieces.len()]
-    };
-    (0..TEXTS).map(|_| (0..PIECES_PER_TEXT).map(|_| next_piece()).collect::<String>()).collect()
 }

@@ -1,15 +1,16 @@
 //! Finds the services that use a path, for the report of a copy.
 
-use super::files::{is_below, parent};
-use super::usage::PathUse;
-use super::{Host, collect};
+use super::this_host::read_host;
 use crate::app::App;
 use rhapsody_cib::Cib;
+use rhapsody_inspect::files::{is_below, parent};
+use rhapsody_inspect::spares::collect;
+use rhapsody_inspect::spares::usage::PathUse;
 use std::collections::BTreeSet;
 
 /// The services that use one of the paths here, or did so in their last run. Call it on a blocking thread.
 pub fn users_of(app: &App, cib: &Cib, paths: &[String]) -> BTreeSet<String> {
-    let host = Host::read(app, cib);
+    let host = read_host(app, cib);
     let covers = |used: &PathUse, path: &str| {
         [&used.path, &used.target].into_iter().filter(|name| !name.is_empty()).any(|name| {
             let is_listed = used.entries.is_some() && name == parent(path);

@@ -1,11 +1,12 @@
 //! The addresses that a join records in place of names.
 
 use crate::app::App;
-use crate::local::{host_info, host_names};
+use crate::local::host_info;
 use crate::peers::known_hosts::Destination;
 use procfs_core::FromRead;
 use procfs_core::net::RouteEntries;
 use rhapsody_host::addresses::LocalAddress;
+use rhapsody_inspect::network;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket};
 use std::time::Duration;
 
@@ -77,7 +78,7 @@ impl Network {
             let prefix = if address.is_ipv4() { routed.unwrap_or(Ipv4Addr::BITS) } else { prefix.into() };
             Own { address, prefix, is_temporary }
         };
-        Network { own: host_names::interfaces().into_iter().map(own).collect(), source_for }
+        Network { own: network::interfaces().into_iter().map(own).collect(), source_for }
     }
 
     fn permanent_near(&self, peer: IpAddr) -> Vec<IpAddr> {

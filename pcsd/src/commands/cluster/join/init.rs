@@ -3,8 +3,8 @@
 use super::{addresses, own_entry, require_no_cluster};
 use crate::commands::access::hosts;
 use crate::commands::cluster::setup;
-use crate::local::host_names;
 use crate::run::{Ctx, Done};
+use rhapsody_inspect::network;
 use rhapsody_ops::cluster::setup::Node;
 use rhapsody_reports::messages;
 use rhapsody_requests::cluster::Setup;
@@ -16,9 +16,8 @@ use std::net::IpAddr;
 pub async fn run(ctx: &Ctx, request: InitCluster) -> Done {
     require_no_cluster(ctx)?;
     let name = ctx.app.paths.host_name();
-    let links =
-        link_addresses(&request.addrs, &host_names::addresses(), crate::local::host_info::is_elsewhere)
-            .map_err(|reason| ctx.stop(messages::request_refused(reason)))?;
+    let links = link_addresses(&request.addrs, &network::addresses(), crate::local::host_info::is_elsewhere)
+        .map_err(|reason| ctx.stop(messages::request_refused(reason)))?;
     let host = own_entry(ctx, addresses::destinations(&addresses::of_pcsd(&ctx.app, links.clone())))?;
     hosts::distribute(ctx, &BTreeMap::from([(name.clone(), Some(host))])).await?;
 

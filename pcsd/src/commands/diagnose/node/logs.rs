@@ -3,21 +3,21 @@
 //! Those are its journal, its standard output and error, the files below `/var/log` that it writes, and the logs that its
 //! settings name. Any other file is only named. A program that has ended writes no file, so those with its name stand in.
 
-use super::configuration::{NamedLog, Settings};
-use super::disks::{has_our_paths, written_files};
-use super::excerpt::{self, Entry, LINE_BYTES_MAX, Line};
-use super::output_of;
-use super::program::{Running, name_of};
-use super::runs::{self, FailedRun, Record};
-use super::words;
 use crate::app::{App, agent_surroundings};
 use crate::auth::accounts;
 use crate::commands::units::{agent_log, journal};
-use crate::detectors::spares::files::{is_below, parent};
-use crate::detectors::spares::reader::account::Account;
-use crate::detectors::spares::reader::{Miss, Reader, TailError};
 use rhapsody_agents_run::local_secrets;
 use rhapsody_cib::{secrets, time};
+use rhapsody_inspect::diagnosis::configuration::{NamedLog, Settings};
+use rhapsody_inspect::diagnosis::disks::{has_our_paths, written_files};
+use rhapsody_inspect::diagnosis::excerpt::{self, Entry, LINE_BYTES_MAX, Line};
+use rhapsody_inspect::diagnosis::running::{Running, name_of};
+use rhapsody_inspect::diagnosis::runs::{self, FailedRun, Record};
+use rhapsody_inspect::diagnosis::tools::output_of;
+use rhapsody_inspect::diagnosis::words;
+use rhapsody_inspect::files::{is_below, parent};
+use rhapsody_inspect::reader::account::Account;
+use rhapsody_inspect::reader::{Miss, Reader, TailError};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
@@ -81,7 +81,11 @@ pub fn ends(app: &App, reader: &Reader, running: &Running, settings: &Settings, 
     let now = rhapsody_host::unix_seconds() as i64;
     let end = |Source { name, entries, is_journal }| {
         let line = |entry: &Entry| {
-            let text = if entry.text.len() > LINE_BYTES_MAX { journal::LONG_LINE } else { &entry.text };
+            let text = if entry.text.len() > LINE_BYTES_MAX {
+                rhapsody_inspect::diagnosis::excerpt::LONG_LINE
+            } else {
+                &entry.text
+            };
             match entry.age_s.filter(|_| is_journal) {
                 Some(age_s) => format!("{}  {text}", time::format_local(now - age_s)),
                 None => text.to_owned(),

@@ -1,27 +1,18 @@
 //! A node's part of a diagnosis. It needs no CIB, so a remote node and one without a running cluster can do it too.
 
-mod configuration;
-pub mod disks;
-pub mod excerpt;
-mod limits;
 pub mod logs;
 pub mod network;
 pub mod program;
-pub mod runs;
-pub mod sockets;
-pub mod words;
 
 use crate::app::App;
 use crate::commands::calls::Json;
 use crate::local::cluster_files;
 use crate::run::{Ctx, Done};
 use network::Check;
-use rhapsody_agents_run::exec::{self, Command, End};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::net::IpAddr;
-use std::path::PathBuf;
 use std::time::Duration;
 use tokio::sync::{Semaphore, oneshot};
 
@@ -48,17 +39,17 @@ pub enum Request {
         time_ms: u64,
     },
     Inspect {
-        targets: Vec<program::Target>,
+        targets: Vec<rhapsody_inspect::diagnosis::running::Target>,
         avoided: Vec<String>,
     },
     /// Asks for the last lines of each log.
     Logs {
-        targets: Vec<program::Target>,
+        targets: Vec<rhapsody_inspect::diagnosis::running::Target>,
         avoided: Vec<String>,
         lines: usize,
     },
     Disks {
-        uses: Vec<disks::Use>,
+        uses: Vec<rhapsody_inspect::diagnosis::disks::Use>,
         may_measure: bool,
     },
 }
@@ -95,59 +86,7 @@ fn respond(app: &App, request: Request) -> Value {
         Request::Inspect { targets, avoided } => ok(program::inspect(app, &targets, &avoided)),
         Request::Logs { targets, avoided, lines } => ok(program::log_ends(app, &targets, &avoided, lines)),
         Request::Disks { uses, may_measure } => {
-            ok(disks::examine(&cluster_files::own_name(app), &uses, may_measure))
-        }
-    }
-}
-
-/// Runs `work` for all items at once. The result is `None` for an item whose thread has failed.
-fn in_parallel<I: Sync, T: Send>(items: &[I], work: impl Fn(&I) -> T + Sync) -> Vec<Option<T>> {
-    std::thread::scope(|scope| {
-        let work = &work;
-        let start = |item| std::thread::Builder::new().spawn_scoped(scope, move || work(item));
-        let threads: Vec<_> = items.iter().map(start).collect();
-        threads.into_iter().map(|thread| thread.ok()?.join().ok()).collect()
-    })
-}
-
-/// Runs a program for a short time, and returns its output, or why there is none.
-fn output_of(
-    program: impl Into<PathBuf>,
-    arguments: Vec<String>,
-    timeout_ms: u64,
-) -> Result<String, Failure> {
-    announced_output_of(program, arguments, timeout_ms, |_| ())
-}
-
-/// Like [`output_of`], and passes the process id to `started`.
-fn announced_output_of(
-    program: impl Into<PathBuf>,
-    args: Vec<String>,
-    timeout_ms: u64,
-    started: impl FnOnce(u32),
-) -> Result<String, Failure> {
-    let command = Command { args, stdout_bytes_max: 4 << 20, grace_ms: 100, ..Command::new(program) };
-    let finished = exec::run_announced(&command.timeout_ms(timeout_ms), started);
-    match finished.end {
-        End::Exited(0) => Ok(finished.stdout),
-        End::TimedOut => Err(Failure::TimedOut),
-        End::Missing(reason) | End::Denied(reason) | End::NotStarted(reason) => Err(Failure::Other(reason)),
-        _ => {
-            Err(Failure::Other(finished.stderr.lines().next().unwrap_or("the program has failed").to_owned()))
-        }
-    }
-}
-
-enum Failure {
-    TimedOut,
-    Other(String),
-}
-
-impl From<Failure> for String {
-    fn from(failure: Failure) -> String {
-        match failure {
-            Failure::TimedOut => "it takes too long".to_owned(),
-            Failure::Other(reason) => reason,
+            ok(rhapsody_inspect::diagnosis::disks::examine(&cluster_files::own_name(app), &uses, may_measure))
         }
     }
 }

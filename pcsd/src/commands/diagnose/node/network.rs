@@ -1,11 +1,11 @@
 //! Sends the probes and the requests of a diagnosis, through `rhapsody-agent`.
 
-use super::{in_parallel, output_of};
 use crate::app::{App, agent_surroundings};
-use crate::detectors::spares::reader::{Miss, Reader};
 use rhapsody_agents_catalog::AgentName;
 use rhapsody_agents_run::by_hand::Call;
 use rhapsody_agents_run::surroundings;
+use rhapsody_inspect::diagnosis::tools::{in_parallel, output_of};
+use rhapsody_inspect::reader::{Miss, Reader};
 use rhapsody_ops::resource::check::SERVICE_CHECK;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;

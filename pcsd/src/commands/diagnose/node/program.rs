@@ -1,47 +1,30 @@
 //! Looks at the processes of the programs that a diagnosis names. Apart from logs and their settings, it reads only `/proc`
 //! and `/sys`.
 
-use super::super::notes::{Notes, Step, Weight};
-use super::disks::{self, Use};
 use super::logs::{self, End, Log};
-use super::runs::{FailedRun, Period};
-use super::sockets::{self, Listener, Queue, State};
-use super::{configuration, limits};
 use crate::app::App;
-use crate::detectors::probes::units::unit_name;
-use crate::detectors::spares::firewall::Firewall;
-use crate::detectors::spares::network::{self, Protocol, Socket};
-use crate::detectors::spares::processes::{self, Processes};
-use crate::detectors::spares::reader::Reader;
-use crate::detectors::spares::{certificates, files};
 use crate::local::cluster_files;
-use rhapsody_readiness::Candidate;
-use rhapsody_scheduler::config::Agent;
+use rhapsody_inspect::certificates;
+use rhapsody_inspect::diagnosis::disks::{self, Use};
+use rhapsody_inspect::diagnosis::notes::{Notes, Step, Weight};
+use rhapsody_inspect::diagnosis::running::{Running, Target, find, name_of};
+use rhapsody_inspect::diagnosis::runs::FailedRun;
+use rhapsody_inspect::diagnosis::sockets::{self, Listener, Queue, State};
+use rhapsody_inspect::diagnosis::{configuration, limits};
+use rhapsody_inspect::firewall::Firewall;
+use rhapsody_inspect::network::{self, Protocol, Socket};
+use rhapsody_inspect::processes::{self, Processes};
+use rhapsody_inspect::reader::Reader;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 const CERTIFICATE_BYTES_MAX: u64 = 64 << 10;
-const PROCESSES_MAX: usize = 64;
 /// A queue or a process must stand still for all samples to be blamed.
 const SAMPLES: usize = 4;
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(200);
 /// A UDP socket above this port is usually that of a client.
 const FIRST_EPHEMERAL_PORT: u16 = 32768;
-
-#[derive(Serialize, Deserialize)]
-pub struct Target {
-    pub id: String,
-    pub class: String,
-    pub agent: String,
-    pub parameters: Vec<(String, String)>,
-    pub is_active: bool,
-    /// It starts after a resource that may have mounted anything.
-    pub follows_unknown: bool,
-    /// Its last failed operation on this node.
-    #[serde(default)]
-    pub failure: Option<Period>,
-}
 
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
@@ -55,17 +38,6 @@ pub struct Program {
     /// Always true. Without it, a pcsd of 0.8.0 would quote the journal beside `failed_run`.
     pub knows_runs: bool,
     pub notes: Notes,
-}
-
-/// A program's processes on this node.
-pub struct Running<'a> {
-    pub target: &'a Target,
-    pub node: &'a str,
-    pub unit: Option<String>,
-    /// The topmost ones come first.
-    pub pids: Vec<u32>,
-    pub topmost: Vec<u32>,
-    began_ms: Option<i64>,
 }
 
 fn look(app: &App, targets: &[Target], avoided: &[String]) -> (String, Reader, Processes) {
@@ -136,31 +108,6 @@ fn expiry_s(reader: &Reader, path: &str) -> Option<i64> {
     certificates::chain_expiry(&reader.head(&entry.target, CERTIFICATE_BYTES_MAX)?)
 }
 
-fn find<'a>(all: &Processes, reader: &Reader, target: &'a Target, node: &'a str) -> Running<'a> {
-    let candidate = Candidate {
-        id: target.id.clone(),
-        agent: Agent {
-            class: target.class.as_str().into(),
-            provider: None,
-            name: target.agent.as_str().into(),
-        },
-        parameters: target.parameters.clone(),
-        meta: Vec::new(),
-        is_single: true,
-    };
-    // Where it does not run, a process of that name is another's.
-    let found = if target.is_active { all.of_service(reader, &candidate) } else { Default::default() };
-    let others = found.pids.iter().filter(|pid| !found.topmost.contains(pid));
-    Running {
-        target,
-        node,
-        unit: (target.class != "ocf").then(|| unit_name(&candidate)),
-        pids: found.topmost.iter().chain(others).copied().take(PROCESSES_MAX).collect(),
-        topmost: found.topmost.clone(),
-        began_ms: found.began_ms,
-    }
-}
-
 fn add_listeners(
     program: &mut Program,
     running: &Running,
@@ -205,8 +152,4 @@ fn add_listeners(
         skip(format!("the firewall of {node}, because nft takes too long"));
     }
     program.listeners = Some(listeners);
-}
-
-pub fn name_of(pid: u32) -> String {
-    files::text(format!("/proc/{pid}/comm")).trim().to_owned()
 }

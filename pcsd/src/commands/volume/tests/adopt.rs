@@ -1,9 +1,9 @@
+use super::samples::{AFTER_SPLIT, BEFORE_SPLIT};
 use crate::commands::volume::adopt::{DiskCopy, Files, Verdict, compare, layout, objections, with_volume};
 use crate::commands::volume::space::nearly_full;
-use crate::local::drbd::config::Config;
-use crate::local::drbd::metadata::Metadata;
-use crate::local::drbd::tests::{AFTER_SPLIT, BEFORE_SPLIT};
 use rhapsody_cib::Cib;
+use rhapsody_inspect::drbd::config::Config;
+use rhapsody_inspect::drbd::metadata::Metadata;
 use rhapsody_ops::volume;
 use rhapsody_procedures::volume::{Disk, Facts, Signature, Stage};
 use rhapsody_requests::volume::VolumeSpace;

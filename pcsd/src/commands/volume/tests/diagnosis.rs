@@ -1,9 +1,9 @@
+use super::samples::{AFTER_SPLIT, BEFORE_SPLIT, DUMP_8};
 use crate::commands::volume::attach::judge;
 use crate::commands::volume::diagnosis::{Diagnosis, diagnose, obstacle_to_removal};
 use crate::commands::volume::survey::Reading;
-use crate::local::drbd::config::Config;
-use crate::local::drbd::state::{Generations, State};
-use crate::local::drbd::tests::{AFTER_SPLIT, BEFORE_SPLIT, DUMP_8};
+use rhapsody_inspect::drbd::config::Config;
+use rhapsody_inspect::drbd::state::{Generations, State};
 use rhapsody_ops::volume;
 use rhapsody_procedures::volume::Reply;
 use rhapsody_reports::conditions::Kind;
@@ -37,7 +37,7 @@ pub fn reading(host: &str, words: &str) -> Reading {
     }
 }
 
-fn config(dump: &str) -> Option<crate::local::drbd::config::Resource> {
+fn config(dump: &str) -> Option<rhapsody_inspect::drbd::config::Resource> {
     Config::parse(dump).unwrap().resources.remove("data")
 }
 

@@ -2,9 +2,9 @@
 //! kernel with RAID or the device mapper.
 
 use crate::commands::volume::{disks, examination};
-use crate::local::drbd::config::Config;
 use rhapsody_cib::Cib;
 use rhapsody_host::{Paths, files};
+use rhapsody_inspect::drbd::config::Config;
 use rhapsody_procedures::volume::{
     Examination, Facts, Record, Reply, Setting, Signature, Site, Stamp, Step, plan_creation,
 };
@@ -334,7 +334,8 @@ async fn the_generations_of_each_version_are_read_without_a_write() {
         let before = std::fs::read(bench.paths.at(&disk)).unwrap();
         let used = read().await.unwrap();
         assert!(
-            used.is_whole && used.generations == crate::local::drbd::state::Generations::parse(line).unwrap()
+            used.is_whole
+                && used.generations == rhapsody_inspect::drbd::state::Generations::parse(line).unwrap()
         );
         assert!(std::fs::read(bench.paths.at(&disk)).unwrap() == before);
     }

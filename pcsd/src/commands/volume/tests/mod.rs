@@ -2,6 +2,8 @@ mod adopt;
 mod diagnosis;
 mod loop_devices;
 mod promote;
+#[path = "../../../../inspect/src/drbd/testdata/samples.rs"]
+mod samples;
 
 use super::meeting::meet;
 use rhapsody_cib::Cib;
@@ -99,7 +101,7 @@ fn the_file_of_each_version_is_fenced_and_takes_another_disk() {
         let common =
             format!("common {{ net {{ protocol A; after-sb-0pri discard-younger-primary; }} {quorum} }}\n");
         let resource =
-            &crate::local::drbd::config::Config::parse(&(common + &file)).unwrap().resources["data"];
+            &rhapsody_inspect::drbd::config::Config::parse(&(common + &file)).unwrap().resources["data"];
         assert!(resource.lack_of_fencing.is_none() && resource.discarding.is_empty());
         let [fence, unfence] = Handlers::of(version).commands();
         assert_eq!((&resource.fence_command, &resource.unfence_commands), (&Some(fence), &vec![unfence]));
@@ -132,7 +134,7 @@ fn drbdadm_accepts_the_file_of_each_version() {
         let output = command.output().unwrap();
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
         let config =
-            crate::local::drbd::config::Config::parse(&String::from_utf8_lossy(&output.stdout)).unwrap();
+            rhapsody_inspect::drbd::config::Config::parse(&String::from_utf8_lossy(&output.stdout)).unwrap();
         let resource = &config.resources["data"];
         assert_eq!(
             (resource.host("n2").unwrap().volumes[0].minor, &resource.lack_of_fencing),
@@ -150,7 +152,7 @@ fn drbdadm_accepts_the_file_of_each_version() {
         let output = command.output().unwrap();
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
         let advised =
-            crate::local::drbd::config::Config::parse(&String::from_utf8_lossy(&output.stdout)).unwrap();
+            rhapsody_inspect::drbd::config::Config::parse(&String::from_utf8_lossy(&output.stdout)).unwrap();
         assert_eq!(
             advised.resources["data"].fence_command.as_ref(),
             Some(&Handlers::of(version).commands()[0])

@@ -1,10 +1,10 @@
 use super::diagnosis::{judged, reading};
+use super::samples::{AFTER_SPLIT, BEFORE_SPLIT};
 use crate::commands::test_clusters::{NOW, cluster, edited, set_property, set_transient, settled};
 use crate::commands::volume::promote::{Answer, judge_cluster, judge_copy, judge_other, other_copies};
 use crate::commands::volume::survey::Reading;
-use crate::local::drbd::state::{Generations, State};
-use crate::local::drbd::tests::{AFTER_SPLIT, BEFORE_SPLIT};
 use rhapsody_cib::Cib;
+use rhapsody_inspect::drbd::state::{Generations, State};
 use rhapsody_ops::volume;
 use rhapsody_procedures::View;
 use rhapsody_procedures::volume::Reply;

@@ -3,11 +3,13 @@
 use super::Results;
 use super::resources::Validations;
 use super::store::Store;
-use super::{blocking, sharing, spares};
+use super::{blocking, sharing};
 use crate::app::App;
 use crate::status::time_rules::TimeRules;
 use rhapsody_cib::Cib;
 use rhapsody_engine::{EngineError, Snapshot, VersionKey};
+use rhapsody_inspect::spares::results::Alike;
+use rhapsody_inspect::spares::runs::Records;
 use rhapsody_procedures::View;
 use rhapsody_readiness::budget::{Effort, Progress};
 use rhapsody_readiness::tested::{Checked, FencingRecord};
@@ -36,7 +38,7 @@ pub struct Cache {
     /// Lets one round of probes run at a time.
     pub probing: tokio::sync::Mutex<()>,
     pub handed: super::handed_cib::Handed,
-    pub runs: Store<spares::runs::Records>,
+    pub runs: Store<Records>,
     pub fencings: Store<FencingRecord>,
 }
 
@@ -46,7 +48,7 @@ pub struct Cached {
     /// The results of the last round of probes, from all nodes.
     pub results: Option<Results>,
     /// The services and nodes for which the last comparison found no difference.
-    alike: spares::Alike,
+    alike: Alike,
     /// A copy of the stored record, so that no prediction waits for the disk.
     fencings: FencingRecord,
     pub validations: Validations,
@@ -236,7 +238,7 @@ impl Cache {
         cached.invalidations += 1;
     }
 
-    pub fn set_results(&self, results: Results, alike: spares::Alike) {
+    pub fn set_results(&self, results: Results, alike: Alike) {
         let mut cached = self.cached();
         (cached.results, cached.alike) = (Some(results), alike);
         cached.generation += 1;

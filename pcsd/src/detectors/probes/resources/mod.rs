@@ -4,11 +4,11 @@ mod validation;
 
 use super::NodeResults;
 use crate::app::{App, agent_surroundings};
-use crate::detectors::spares::reader::{Miss, Reader};
 use rhapsody_agents_catalog::{AgentName, Agents};
 use rhapsody_agents_run::local_secrets;
 use rhapsody_agents_run::surroundings::Surroundings;
 use rhapsody_cib::digest::md5_hex;
+use rhapsody_inspect::reader::{Miss, Reader};
 use rhapsody_readiness::{Candidate, NodeEvidence, ResourceProblem};
 use rhapsody_reports::conditions::released::Sources;
 use rhapsody_reports::conditions::{Advice, Kind};

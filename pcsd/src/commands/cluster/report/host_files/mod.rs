@@ -40,7 +40,7 @@ pub async fn collect(app: &Arc<App>, period: Period) -> Files {
         return Files::from([(ERRORS_FILE.to_owned(), b"the secrets to redact could not be read".to_vec())]);
     };
     report.add("cib.xml", cib.map(|xml| without_secrets(&xml, &mut known_secrets)));
-    if let Some(configuration) = crate::local::drbd::report(&app.paths, &mut known_secrets).await {
+    if let Some(configuration) = rhapsody_inspect::drbd::report(&app.paths, &mut known_secrets).await {
         report.add("drbd.conf", configuration);
     }
     report.add("running.txt", Ok(if is_running { "yes\n" } else { "no\n" }.to_owned()));
