@@ -35,7 +35,7 @@ pub struct App {
     pub digests: crate::replication::digests::Digests,
     pub duties: crate::duties::Duties,
     pub observer: crate::duties::observer::Observer,
-    /// The mirror's state, from its first pass until its duty takes it.
+    /// The state of the copies for pcs, from their first pass until their duty takes it.
     pub pcs_files: std::sync::Mutex<Option<pcs_files::PcsFiles>>,
     /// The damaged files of all nodes.
     pub state_files: crate::detectors::state_files::StateFiles,

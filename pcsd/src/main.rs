@@ -2,8 +2,8 @@
 //! cluster's engine, and sends requests to other nodes. Resources keep running and fail over without it. What it
 //! does unattended is in `duties/table.rs`.
 //!
-//! Start reading at `serve.rs`, which accepts connections and passes requests to the routes in `http`. The routes run
-//! the commands in `commands`, whose table is `commands/handlers.rs`. `app.rs` has the state that they share.
+//! A request goes down the layers: `server` accepts it, a route in `http` turns it into a command, and `run` runs that
+//! with its handler from `commands/handlers.rs`. `app.rs` has the state that they share. ARCHITECTURE.md has all layers.
 
 mod app;
 mod auth;

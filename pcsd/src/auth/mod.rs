@@ -1,4 +1,4 @@
-//! Authentication: passwords (by PAM, or by a local file without it), tokens, and the effective user of a request.
+//! Who a caller is, and what it may do: passwords (by PAM, or by a local file without it), tokens, permissions and ACLs.
 //!
 //! Every failed login gets the same response after the same delay, whatever the cause.
 

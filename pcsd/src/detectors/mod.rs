@@ -1,5 +1,7 @@
-//! The one list of the detectors behind the status, in the order in which it shows their conditions. None of them waits
-//! for a peer.
+//! The detectors that need I/O.
+//!
+//! This is the one list of the detectors behind the status, in the order in which it shows their conditions.
+//! None of them waits for a peer.
 
 pub mod probes;
 pub mod spares;

@@ -1,5 +1,5 @@
 //! The HTTP routes: pcs's protocol ([`pcs`]), Rhapsody's REST API ([`v1`]) and the web console ([`console`]). Each
-//! turns a request into a command of [`crate::commands`].
+//! turns a request into a command of [`crate::commands`], once [`admission`] has authenticated it.
 
 pub mod admission;
 pub mod console;

@@ -1,4 +1,4 @@
-//! This host's files and services. Nothing here knows a user, a peer or a request.
+//! This host's files and services. Nothing here knows a caller, a peer or a request.
 
 pub mod booth;
 pub mod cluster_files;

@@ -1,4 +1,5 @@
-//! Keeps secrets, API tokens, permissions and known hosts equal on all nodes.
+//! Keeps secrets, API tokens, permissions and known hosts equal on all nodes. It also stores the files that other
+//! hosts send ([`node_files`]), and keeps the copies for pcs ([`pcs_files`]).
 //!
 //! Each kind keeps its own file and its own route, and presents its content as [`Records`]. Nodes exchange and merge
 //! those, so they need no leader and no running cluster. A damaged record is not offered, and comes back with the next

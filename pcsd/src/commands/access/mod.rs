@@ -1,5 +1,5 @@
-//! What the commands do about access: the check of a limited token's request, and the warnings about a change that
-//! alters what others may do.
+//! The commands about hosts, tokens, permissions and certificates. This file has the guards of access: the check of a
+//! limited token's request, and the warnings about a change that alters what others may do.
 
 pub mod api_tokens;
 pub mod certificate;

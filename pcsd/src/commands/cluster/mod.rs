@@ -1,4 +1,4 @@
-//! Reads and actions of the running cluster that leave its configuration unchanged.
+//! The `cluster` commands. This file has the reads and actions that leave the configuration unchanged.
 
 pub mod edited_cib;
 pub mod join;
