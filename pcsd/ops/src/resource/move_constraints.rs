@@ -207,11 +207,6 @@ mod tests {
             assert_eq!(find(&cib, Some("r"), Some("n2")).len(), 0, "{end:?}");
         }
     }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
 
     #[test]
     fn any_location_that_attracts_is_a_preference_and_no_ban_is() {

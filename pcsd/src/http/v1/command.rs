@@ -122,7 +122,7 @@ fn params(call: &Call, run: Run, body: Value) -> Value {
     let mut flags = Vec::new();
     if call.query.is_set(FORCE) && run.takes_force_flags() {
         flags.push(json!("FORCE"));
-    } else if call.query.is_set(FORCE) {
+    } else if call.query.is_set(FORCE) && run.is_guarded() {
         rhapsody_ops::guards::Consent::All.give(&mut params);
     }
     if call.query.is_set(YES) {

@@ -198,7 +198,11 @@ impl Run {
             query.push(WAIT);
         }
         // A body of fields can hold `force_flags` itself, but the refusals of the guards name one override for all.
-        if self.is_guarded() || (!matches!(self.body, Body::Fields) && self.takes_force_flags()) {
+        // Every route of a group or clone without such a body is documented with it.
+        let is_collective = matches!(self.subject, Subject::Object(Kind::Group | Kind::Clone));
+        if self.is_guarded()
+            || (!matches!(self.body, Body::Fields) && (is_collective || self.takes_force_flags()))
+        {
             query.push(FORCE);
         }
         if matches!(self.body, Body::Configuration) {
@@ -208,7 +212,7 @@ impl Run {
         query
     }
 
-    fn is_guarded(self) -> bool {
+    pub(super) fn is_guarded(self) -> bool {
         self.command == rhapsody_requests::RESOURCE_MOVE_AUTOCLEAN.name
             || rhapsody_ops::declaration(self.command)
                 .is_some_and(|operation| operation.effect == Effect::Cib)
