@@ -134,7 +134,7 @@ fn a_whole_configuration_is_applied(api: &Api) {
     let preview = &api.send("PUT", "/v1/config?dry_run=true", &saved)["preview"];
     assert!(preview["actions"].to_string().contains("Stop extra"), "{preview}");
     for changed in [true, false] {
-        assert_eq!(api.send("PUT", "/v1/config", &saved)["changed"], changed);
+        assert_eq!(api.send("PUT", "/v1/config?yes=true", &saved)["changed"], changed);
     }
     assert_eq!(api.get("n2", "/v1/resources/extra")["status"], 404);
 }

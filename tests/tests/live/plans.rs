@@ -51,7 +51,8 @@ fn what_is_tried_changes_nothing_and_what_is_done_is_done_at_once() {
     let plan = c.ok("n1", "rhapsody plan /tmp/plans.json");
     assert!(plan.contains("rhapsody resource meta g -- target-role="), "{plan}");
     assert!(plan.contains("* Start      a"), "{plan}");
-    let output = c.ok("n1", "rhapsody apply /tmp/plans.json --output-format json --wait=30");
+    c.refused("n1", "rhapsody apply /tmp/plans.json", &["start what is disabled", "--yes"]);
+    let output = c.ok("n1", "rhapsody apply /tmp/plans.json --output-format json --wait=30 --yes");
     assert!(output.contains("\"changed\": true"), "{output}");
     c.see("n1", "what the file says runs again", 20, |v| v.running("a").len() == 1);
     let output = c.ok("n1", "rhapsody apply /tmp/plans.json --output-format json; rm /tmp/plans.json");
