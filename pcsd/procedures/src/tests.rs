@@ -263,11 +263,13 @@ fn a_service_runs_on_an_updated_node_before_the_last_old_one_is_patched() {
 fn other_nodes_stop_a_reboot_whose_node_is_lost_or_late() {
     let view = offline(&cluster(WEB, ""), "n2");
     let reason_after = |step, here, elapsed_s| {
-        let mut run = RollingReboot::default();
-        run.nodes = vec!["n2".to_owned()];
-        run.step = step;
-        run.timeout_s = 60;
-        run.boot = Some("before".to_owned());
+        let run = RollingReboot {
+            nodes: vec!["n2".to_owned()],
+            step,
+            timeout_s: 60,
+            boot: Some("before".to_owned()),
+            ..Default::default()
+        };
         supervisor::reason_to_stop(&run, &view, here, Duration::from_secs(elapsed_s))
     };
     assert_eq!(reason_after(RebootStep::Drain, "n1", 0).unwrap(), "n2 has left the cluster");

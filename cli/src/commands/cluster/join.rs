@@ -30,7 +30,6 @@ pub fn join(context: &mut Context, words: &[String]) -> Done {
         addrs: addrs.ok_or_else(|| Failure::message(text))?,
         token: paste::read_token()?,
         force_flags: context.force_flags(),
-        ..Default::default()
     };
     context.run(requests::CLUSTER_JOIN, &request)
 }

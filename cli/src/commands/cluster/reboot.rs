@@ -206,11 +206,7 @@ fn follow(context: &mut Context, script: Option<&Script>) -> Done {
 /// If the state has changed meanwhile, for example because the rolling reboot was cancelled, the result is dropped: the
 /// cluster no longer waits for it.
 fn run_command_step(context: &mut Context, script: &Script, node: &str, reboot: &RollingReboot) -> Done {
-    let ended = CommandEnded {
-        node: node.to_owned(),
-        error: script.execute(node, &script.text).err(),
-        ..Default::default()
-    };
+    let ended = CommandEnded { node: node.to_owned(), error: script.execute(node, &script.text).err() };
     if await_state(context, reboot.timeout_s)? == *reboot {
         context.run(requests::CLUSTER_REBOOT_COMMAND_ENDED, &ended)?;
     }

@@ -71,7 +71,7 @@ fn end(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() || context.options.has("--dry-run") {
         return Err(Failure::message("--end takes no resource and no --dry-run"));
     }
-    let request = RehearsalEnd { force_flags: context.force_flags(), ..Default::default() };
+    let request = RehearsalEnd { force_flags: context.force_flags() };
     context.run(requests::CLUSTER_REHEARSAL_END, &request)
 }
 
@@ -120,7 +120,6 @@ fn request_plan(context: &mut Context, resources: &[String]) -> Result<Vec<Rehea
         resources: resources.to_vec(),
         dry_run: context.options.has("--dry-run"),
         force_flags: context.force_flags(),
-        ..Default::default()
     };
     let plan = context.run(requests::CLUSTER_REHEARSAL_PLAN, &request)?;
     if plan.is_empty() {

@@ -28,7 +28,6 @@ fn forward(context: &mut Context, names: &[&str], replace_nodes: bool) -> Done {
     let request = Logins {
         hosts: own.known_hosts.into_iter().filter(|(name, _)| names.contains(&name.as_str())).collect(),
         replace_nodes,
-        ..Default::default()
     };
     if request.hosts.is_empty() {
         return Ok(());

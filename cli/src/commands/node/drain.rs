@@ -51,7 +51,6 @@ pub fn drain(context: &mut Context, words: &[String]) -> Done {
         watch_s: watch_seconds(context)?,
         reason: context.options.value("--reason").map(str::to_owned),
         force_flags: context.force_flags(),
-        ..Default::default()
     };
     if !context.options.has("--dry-run") {
         announce(context, &request)?;
@@ -84,7 +83,6 @@ pub fn bring_back(context: &mut Context, words: &[String]) -> Done {
         node: optional_node(words)?,
         wait_timeout: configure_timeouts(context)?,
         force_flags: context.force_flags(),
-        ..Default::default()
     };
     context.run(requests::NODE_RETURN, &request)
 }

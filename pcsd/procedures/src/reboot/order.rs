@@ -54,7 +54,7 @@ pub fn plan(
         let returned = with_standby(with_swapped_scores(&view, &drained, &node), site, &node, "");
         remaining.retain(|other| *other != node);
 
-        let mut step = NodeReboot { node, moves: describe_moves(&view, &drained), ..Default::default() };
+        let mut step = NodeReboot { node, moves: describe_moves(&view, &drained) };
         step.moves.extend(describe_moves(&drained, &returned).iter().map(|text| format!("then {text}")));
         steps.push(step);
         handovers.extend(handover::between(&view, &drained));

@@ -161,15 +161,17 @@ impl State {
         let (medium, up) = (self.medium(node).clone(), &self.nodes[node].up);
         let metadata = medium.device_uuid.map(|uuid| Signature::new("drbd", &format!("{uuid:x}")));
         let filesystem = medium.filesystem.map(|uuid| Signature::new("ext4", &uuid));
-        let mut disk = Disk::default();
-        disk.size = (100 + node as u64) << 20;
-        disk.serial = (!self.is_shared).then(|| format!("serial-{node}"));
-        disk.signatures = metadata.into_iter().chain(filesystem).collect();
-        disk.mark = medium.mark;
-        disk.is_start_zero = !medium.has_used_start;
-        disk.has_raw_data = medium.has_raw_data;
-        disk.is_end_zero = medium.device_uuid.is_none();
-        disk.uses = up.iter().map(|_| "is held by drbd0".to_owned()).collect();
+        let disk = Disk {
+            size: (100 + node as u64) << 20,
+            serial: (!self.is_shared).then(|| format!("serial-{node}")),
+            signatures: metadata.into_iter().chain(filesystem).collect(),
+            mark: medium.mark,
+            is_start_zero: !medium.has_used_start,
+            has_raw_data: medium.has_raw_data,
+            is_end_zero: medium.device_uuid.is_none(),
+            uses: up.iter().map(|_| "is held by drbd0".to_owned()).collect(),
+            ..Default::default()
+        };
         disk
     }
 

@@ -121,12 +121,9 @@ mod tests {
 
     #[test]
     fn the_cap_keeps_a_short_log_whole_and_the_end_of_a_long_one() {
-        let mut logs = [10, 501].map(|count| {
-            let log = ResourceLog {
-                lines: (0..count).map(|number| number.to_string()).collect(),
-                ..Default::default()
-            };
-            log
+        let mut logs = [10, 501].map(|count| ResourceLog {
+            lines: (0..count).map(|number| number.to_string()).collect(),
+            ..Default::default()
         });
         assert!(cap(&mut logs) && !cap(&mut logs));
         assert_eq!((logs[0].lines.len(), logs[1].lines.len(), &logs[1].lines[489][..]), (10, 490, "500"));

@@ -26,7 +26,6 @@ pub fn create_form(input: &Input) -> Form {
         scope,
         expires: Some(lifetime_field.value(input).to_owned()),
         resources: resources.map(|list| list.split(',').map(|id| id.trim().to_owned()).collect()),
-        ..Default::default()
     };
     let mut form = Form::new("Add token".to_owned(), "Create", API_TOKEN_CREATE, &request)
         .note("The token will be valid on every node.");
