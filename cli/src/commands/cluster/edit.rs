@@ -19,7 +19,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     let editor = Editor::from_env()?;
     let whole = cib::cib_text(context)?;
     let original = match &scope {
-        Some(_) => cib::extract(&whole, "the CIB", scope.as_deref())?,
+        Some(_) => cib::extract(&whole, context.options.value("-f").unwrap_or("the CIB"), scope.as_deref())?,
         None => whole.clone(),
     };
     editor.edit(&CIB, &format!("{}\n", original.trim_end()), |edited| push(context, scope, whole, edited))
