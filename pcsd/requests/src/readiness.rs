@@ -74,3 +74,16 @@ pub struct NodeFencings {
     /// The age of that boot.
     pub uptime_ms: Option<u64>,
 }
+
+/// The request or response of an internal command between two nodes, as JSON in a format that is private to pcsd.
+#[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Document {
+    pub json: serde_json::Value,
+}
+
+impl Document {
+    pub fn new(json: serde_json::Value) -> Document {
+        Document { json }
+    }
+}

@@ -51,11 +51,3 @@ pub struct SecretRecords {
     /// The names of all secrets that the sender has, including those that were not written through pcsd.
     pub present: Vec<SecretName>,
 }
-
-/// Sends remote nodes the secrets that a tool's change is about to need.
-#[derive(Default, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct PrepareSecrets {
-    /// The new CIB, as XML.
-    pub json: String,
-}

@@ -1,7 +1,7 @@
 //! The table of pcsd's own commands: one declaration each. [`rhapsody_ops::commands!`] describes the rows.
 //!
 //! Names that begin with `rhapsody.` are our own; the others follow pcs. A command whose name ends in `_part` does one
-//! node's share of the work of another command. Commands with types that are private to pcsd are in its `calls.rs`.
+//! node's share of the work of another command.
 
 use crate::cluster::engine;
 use crate::{
@@ -11,7 +11,7 @@ use crate::{
 use indexmap::IndexMap;
 use rhapsody_ops::cluster::{nodes, rename};
 use rhapsody_ops::configuration::Configuration;
-use rhapsody_ops::{Declaration, commands};
+use rhapsody_ops::{Declaration, Signature, commands};
 use rhapsody_reports::core::{Event, FenceEvent, Response};
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -62,6 +62,8 @@ commands! {
     API_TOKEN_LIST "rhapsody.token.list" Read: Nothing => Vec<tokens::ApiToken> { effect: Read };
     /// Revoke an API token on every node
     TOKEN_REVOKE "rhapsody.token.revoke" Full: tokens::Revoke => () { effect: Action, idempotent };
+    TOKEN_SYNC "rhapsody.token.sync" Superuser:
+        tokens::Records => tokens::Records { effect: Internal, secret: &["sha256"] };
 
     // Secret parameters.
     /// Set a parameter of a resource, and store it outside the CIB
@@ -85,8 +87,10 @@ commands! {
     /// Exchange the secret parameters with all nodes
     SECRET_SYNC "rhapsody.secret.sync" Full: Nothing => ()
         { effect: Action, alone, words: "cibsecret sync" };
+    REMOTE_NODE_PART "rhapsody.cluster.remote_node_part" Superuser:
+        readiness::Document => readiness::Document { effect: Internal, secret: &["json"] };
     SECRET_PREPARE "rhapsody.secret.prepare" Write:
-        secrets::PrepareSecrets => () { effect: Internal, secret: &["json"] };
+        readiness::Document => () { effect: Internal, secret: &["json"] };
     SECRET_EXCHANGE "rhapsody.secret.exchange" Superuser:
         secrets::SecretRecords => secrets::SecretRecords { effect: Internal, secret: &["value"] };
 
@@ -134,6 +138,12 @@ commands! {
     /// Kill the cluster's daemons on this node, without stopping its resources
     CLUSTER_KILL "rhapsody.cluster.kill" Superuser: Nothing => () { effect: Action };
 
+    // Repeated requests of `/v1`.
+    CLUSTER_STATE_PART "rhapsody.cluster.state_part" Superuser:
+        readiness::Document => readiness::Document { effect: Internal };
+    IDEMPOTENCY_PART "rhapsody.idempotency_part" Superuser:
+        readiness::Document => readiness::Document { effect: Internal, secret: &["json"] };
+
     // Forming a cluster without a password. The member takes the cluster lock for a join, and the newcomer does not.
     /// Create and start a cluster of this host alone, without a password
     CLUSTER_INIT "rhapsody.cluster.init" Superuser: join::InitCluster => ()
@@ -161,10 +171,15 @@ commands! {
         engine::EngineSwitch => engine::SwitchProgress
         { effect: Action, alone, claims: Claim::Switch,
           words: "cluster engine switch {engine}{-one_step}[{force_flags=SKIP_OFFLINE_NODES}]" };
+    ENGINE_SWITCH_PART "rhapsody.cluster.engine_switch_part" Superuser:
+        engine::SwitchPart => Value { effect: Internal, audited };
 
     // The cluster-wide lock. The handler requires `Full` itself, to refuse with a message of its own.
     CLUSTER_TURN "rhapsody.cluster.turn" Read:
         cluster::Holder => Option<cluster::Holder> { effect: Internal };
+    // The record of the unfinished procedure on files.
+    CLUSTER_PROCEDURE_PART "rhapsody.cluster.procedure_part" Superuser:
+        readiness::Document => readiness::Document { effect: Internal, secret: &["json"] };
 
     // Membership and corosync.conf.
     /// Add authenticated hosts to the cluster
@@ -208,6 +223,8 @@ commands! {
     /// Show what a copy of files, or its undo, would change on each node
     CLUSTER_COPY_PLAN "rhapsody.cluster.copy_plan" Full:
         crate::copy::CopyFiles => crate::copy::Copied { effect: Read, secret: &["plan"] };
+    CLUSTER_COPY_PART "rhapsody.cluster.copy_part" Superuser:
+        readiness::Document => readiness::Document { effect: Internal, secret: &["json"] };
 
     // Mirrored volumes.
     /// Mirror a blank disk of each of two nodes, format it, and have it mounted
@@ -245,6 +262,8 @@ commands! {
     VOLUME_LIST "rhapsody.volume.list" Read: Nothing => Vec<crate::volume::Volume> { effect: Read };
     /// List the mirrored volumes, and measure their size and use
     VOLUME_MEASURE "rhapsody.volume.measure" Read: Nothing => Vec<crate::volume::Volume> { effect: Read };
+    VOLUME_PART "rhapsody.volume.part" Superuser:
+        readiness::Document => readiness::Document { effect: Internal, secret: &["json"] };
 
     // Booth.
     /// Show a node's booth configuration
@@ -408,10 +427,28 @@ commands! {
     /// Predict how a new CIB would weaken the cluster's readiness
     CLUSTER_CHECK_CHANGE "rhapsody.cluster.check_change" Read:
         readiness::CheckChange => Vec<String> { effect: Read, secret: &["cib"] };
+    CLUSTER_CHECK_NODE "rhapsody.cluster.check_node" Superuser:
+        Nothing => readiness::NodeEvidence { effect: Internal };
+    CLUSTER_CHECK_READ "rhapsody.cluster.check_read" Superuser:
+        Nothing => readiness::NodeEvidence { effect: Internal };
+    CLUSTER_CHECK_CIB "rhapsody.cluster.check_cib" Superuser:
+        readiness::Document => () { effect: Internal, secret: &["json"] };
     CLUSTER_CHECK_DEVICES "rhapsody.cluster.check_devices" Superuser:
         fencing::ProbeDevices => fencing::Probed { effect: Internal };
+    CLUSTER_CHECK_USAGE "rhapsody.cluster.check_usage" Superuser:
+        Nothing => readiness::Document { effect: Internal };
+    CLUSTER_CHECK_COMPARE "rhapsody.cluster.check_compare" Superuser:
+        readiness::Document => readiness::Document { effect: Internal };
+    CLUSTER_CHECK_RESULTS "rhapsody.cluster.check_results" Superuser:
+        readiness::Document => () { effect: Internal };
     CLUSTER_CHECK_FENCINGS "rhapsody.cluster.check_fencings" Superuser:
         Nothing => readiness::NodeFencings { effect: Internal };
+    CLUSTER_CHECK_FENCED "rhapsody.cluster.check_fenced" Superuser:
+        readiness::Document => () { effect: Internal };
+    CLUSTER_CHECK_PREDICTION "rhapsody.cluster.check_prediction" Superuser:
+        readiness::Document => readiness::Document { effect: Internal };
+    CLUSTER_CHECK_FILES "rhapsody.cluster.check_files" Superuser:
+        readiness::Document => readiness::Document { effect: Internal };
 
     /// Show the CIB, or a section of it, as XML
     CLUSTER_CIB "rhapsody.cluster.cib" Read: state::CibOf => String { effect: Read };
@@ -541,6 +578,8 @@ commands! {
         { effect: Action, planned: "node", waits: Idle, words: "cluster rehearse --end" };
     CLUSTER_PLANNED_WAIT "rhapsody.cluster.planned_wait" Write:
         rolling::WaitOf => Option<String> { effect: Read, internal };
+    CLUSTER_SURVEY_PART "rhapsody.cluster.survey_part" Superuser:
+        readiness::Document => readiness::Document { effect: Internal };
     /// Wait until the cluster has acted on a change of the nodes
     NODE_WAIT "rhapsody.node.wait" Read: wait::Idle => () { effect: Read, waits: Idle };
 
@@ -566,6 +605,16 @@ commands! {
     /// Show the end of a service's journal and log files
     RESOURCE_LOGS "rhapsody.resource.logs" Write: diagnosis::ResourceLogsOf => diagnosis::ResourceLogs
         { effect: Read, audited, secret_result, words: "resource logs {resource} [--node {node}] [--lines {lines}]" };
+    DIAGNOSE_PART "rhapsody.resource.diagnose_part" Superuser:
+        readiness::Document => readiness::Document { effect: Internal, secret_result, secret: &["json"] };
+    ALERT_TEST_PART "rhapsody.alert.test_part" Superuser:
+        readiness::Document => readiness::Document { effect: Internal };
+    CHECK_PART "rhapsody.resource.check_part" Superuser:
+        readiness::Document => readiness::Document { effect: Internal, secret: &["json"] };
+    UNIT_JOURNAL_PART "rhapsody.resource.unit_journal_part" Superuser:
+        readiness::Document => readiness::Document { effect: Internal };
+    UNIT_STAYS_UP_PART "rhapsody.resource.unit_stays_up_part" Superuser:
+        readiness::Document => readiness::Document { effect: Internal };
 
     // The journal and the stored transitions.
     /// Show the journal of a period, from this node or from all
@@ -606,10 +655,33 @@ pub mod declared {
 
 /// Looks up any command by name. pcsd's own commands take precedence over operations of the same name.
 pub fn declaration(name: &str) -> Option<&'static Declaration> {
-    find(name).or_else(|| rhapsody_ops::declaration(name)).or_else(|| rhapsody_ops::conf::declaration(name))
+    let pcsd_command = declared::ALL.iter().find(|command| command.name() == name);
+    pcsd_command.or_else(|| rhapsody_ops::declaration(name)).or_else(|| rhapsody_ops::conf::declaration(name))
 }
 
+/// The signature of one of pcsd's own commands, and the `alone` flag of its [`Declaration`].
+#[derive(Clone, Copy)]
+pub struct Row {
+    pub signature: Signature,
+    pub alone: bool,
+}
+
+/// One row for each of pcsd's own commands, in the order of their declarations.
+pub static COMMANDS: &[Row] = &{
+    const fn row(index: usize) -> Row {
+        Row { signature: declared::ALL[index].signature, alone: declared::ALL[index].alone }
+    }
+    // Constant evaluation has no iterators, so the array is filled with a placeholder and then overwritten.
+    let mut rows = [row(0); declared::ALL.len()];
+    let mut index = 0;
+    while index < rows.len() {
+        rows[index] = row(index);
+        index += 1;
+    }
+    rows
+};
+
 /// Looks up one of pcsd's own commands by name.
-pub fn find(name: &str) -> Option<&'static Declaration> {
-    declared::ALL.iter().find(|command| command.name() == name)
+pub fn find(name: &str) -> Option<&'static Row> {
+    COMMANDS.iter().find(|row| row.signature.name == name)
 }

@@ -130,3 +130,9 @@ pub struct TokenRecord {
     pub revoked: bool,
     pub token: Token,
 }
+
+/// All tokens that one node stores, including revoked ones.
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
+pub struct Records {
+    pub records: Vec<TokenRecord>,
+}

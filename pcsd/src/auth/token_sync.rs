@@ -20,7 +20,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-/// The tokens of one node, with the fields that only a later version knows.
+/// The tokens of one node, with the fields that the declared type lacks.
 #[derive(Serialize, Deserialize)]
 pub struct WholeRecords {
     records: Vec<Value>,

@@ -12,7 +12,6 @@ use super::{
     alerts, calls, cib, conf, config, core, dr, engine, live, log, preview, readiness, remote_node,
     repetition, resource, rolling, runner, secrets, services, units, wait, workstation,
 };
-use crate::commands::calls::declared;
 use crate::detectors::{probes, spares};
 use crate::run::{Ctx, Done, Sink, cluster_lock};
 use crate::status::Rendered;
@@ -20,13 +19,11 @@ use rhapsody_cib::Cib;
 use rhapsody_ops::table as ops;
 use rhapsody_reports::messages;
 use rhapsody_requests::state::Shown;
-use rhapsody_requests::{Call, Declaration};
+use rhapsody_requests::{Call, Declaration, declared};
 use serde::Serialize;
 use serde_json::Value;
 use std::pin::Pin;
 use std::sync::Arc;
-
-pub use calls::declaration;
 
 type Running<'a, T> = Pin<Box<dyn Future<Output = Done<T>> + Send + 'a>>;
 /// Runs a command with its parameters.
@@ -104,8 +101,8 @@ macro_rules! check {
 macro_rules! handlers {
     ($($id:ident => $handler:path $(, preview $preview:path)? $(, fulfilled $check:path)?;)*) => {
         // The array has a fixed length, so that a missing row does not compile either.
-        static HANDLERS: [Row; declared::ALL.len() + calls::BETWEEN_PCSDS.len()] = [$(Row {
-            name: calls::$id.name,
+        static HANDLERS: [Row; declared::ALL.len()] = [$(Row {
+            name: rhapsody_requests::$id.name,
             handler: |ctx, params| Box::pin(async move {
                 let request = ctx.parse_request(calls::$id, params)?;
                 serialize_output(ctx, calls::$id, $handler(ctx, request).await?)

@@ -1,7 +1,7 @@
 //! Runs any command: its permission, its limits, its lock, its audit record, and the commit of its change.
 //!
-//! pcsd's own commands are declared in `rhapsody_requests` and in `calls.rs`. Every other name is an operation of
-//! `rhapsody_ops` on the live CIB, or one of `rhapsody_ops::conf` on the corosync.conf of all nodes.
+//! pcsd's own commands are declared in `rhapsody_requests`. Every other name is an operation of `rhapsody_ops` on the
+//! live CIB, or one of `rhapsody_ops::conf` on the corosync.conf of all nodes.
 
 pub mod audit;
 pub mod cancellation;
@@ -32,13 +32,13 @@ use rhapsody_ops::Claim;
 use rhapsody_reports::task::{Command, TaskFinish, TaskResult, TaskState};
 use rhapsody_reports::{Report, messages};
 pub use rhapsody_requests::words::of_name as words;
-use rhapsody_requests::{Declaration, Effect};
+use rhapsody_requests::{self as requests, Declaration, Effect};
 use serde_json::Value;
 use std::sync::Arc;
 
 /// Returns a command's declaration, or `None` if pcsd has no such command.
 pub fn declaration(command: &str) -> Option<&'static Declaration> {
-    handlers::declaration(command).filter(|command| !command.file_only)
+    requests::declaration(command).filter(|command| !command.file_only)
 }
 
 /// Returns the access that a command requires, or `None` if there is no such command.
@@ -150,10 +150,12 @@ pub fn task_result(
 
 #[cfg(test)]
 mod tests {
+    use super::*;
+
     #[test]
     fn every_command_has_one_entry_and_no_operation_is_hidden() {
         let mut seen = std::collections::HashSet::new();
-        for name in rhapsody_requests::declared::ALL.iter().map(|row| row.signature.name) {
+        for name in requests::COMMANDS.iter().map(|row| row.signature.name) {
             assert!(seen.insert(name), "{name} is there twice");
             assert!(rhapsody_ops::declaration(name).is_none(), "{name} is an operation as well");
         }

@@ -86,7 +86,7 @@ async fn internal_commands_are_served_but_not_described() {
     let admin = Api::superuser(&pcsd).await;
     let document = admin.call("GET /v1/openapi.json").await.1;
     let internal =
-        rhapsody_requests::declared::ALL.iter().map(|row| row.signature).chain(rhapsody_ops::signatures());
+        rhapsody_requests::COMMANDS.iter().map(|row| row.signature).chain(rhapsody_ops::signatures());
     for command in internal.filter(|command| rhapsody_requests::declaration(command.name).unwrap().internal) {
         let path = format!("/v1/commands/{}", command.name);
         assert!(document["paths"].get(&path).is_none(), "{path}");

@@ -85,7 +85,7 @@ impl Api {
 /// Each command, with a request in which every field that can name a resource names `id`.
 fn requests(id: &str) -> Vec<(&'static str, Value)> {
     let operations = rhapsody_ops::signatures().chain(rhapsody_ops::conf::signatures());
-    let signatures = operations.chain(rhapsody_requests::declared::ALL.iter().map(|row| row.signature));
+    let signatures = operations.chain(rhapsody_requests::COMMANDS.iter().map(|row| row.signature));
     let request = |signature: rhapsody_ops::Signature| {
         let mut params = (signature.blank)();
         for (name, value) in params.as_object_mut().into_iter().flatten() {

@@ -33,7 +33,7 @@ FenceTest f    f        f        f       f   f   f       .     f      f         
 fn every_command_with_a_claim_is_judged_beside_every_procedure() {
     let mut rows = PAIRS.trim().lines().map(|line| line.split_whitespace().collect::<Vec<_>>());
     let (columns, rows) = (rows.next().unwrap(), rows.collect::<Vec<_>>());
-    let names = rhapsody_requests::declared::ALL.iter().map(|row| row.signature.name);
+    let names = rhapsody_requests::COMMANDS.iter().map(|row| row.signature.name);
     let names = names.chain(rhapsody_ops::conf::signatures().map(|signature| signature.name));
     let declared: Vec<_> =
         names.filter_map(|name| Some((name, rhapsody_requests::declaration(name)?.claim?))).collect();

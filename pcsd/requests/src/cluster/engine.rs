@@ -35,3 +35,11 @@ pub struct SwitchProgress {
     /// Whether all steps are complete.
     pub finished: bool,
 }
+
+/// An internal request to one node to perform its share of a step of an engine switch.
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SwitchPart {
+    /// The work for the node, in a format that is private to pcsd.
+    pub task: serde_json::Value,
+}

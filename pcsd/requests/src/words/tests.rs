@@ -9,7 +9,7 @@ fn line(command: &str, params: &Value, detail: Detail) -> String {
 
 fn declarations() -> impl Iterator<Item = &'static Declaration> {
     let operations = rhapsody_ops::signatures().chain(rhapsody_ops::conf::signatures());
-    let signatures = operations.chain(crate::declared::ALL.iter().map(|row| row.signature));
+    let signatures = operations.chain(crate::COMMANDS.iter().map(|row| row.signature));
     signatures.filter_map(|signature| crate::declaration(signature.name))
 }
 

@@ -4,7 +4,6 @@ use crate::auth::api_tokens::{describe, is_valid};
 use crate::auth::limit::{Limit, RESOURCES_MAX};
 use crate::auth::token_sync::WholeRecords;
 use crate::auth::{SECONDS_PER_DAY, token_sync};
-use crate::commands::calls::TOKEN_SYNC;
 use crate::commands::cib;
 use crate::peers::PeerError;
 use crate::replication::{self, Kind};
@@ -12,8 +11,8 @@ use crate::run::{Ctx, Done};
 use rhapsody_cib::time::input;
 use rhapsody_host::unix_seconds;
 use rhapsody_reports::{Report, messages};
-use rhapsody_requests::Nothing;
 use rhapsody_requests::tokens::{ApiToken, IssuedToken, NewToken, Revoke, Scope, Token, TokenRecord};
+use rhapsody_requests::{Nothing, TOKEN_SYNC};
 use std::time::Duration;
 
 const EXCHANGE_TIMEOUT: Duration = Duration::from_secs(5);

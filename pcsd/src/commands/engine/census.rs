@@ -3,11 +3,11 @@
 use super::state::{Finished, State};
 use super::task::{self, Facts, Task};
 use crate::commands::access::hosts::unreachable_report;
-use crate::commands::calls::ENGINE_SWITCH_PART;
 use crate::peers::PeerError;
 use crate::run::{Ctx, Done, Stop};
 use rhapsody_engine::EngineKind;
 use rhapsody_reports::messages;
+use rhapsody_requests::ENGINE_SWITCH_PART;
 use rhapsody_requests::cluster::engine::EngineSwitch;
 
 /// The nodes' responses at the beginning of a request.

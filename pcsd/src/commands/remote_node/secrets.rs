@@ -3,6 +3,7 @@
 use super::delivery::{self, ByNode};
 use super::host::{self, Request};
 use crate::auth::acl_filter;
+use crate::commands::calls::Json;
 use crate::commands::cib;
 use crate::commands::resource::simulate;
 use crate::local::cluster_files;
@@ -11,7 +12,6 @@ use crate::run::{Ctx, Done, stop_unless};
 use rhapsody_cib::{Cib, patch};
 use rhapsody_readiness::remote::secrets::new_needs;
 use rhapsody_reports::{Report, messages};
-use rhapsody_requests::secrets::PrepareSecrets;
 use rhapsody_requests::secrets::SecretName;
 
 /// What it means for a command if an online node does not get a secret.
@@ -63,7 +63,7 @@ pub async fn before_change(ctx: &Ctx, old: &Cib, new: &Cib, force: bool) -> Done
 }
 
 /// The same for a low-level tool, which then gives this CIB to the engine itself.
-pub async fn prepare_for_tool(ctx: &Ctx, request: PrepareSecrets) -> Done {
+pub async fn prepare_for_tool(ctx: &Ctx, request: Json<String>) -> Done {
     let new = Cib::parse(&request.json).map_err(|error| ctx.stop(messages::request_refused(error)))?;
     before_change(ctx, &cib::current(ctx).await?, &new, true).await
 }

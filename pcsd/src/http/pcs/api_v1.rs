@@ -31,7 +31,7 @@ fn command_at(path: &str) -> Option<&'static str> {
 /// Each of pcs's commands, such as `resource.create`, is at a path such as `resource-create/v1`. Rhapsody's own commands
 /// have none.
 fn commands_by_path() -> HashMap<String, &'static str> {
-    let of_pcsd = requests::declared::ALL.iter().map(|row| row.signature);
+    let of_pcsd = requests::COMMANDS.iter().map(|row| row.signature);
     let signatures = rhapsody_ops::signatures().chain(conf::signatures()).chain(of_pcsd);
     let regular = signatures
         .map(|signature| signature.name)

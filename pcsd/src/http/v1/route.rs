@@ -7,7 +7,6 @@ use super::query::{ASYNC, DRY_RUN, FORCE, Parameter, WAIT, YES};
 use super::schema::{self, SchemaFn};
 use super::{login, reads, view::View};
 use crate::auth::permissions::{Access, Permission};
-use crate::commands::calls;
 use axum::http::Method;
 use rhapsody_ops::configuration::Configuration;
 use rhapsody_ops::objects::{Kind, Written};
@@ -87,15 +86,9 @@ pub enum Body {
 
 /// Lists the schemas of all commands. pcsd's own come first, because they replace operations of the same name.
 pub fn all_commands() -> impl Iterator<Item = &'static Schemas> {
-    [
-        rhapsody_requests::SCHEMAS,
-        calls::SCHEMAS_BETWEEN_PCSDS,
-        table::READ_SCHEMAS,
-        table::CHANGE_SCHEMAS,
-        conf::SCHEMAS,
-    ]
-    .into_iter()
-    .flatten()
+    [rhapsody_requests::SCHEMAS, table::READ_SCHEMAS, table::CHANGE_SCHEMAS, conf::SCHEMAS]
+        .into_iter()
+        .flatten()
 }
 
 pub fn schemas(command: &str) -> &'static Schemas {
@@ -103,7 +96,7 @@ pub fn schemas(command: &str) -> &'static Schemas {
 }
 
 pub fn declaration(command: &str) -> &'static Declaration {
-    calls::declaration(command).expect("routes name commands by their rows")
+    rhapsody_requests::declaration(command).expect("routes name commands by their rows")
 }
 
 impl Route {

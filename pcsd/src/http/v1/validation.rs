@@ -167,7 +167,7 @@ mod tests {
 
     #[test]
     fn every_command_has_a_route_that_accepts_its_request_type() {
-        let pcsd_commands = rhapsody_requests::declared::ALL.iter().map(|row| row.signature);
+        let pcsd_commands = rhapsody_requests::COMMANDS.iter().map(|row| row.signature);
         let signatures =
             pcsd_commands.chain(rhapsody_ops::signatures()).chain(rhapsody_ops::conf::signatures());
         for command in signatures.filter(|command| crate::run::access(command.name).is_some()) {
