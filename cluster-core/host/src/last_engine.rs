@@ -43,12 +43,15 @@ fn refusal(paths: &Paths, evidence: &[PathBuf], used: SystemTime) -> String {
     } else {
         "To start empty, since there is no"
     };
+    let seconds = used.duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
+    // A typed start would take Pacemaker's file for an edit of ours.
+    let set_aside =
+        if file.exists() { format!(" && mv {0} {0}.{seconds}", file.display()) } else { String::new() };
     format!(
         "Pacemaker has run resources on this node since Rhapsody's stored configuration was last used. {theirs} {}, run \
-         'mv {store} {store}.{}'. To keep Rhapsody's older one, run 'rm -f {}'. Make the same choice on each node, and \
+         'mv {store} {store}.{seconds}'. To keep Rhapsody's older one, run 'rm -f {}{set_aside}'. Make the same choice on each node, and \
          start again. To stay with Pacemaker itself, disable rhapsody-core",
         file.display(),
-        used.duration_since(UNIX_EPOCH).unwrap_or_default().as_secs(),
         evidence.join(" "),
         store = store.display(),
     )
