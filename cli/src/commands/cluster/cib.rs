@@ -68,8 +68,9 @@ pub fn push(context: &mut Context, words: &[String]) -> Done {
     if scope.is_some() && diff_against.is_some() {
         return Err(Failure::message("Cannot use both scope and diff-against"));
     }
-    let cib = read_file(&path)
-        .map_err(|_| Failure::Message(format!("unable to parse new cib: '{path}' cannot be read")))?;
+    let cib = rhapsody_host::text_file::read(path.as_ref()).map_err(|error| {
+        Failure::Message(format!("unable to parse new cib: '{path}' cannot be read: {error}"))
+    })?;
     if cib.trim().is_empty() {
         return Err(Failure::Message(format!(
             "unable to parse new cib: '{path}' is empty, there is nothing to push"
