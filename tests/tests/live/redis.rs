@@ -96,9 +96,11 @@ mod long {
             format!("rhapsody resource move redis-clone {replica} --promoted"),
             "rhapsody resource move-with-constraint redis-clone --promoted".to_owned(),
             format!("rhapsody resource move-with-constraint vip {replica}"),
+            format!("rhapsody constraint location vip prefers {replica}"),
             format!("rhapsody tools crm_resource --move -r redis-clone -N {replica} --promoted"),
         ] {
-            c.refused("n1", &command, &["would lose data", "--force"]);
+            // The low-level tools have an exit code of their own.
+            c.refused("n1", &format!("{command} || exit 1"), &["would lose data", "--force"]);
         }
         assert!(!c.ok("n1", "rhapsody constraint --full").contains("cli-"));
         c.ok("n1", &format!("rhapsody resource ban redis-clone {promoted} --promoted"));

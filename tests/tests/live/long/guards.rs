@@ -227,6 +227,8 @@ impl Site {
 
     fn check(&self, guard: &Guard) {
         let Guard { says, pcs, crm, .. } = *guard;
+        // A push can be compared only with one of the last checkpoints.
+        self.cluster.ok("n1", "rhapsody cluster cib > sound.xml");
         let copy = "cp sound.xml copy.xml &&";
         self.expect(says, &format!("cp sound.xml after.xml && rhapsody -f after.xml {pcs}"));
         let after =
@@ -297,6 +299,27 @@ impl Site {
         self.expect("Error: after this change", as_pcs);
     }
 
+    /// Each front end refuses a harm, names its own override, and accepts that.
+    fn check_the_overrides(&self) {
+        let as_pcs = "bash -c 'exec -a pcs rhapsody \"$@\"' -";
+        for (command, named) in [
+            ("rhapsody OPTION resource meta app maintenance=ture", "--force"),
+            (&format!("{as_pcs} OPTION resource meta app maintenance=ture"), "--force"),
+            ("rhapsody crm OPTION resource meta app set maintenance ture", "'crm --force'"),
+            ("rhapsody crm OPTION configure rsc_defaults maintenance=ture", "'crm --force'"),
+            ("rhapsody tools crm_resource -r app -m -p maintenance -v ture OPTION", "--force"),
+            ("rhapsody tools crm_attribute -N n2 -n standby -v ture OPTION", "--force"),
+        ] {
+            let refused = format!("{} || exit 1", command.replace("OPTION", ""));
+            self.cluster.refused("n1", &refused, &["=ture", &format!("use {named} to override")]);
+            self.cluster.ok("n1", "! rhapsody cluster cib | grep -w ture");
+            self.expect(
+                "\"ture\"",
+                &format!("{} && rhapsody cluster cib", command.replace("OPTION", "--force")),
+            );
+        }
+    }
+
     fn check_the_older_route_that_stops_a_node(&self) {
         self.cluster.ok("n1", "rhapsody cluster cib-push sound.xml --config && rhapsody cluster stop n3");
         let response =
@@ -314,6 +337,7 @@ fn each_guard_speaks_through_each_front_end() {
     let site = Site::start();
     GUARDS.iter().for_each(|guard| site.check(guard));
     site.check_the_override_of_a_missing_mount();
+    site.check_the_overrides();
     site.check_a_level_without_devices();
     site.check_the_trial_of_a_check();
     site.check_the_older_route_that_stops_a_node();

@@ -158,8 +158,13 @@ fn two_nodes_must_not_share_a_plug() {
         &with_parameters("pcmk_host_list=n1,n2 plug=1 pcmk_host_check=static-list"),
         "wrong machine",
     );
-    let fixed_plug =
-        Fixture { agent: "fence_apc", parameters: "pcmk_host_list=n1,n2 plug=1", ..Fixture::default() };
+    let sections = "<nodes><node id='1' uname='n1'/><node id='2' uname='n2'/></nodes>";
+    let fixed_plug = Fixture {
+        agent: "fence_apc",
+        parameters: "pcmk_host_list=n1,n2 plug=1",
+        sections,
+        ..Fixture::default()
+    };
     assert_fails(&fixed_plug.facts(), "[]");
 }
 
