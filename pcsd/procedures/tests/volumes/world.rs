@@ -161,7 +161,7 @@ impl State {
         let (medium, up) = (self.medium(node).clone(), &self.nodes[node].up);
         let metadata = medium.device_uuid.map(|uuid| Signature::new("drbd", &format!("{uuid:x}")));
         let filesystem = medium.filesystem.map(|uuid| Signature::new("ext4", &uuid));
-        let disk = Disk {
+        Disk {
             size: (100 + node as u64) << 20,
             serial: (!self.is_shared).then(|| format!("serial-{node}")),
             signatures: metadata.into_iter().chain(filesystem).collect(),
@@ -171,8 +171,7 @@ impl State {
             is_end_zero: medium.device_uuid.is_none(),
             uses: up.iter().map(|_| "is held by drbd0".to_owned()).collect(),
             ..Default::default()
-        };
-        disk
+        }
     }
 
     /// V3, and V1 for the resync that the cluster begins.
