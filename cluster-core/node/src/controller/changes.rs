@@ -116,7 +116,7 @@ impl Controller {
 
     pub(super) fn queue_change(&mut self, cx: &mut Context, request: ChangeRequest) {
         let origin = request.origin;
-        let refusal = if !cx.may_decide() && !cx.awaits_vote() && !request.force {
+        let refusal = if !cx.may_change(&request) && !cx.awaits_vote() {
             Some(CoreError::NoQuorum)
         } else if self.changes.queue.len() >= QUEUE_MAX {
             Some(CoreError::NotReady { text: "too many changes are waiting; try again".to_owned() })
@@ -164,7 +164,7 @@ impl Controller {
     fn advance_change(&mut self, cx: &mut Context, request: ChangeRequest) -> Result<(), CoreError> {
         let stage = std::mem::take(&mut self.changes.stage);
         // The change may have been queued in an earlier view, which had quorum.
-        if !cx.may_decide() && !request.force {
+        if !cx.may_change(&request) {
             return Err(CoreError::NoQuorum);
         }
         let current = cx.replica.committed();
@@ -336,6 +336,15 @@ impl Reads<'_> {
             lost_ms.max(STALL_MS)
         };
         change.since + wait_ms
+    }
+
+    /// Whether this partition has the quorum that the request needs.
+    ///
+    /// With over two nodes, the copy of the latest quorate view wins every merge. So `no-quorum-policy=ignore` lets no
+    /// client's change through there. The DC's own changes still store the records of the agents that it runs.
+    fn may_change(&self, request: &ChangeRequest) -> bool {
+        let needs_quorum = request.origin.is_some() && self.config.corosync.nodes.len() > 2;
+        request.force || if needs_quorum { self.quorate() } else { self.may_decide() }
     }
 
     /// When the change stops waiting for slow disks, and after that, when it stops waiting for stalled ones.

@@ -99,7 +99,7 @@ fn has_lost_allowed_merge(world: &mut World, marker: &str) -> bool {
     let is_contested = world.checks.splits.is_contested(marker);
     let exemptions = [
         (Exemption::VotesWereLowered, is_contested && !world.checks.votes_lowered_on.is_empty()),
-        (Exemption::BothSidesHaveChanged, is_contested && allows_two_quorums(world)),
+        (Exemption::BothSidesHaveChanged, is_contested && world.plan.nodes == 2 && allows_two_quorums(world)),
         (Exemption::NodeHasChangedAlone, is_contested && world.checks.has_change_before_meeting),
         (Exemption::WitnessStoresNothing, world.checks.unrecorded.contains(marker)),
     ];
@@ -107,7 +107,7 @@ fn has_lost_allowed_merge(world: &mut World, marker: &str) -> bool {
         && Checks::is_waived(world, exemptions)
 }
 
-/// Whether two partitions may have accepted changes at once. Both halves of a two-node cluster may, unless one of them
+/// Whether two partitions may have acted at once. Both halves of a two-node cluster may, unless one of them
 /// was fenced in time.
 pub(super) fn allows_two_quorums(world: &World) -> bool {
     let checks = &world.checks;

@@ -287,3 +287,20 @@ fn an_adopted_change_is_acknowledged_although_its_first_confirmation_is_lost() {
     let scenario = || no_violation(&run(135924648, Plan::with_topics(135924648, 38), true)).unwrap();
     assert!(is_hit_by("AdoptedStampKept", scenario) || !cfg!(debug_assertions));
 }
+
+/// n3 misses a change, and boots into a split. Its own change would lose the merge against that of the quorum.
+#[test]
+fn one_of_three_nodes_takes_no_change_although_it_ignores_quorum() {
+    for (wait_for_all, fencing) in [(true, true), (false, true), (false, false)] {
+        let mut plan = Plan { policy: "ignore", fencing, ..quiet(1, 3, Rack::default()) };
+        plan.quorum.wait_for_all = Some(wait_for_all);
+        plan.inject(7000, "n3 restarts", |world| restart(world, 2));
+        cut_off(&mut plan, 7000, 2000);
+        plan.inject(7010, "change", |world| drop(world.change(0, |_| {})));
+        plan.inject(8500, "change", |world| drop(world.change(2, |_| {})));
+        let report = run(1, plan, true);
+        let is_refused = seen(&report, "was refused: Error(NoQuorum)").iter().any(|(_, node)| *node == "n3");
+        must(&report, is_refused && seen(&report, "lost against").is_empty(), "n3 refuses its change")
+            .unwrap();
+    }
+}
