@@ -136,6 +136,7 @@ impl Fencer {
             return;
         }
         self.record_failure(cx, &op);
+        self.primaries.on_failure(cx, &op);
         let (why, target) = (&op.escalation.error, &op.target);
         let attempt = if op.for_transition { self.delay_next_attempt(cx, &op) } else { 1 };
         cx.event(

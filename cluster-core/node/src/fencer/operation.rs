@@ -162,6 +162,10 @@ impl FenceOperation {
         self.delay_from.map_or(delay_ms, |end| end.saturating_sub(now))
     }
 
+    pub(crate) fn allows_for_one_way_link(&self) -> bool {
+        self.one_way_ms > 0
+    }
+
     /// The end of the wait with which the operation lets a primary fence first, if it is in that wait.
     pub(crate) fn yield_ends(&self) -> Option<u64> {
         let is_yielding = (self.yield_ms > 0 || self.one_way_ms > 0)

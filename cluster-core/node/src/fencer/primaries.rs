@@ -5,7 +5,7 @@
 //! midway could make both nodes fence at the same time.
 
 use super::operation::FenceOperation;
-use super::{Context, Fencer};
+use super::{Context, Fencer, Reads};
 use crate::NodeId;
 use crate::Start;
 use crate::coverage::cover;
@@ -23,6 +23,8 @@ pub(super) struct Primaries {
     /// The promoted instances of both nodes. One whose history is erased stays until it is probed.
     instances: BTreeSet<(NodeId, String)>,
     has_peer_more: bool,
+    /// Since the peer was lost, an attempt to fence it has allowed for a one-way link, and has failed.
+    was_one_way_awaited: bool,
 }
 
 impl Primaries {
@@ -33,6 +35,14 @@ impl Primaries {
     /// Whether the peer had more promoted instances when it was last a member, and may still be running them.
     pub(crate) fn has_peer_more(&self) -> bool {
         self.has_peer_more
+    }
+
+    pub(crate) fn was_one_way_awaited(&self) -> bool {
+        self.was_one_way_awaited
+    }
+
+    pub(super) fn on_failure(&mut self, cx: &Reads, op: &FenceOperation) {
+        self.was_one_way_awaited |= op.allows_for_one_way_link() && cx.lost_peer().is_some();
     }
 
     /// Whether the peer had fewer promoted instances when it was last a member. A new process does not know that.
@@ -49,6 +59,7 @@ impl Primaries {
         if !cx.is_member(peer) {
             return;
         }
+        self.was_one_way_awaited = false;
         let states = [cx.me(), peer].into_iter().filter_map(|node| Some((node, cx.state_of(node)?)));
         self.instances =
             states.flat_map(|(node, state)| state.primaries().map(move |id| (node, id.to_owned()))).collect();

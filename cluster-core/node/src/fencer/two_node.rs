@@ -113,9 +113,10 @@ impl Fencer {
     }
 
     /// How much longer this node waits for a target with more promoted instances, which may still hear it. This node
-    /// cannot tell that from a hang.
+    /// cannot tell that from a hang. After a failed attempt, such a target has had its turn.
     pub(super) fn one_way_wait_ms(&self, cx: &Reads, target: &str) -> u64 {
-        self.favoured_peer(cx, target).map_or(0, |peer| self.one_way_ms(cx, peer))
+        let peer = self.favoured_peer(cx, target).filter(|_| !self.primaries.was_one_way_awaited());
+        peer.map_or(0, |peer| self.one_way_ms(cx, peer))
     }
 
     /// By how much either node can be late if it still hears the other.

@@ -257,6 +257,25 @@ fn a_dead_primary_that_is_not_found_off_is_fenced_after_the_wait() {
 }
 
 #[test]
+fn only_the_first_attempt_of_a_race_allows_for_a_one_way_link() {
+    let mut plan =
+        with_primary(1, 1, Rack::one(|device| device.options = vec![("pcmk_delay_base", "n1:3s")]));
+    plan.inject(SPLIT_MS - 100, "the device changes", |world| {
+        world.set_status_mode(StatusMode::SaysOn);
+        world.fence_mode = FenceMode::Fails;
+    });
+    plan.inject(SPLIT_MS, "power cut", |world| world.power_off(1, "crash"));
+    plan.inject(22_000, "the device works", |world| world.fence_mode = FenceMode::Works);
+    let report = run(1, plan, true);
+    let failed_s = seen(&report, "(attempt 1)").first().map_or(f64::NAN, |(at, _)| *at);
+    let calls = seen(&report, "FENCE n");
+    let wait_s = calls.iter().map(|(at, _)| at - failed_s).find(|wait_s| *wait_s > 0.0);
+    let is_in_time = wait_s.is_some_and(|wait_s| (6.0..8.0).contains(&wait_s));
+    must(&report, is_in_time, &format!("it waits twice the delay and a second, and not {wait_s:?} s"))
+        .unwrap();
+}
+
+#[test]
 fn a_device_that_reports_both_nodes_as_off_leaves_one_on() {
     check_variants(8, "PrimaryFoundOff", |seed| {
         let rack = if seed / 2 % 2 == 1 { slow_boards() } else { Rack::default() };
