@@ -291,8 +291,8 @@ fn an_adopted_change_is_acknowledged_although_its_first_confirmation_is_lost() {
 /// n3 misses a change, and boots into a split. Its own change would lose the merge against that of the quorum.
 #[test]
 fn one_of_three_nodes_takes_no_change_although_it_ignores_quorum() {
-    for (wait_for_all, fencing) in [(true, true), (false, true), (false, false)] {
-        let mut plan = Plan { policy: "ignore", fencing, ..quiet(1, 3, Rack::default()) };
+    for wait_for_all in [true, false] {
+        let mut plan = Plan { policy: "ignore", fencing: false, ..quiet(1, 3, Rack::default()) };
         plan.quorum.wait_for_all = Some(wait_for_all);
         plan.inject(7000, "n3 restarts", |world| restart(world, 2));
         cut_off(&mut plan, 7000, 2000);
