@@ -9,6 +9,7 @@ use super::early_monitor::Setting;
 use super::recurring::{Recurring, RecurringKey};
 use super::started::is_meta;
 use super::{Context, Job, LocalOperations, Mode, Purpose, Reads};
+use crate::coverage::cover;
 use crate::ocf::{ExecStatus, OcfCode, Task};
 use crate::replica::entry::{Intent, TIMEOUT_DEFAULT_MS};
 use crate::replica::status::OpRecord;
@@ -134,7 +135,7 @@ impl LocalOperations {
     }
 
     /// Whether the resource may be started in place: this node may activate resources (invariant S5 in protocol.md),
-    /// and the cluster has queued no other operation for the resource.
+    /// no other member runs it, and the cluster has queued no other operation for it.
     pub(super) fn may_activate(&self, cx: &Reads, resource: &str) -> bool {
         let mut queued = self.queues.get(resource).into_iter().flatten();
         matches!(self.mode, Mode::Managed)
@@ -144,6 +145,7 @@ impl LocalOperations {
             && !cx.quorum_lost()
             && !cx.is_unmanaged(resource)
             && queued.all(|job| job.purpose == Purpose::Repeat)
+            && !has_copy_elsewhere(cx, resource)
     }
 
     /// Why the resource cannot be restarted in place. `None` if the cluster itself would respond to this failure by
@@ -216,6 +218,18 @@ fn calls_for_restart(cib: &Cib, element: Element, monitor: &Intent, failure: &Op
         .find_map(|op| cib.attr(op, "on-fail"));
     let on_fail = configured.or(monitor.params.get("CRM_meta_on_fail").map(String::as_str));
     is_soft && on_fail.is_none_or(|response| response.eq_ignore_ascii_case("restart"))
+}
+
+/// Whether another member has started the resource, which is in no clone. Without fencing, it does so during a split.
+fn has_copy_elsewhere(cx: &Reads, id: &str) -> bool {
+    let cib = cx.cib();
+    let is_single = |element| parents(cib, element).all(|parent| cib.name(parent) == "group");
+    let others = cx.status().nodes.iter().filter(|(node, _)| **node != cx.me() && cx.is_member(**node));
+    let mut last_ops = others.filter_map(|(_, state)| state.resources.get(id)?.last_op());
+    let has_copy = last_ops.any(|op| op.task == Task::Start || op.shows_active())
+        && primitive(cib, id).is_some_and(is_single);
+    cover!(RestartYieldsToCopy, has_copy);
+    has_copy
 }
 
 fn has_roles_or_notifications(cx: &Reads, id: &str, element: Element) -> bool {

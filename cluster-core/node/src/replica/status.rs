@@ -147,7 +147,7 @@ impl OpRecord {
     }
 
     /// Whether the resource may be active after this operation. Only a successful stop or a monitor shows otherwise.
-    fn shows_active(&self) -> bool {
+    pub(crate) fn shows_active(&self) -> bool {
         if self.is_pending() {
             return self.previous.as_deref().map_or(self.task != Task::Monitor, OpRecord::shows_active);
         }

@@ -3,7 +3,7 @@
 use super::{Checks, Exemption};
 use crate::machine::machine_index;
 use crate::topics::arrangements;
-use crate::world::{World, is_in_place};
+use crate::world::World;
 use rhapsody_node::membership::view::View;
 use rhapsody_node::{Node, Operation};
 
@@ -38,9 +38,7 @@ impl Checks {
         Self::count(world, "S1");
         for other in (0..world.plan.nodes).filter(|other| *other != m) {
             let machine = &world.machines[other];
-            if machine.powered
-                && machine.active.contains(rsc)
-                && !may_run_twice(world, (m, other), rsc, operation)
+            if machine.powered && machine.active.contains(rsc) && !may_run_twice(world, (m, other), operation)
             {
                 Self::fail(world, format!("S1: {rsc} is active on n{} and n{}", m + 1, other + 1));
             }
@@ -90,17 +88,12 @@ fn has_run_in(world: &World, view: &View, rsc: &str) -> bool {
 }
 
 /// Whether the node on machine `m` lacks the means to know that a resource runs on the `other`.
-fn may_run_twice(world: &mut World, (m, other): (usize, usize), rsc: &str, operation: &Operation) -> bool {
-    let checks = &mut world.checks;
+fn may_run_twice(world: &mut World, (m, other): (usize, usize), operation: &Operation) -> bool {
+    let checks = &world.checks;
     let is_lost = checks.splits.are_apart(m, other, operation.view);
-    if is_lost {
-        checks.doubled.insert(rsc.to_owned());
-    }
-    // A restart in place adds no copy to the two that a split has left.
-    let is_from_split = is_lost || (is_in_place(operation) && checks.doubled.contains(rsc));
     let exemptions = [
-        (Exemption::FencingIsOff, !checks.fencing && is_from_split),
-        (Exemption::QuorumIsIgnoredByMany, checks.ignores_quorum && world.plan.nodes > 2 && is_from_split),
+        (Exemption::FencingIsOff, !checks.fencing && is_lost),
+        (Exemption::QuorumIsIgnoredByMany, checks.ignores_quorum && world.plan.nodes > 2 && is_lost),
         (Exemption::FencingWasFalse, [m, other].iter().any(|m| checks.falsely_fenced.contains_key(m))),
     ];
     Checks::is_waived(world, exemptions)

@@ -81,8 +81,6 @@ pub struct Checks {
 
     // Views and quorum.
     splits: splits::Splits,
-    /// The resources that have run twice because of a split.
-    doubled: BTreeSet<String>,
     /// The last view that had all nodes, or a node that had seen all, with its members. It is kept because that node
     /// may be gone before another member has installed the view.
     seen_all_in: Option<(ViewId, BTreeMap<NodeId, Incarnation>)>,
@@ -174,7 +172,6 @@ impl Checks {
             records: Default::default(),
             split_records: split_records::SplitRecords::default(),
             splits: Default::default(),
-            doubled: BTreeSet::new(),
             seen_all_in: None,
             split_since: None,
             view_before: 0,

@@ -126,6 +126,20 @@ fn a_start_in_place_that_times_out_is_not_repeated() {
 }
 
 #[test]
+fn no_start_in_place_follows_a_start_elsewhere_during_a_split() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = Plan { fencing: false, policy: "stop", ..quiet(seed, 2, Rack::default()) };
+        plan.inject(6000, "a service crashes, and its stop is slow", |world| {
+            world.slow_agents.push(("stop", 3500));
+            crash(world, "r1");
+        });
+        cut_off(&mut plan, 6050, 2000);
+        no_violation(&run(seed, plan, true))
+    }
+    check(scenario, "RestartYieldsToCopy");
+}
+
+#[test]
 fn a_move_waits_for_a_recovery() {
     for seed in seeds() {
         let mut plan = recovering(seed, 7000, 4000);
