@@ -1,8 +1,8 @@
 //! Runs in which a minority stays away long after all other faults have ended, so that the rest has to make progress
 //! without it (L5). In the runs of [`Plan::new`], its return would free a DC that is stuck.
 
-use crate::checks::Checks;
-use crate::plan::{FIRST_MS, LAST_MS, Plan};
+use crate::checks::{Checks, Exemption};
+use crate::plan::{FIRST_MS, LAST_MS, Plan, PlannedFault};
 use crate::rng::Rng;
 use crate::tally::Fault;
 use crate::topics::arrangements;
@@ -18,6 +18,9 @@ pub const HOLDS: &str = "L5 holds";
 
 /// The time after the end of the other faults at which the services must run. No cleanup happens before.
 pub(crate) const BOUND_MS: u64 = 60_000;
+/// How much later they may run if the survivor of two nodes has crashed, and its fence device is slow. The new process
+/// waits up to 14 time slots, each of which lasts twice as long as the device's start (docs/timing.md).
+const LATE_SLOTS_MS: u64 = 60_000;
 /// An arbitrary value that gives the outage a generator of its own.
 const SALT: u64 = 0x15;
 
@@ -58,7 +61,15 @@ pub fn plan(seed: u64) -> Plan {
 
 /// When the last fault of this plan ends.
 pub(crate) fn end_ms(plan: &Plan) -> u64 {
-    if KINDS.iter().any(|kind| plan.has_injection(kind)) { LAST_MS + BOUND_MS } else { LAST_MS }
+    if !KINDS.iter().any(|kind| plan.has_injection(kind)) {
+        return LAST_MS;
+    }
+    LAST_MS + BOUND_MS + if may_restart_in_race(plan) { LATE_SLOTS_MS } else { 0 }
+}
+
+fn may_restart_in_race(plan: &Plan) -> bool {
+    let is_crash = |planned: &PlannedFault| matches!(planned.fault, Fault::NodeCrash | Fault::ExecutorCrash);
+    plan.nodes == 2 && plan.fencing && plan.faults.iter().any(is_crash)
 }
 
 fn begin(world: &mut World, kind: &str, minority: Vec<usize>) {
@@ -79,10 +90,21 @@ fn begin(world: &mut World, kind: &str, minority: Vec<usize>) {
             world.power_off(m, "crash");
         }
     }
+    let is_paused = kind == PAUSED;
     world.later(duration_ms, move |world| {
-        Checks::progress_without_minority(world, &healthy);
-        world.network.end_lasting_cuts();
-        world.cannot_boot.clear();
-        crate::faults::end_all(world);
+        if !may_restart_in_race(&world.plan) || !world.had_slow_device_start {
+            return end(world, &healthy);
+        }
+        Checks::waive(world, Exemption::RestartedNodeAwaitsItsSlot);
+        world.checks.record_fault(world.now, LATE_SLOTS_MS);
+        minority.iter().filter(|_| is_paused).for_each(|m| world.pause_machine(*m, LATE_SLOTS_MS + 1));
+        world.later(LATE_SLOTS_MS, move |world| end(world, &healthy));
     });
+}
+
+fn end(world: &mut World, healthy: &[usize]) {
+    Checks::progress_without_minority(world, healthy);
+    world.network.end_lasting_cuts();
+    world.cannot_boot.clear();
+    crate::faults::end_all(world);
 }

@@ -85,6 +85,7 @@ exemptions! {
     }
     "L5" {
         NotAllNodesWereSeen: "wait_for_all",
+        RestartedNodeAwaitsItsSlot: "timing.md, The fence race: with a slow device, the check comes 60 s later",
         NodeHasNeverJoined: "hazards.md: one of three nodes is dead, and another has never joined a quorum",
         FencedNodeStaysOut: "protocol.md, Recovery: fencing that left the node running",
         StartHasFailed: "start-failure-is-fatal",

@@ -84,6 +84,7 @@ impl World {
         };
         if task == "start" && self.draws(agent).percent(SLOW_START_PERCENT) && !self.prompt_starts {
             duration_ms = SLOW_START_MS;
+            self.had_slow_device_start |= operation.resource.class == "stonith";
         }
         if operation.interval_ms == 0
             && let Some(index) = self.slow_agents.iter().position(|(slow_task, _)| *slow_task == task)
@@ -252,7 +253,7 @@ fn hits_task(fault: Fault, task: &str) -> bool {
     }
 }
 
-pub(crate) fn is_in_place(operation: &Operation) -> bool {
+fn is_in_place(operation: &Operation) -> bool {
     operation.params.contains_key("CRM_meta_in_place")
 }
 

@@ -24,7 +24,7 @@ mod streams;
 mod watchdog;
 pub mod witness;
 
-pub(crate) use agents::{GENERIC_ERROR, is_in_place, notify_meta};
+pub(crate) use agents::{GENERIC_ERROR, notify_meta};
 pub use clients::Edit;
 pub(crate) use clients::UNTRACKED_REQUEST;
 pub use event::Event;
@@ -79,6 +79,8 @@ pub struct World {
     pub(crate) slowness_is_extended: bool,
     /// Disables the starts that take seconds at random.
     pub prompt_starts: bool,
+    /// The start of a fence device has taken seconds, which lengthens the time slots of a fence race.
+    pub(crate) had_slow_device_start: bool,
     /// The next probe on this machine returns "not configured".
     pub refuses_probe: Option<usize>,
     /// Faults that hit the next matching operation on a machine.
@@ -143,6 +145,7 @@ impl World {
             slow_schedules: false,
             slowness_is_extended: false,
             prompt_starts: false,
+            had_slow_device_start: false,
             refuses_probe: None,
             agent_faults: Vec::new(),
             slow_agents: Vec::new(),

@@ -69,3 +69,11 @@ fn an_outage_shows_a_dc_that_overlooks_a_fencing() {
     let first = (1..=50).find_map(violation).expect("the bug went unnoticed");
     assert_eq!(invariant(&first), "L5", "{first}");
 }
+
+/// The fence device has taken 3 s to start, and the replica's process crashes while it yields to its paused primary.
+#[test]
+fn a_restarted_node_with_a_slow_device_fences_its_peer_in_the_end() {
+    let report = rhapsody_sim::run(146700104, outage::plan(146700104), false);
+    assert!(report.failure.is_none(), "{:#?}", report.failure);
+    assert!(report.tally.audit.waived(Exemption::RestartedNodeAwaitsItsSlot) > 0);
+}
