@@ -74,8 +74,11 @@ impl LocalOperations {
         } else if key.starts_with(keys::RECURRING_PREFIX)
             && let Some(mut recurring) = kept::read::<Recurring>(value)
         {
-            let saved_due = recurring.due.filter(|at| *at > now);
-            recurring.due = Some(saved_due.unwrap_or(now + recurring.intent.interval_ms));
+            // Not every run is saved, so a time in the past may mean a missed run. Waiting for another interval would
+            // let repeated crashes put it off for ever. A fence device's monitor does wait, or it could delay a fencing.
+            let may_run_now = recurring.intent.resource.class != "stonith";
+            let saved_due = recurring.due.filter(|at| *at > now || may_run_now);
+            recurring.due = Some(saved_due.map_or(now + recurring.intent.interval_ms, |at| at.max(now + 1)));
             self.recurring.insert(RecurringKey::for_intent(&recurring.intent), recurring);
         }
     }
@@ -177,6 +180,21 @@ mod tests {
         let third = second.crash(&[probe]);
         assert!(third.executing.is_empty() && !third.remembered.contains_key(&lost));
         assert_eq!(third.remembered.keys().filter(|key| key.starts_with("job/")).count(), 1);
+    }
+
+    #[test]
+    fn a_crash_does_not_put_off_the_next_monitor() {
+        let mut single = SingleNode::new("<resources><primitive id='a'/></resources>");
+        for task in ["start", "monitor 10000"] {
+            single.run_transition(vec![action(1, task, "a", "")]);
+            single.finish_last(0);
+        }
+        single.advance(10_000);
+        single.finish_last(0);
+        single.advance(9000);
+        let mut second = single.crash(&[]);
+        second.advance(1000);
+        assert!(second.executing.iter().any(|operation| operation.interval_ms == 10_000));
     }
 
     #[test]
