@@ -97,9 +97,11 @@ fn disks_with(machines: &[Machine], marker: &str) -> Vec<usize> {
 /// this change, and a node must have saved the configuration with the change when it lost the merge.
 fn has_lost_allowed_merge(world: &mut World, marker: &str) -> bool {
     let is_contested = world.checks.splits.is_contested(marker);
+    // Of over two nodes, a side without quorum takes only its agents' records.
+    let needs_no_majority = world.plan.nodes == 2 || world.checks.records.was_written(marker);
     let exemptions = [
         (Exemption::VotesWereLowered, is_contested && !world.checks.votes_lowered_on.is_empty()),
-        (Exemption::BothSidesHaveChanged, is_contested && world.plan.nodes == 2 && allows_two_quorums(world)),
+        (Exemption::BothSidesHaveChanged, is_contested && needs_no_majority && allows_two_quorums(world)),
         (Exemption::NodeHasChangedAlone, is_contested && world.checks.has_change_before_meeting),
         (Exemption::WitnessStoresNothing, world.checks.unrecorded.contains(marker)),
     ];

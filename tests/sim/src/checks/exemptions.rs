@@ -35,7 +35,7 @@ exemptions! {
         OldFileGetsStatelessVote: "witness.md: with corosync-qnetd and lms, a node runs with an old corosync.conf",
     }
     "S3" {
-        BothSidesHaveChanged: "two nodes with two_node or no-quorum-policy=ignore, without a timely fencing",
+        BothSidesHaveChanged: "two_node or no-quorum-policy=ignore, without a timely fencing; of over two nodes, only a record",
         NodeHasChangedAlone: "hazards.md: one of two nodes works alone with wait_for_all=0, and is changed",
         VotesWereLowered: "quorum expected-votes",
         WitnessStoresNothing: "witness.md, Changes made by one side",

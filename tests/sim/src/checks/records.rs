@@ -12,6 +12,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Default)]
 pub(crate) struct Records {
+    /// The markers of all records that agents have written.
+    written: BTreeSet<String>,
     /// The records that have no response yet, by marker. The value is the view that held the record when a quorum formed
     /// without any of its holders.
     open: BTreeMap<String, Option<ViewId>>,
@@ -40,7 +42,12 @@ struct Held {
 impl Records {
     /// Called before an agent writes the record with this marker.
     pub fn expect(&mut self, marker: String) {
+        self.written.insert(marker.clone());
         self.open.insert(marker, None);
+    }
+
+    pub(super) fn was_written(&self, marker: &str) -> bool {
+        self.written.contains(marker)
     }
 
     /// Called for each response to a change.
