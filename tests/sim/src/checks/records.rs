@@ -212,7 +212,8 @@ impl Checks {
 
     /// Checks the `configuration` of the settled cluster, which has no unstored records.
     pub(super) fn records_are_stored(world: &mut World, configuration: &str) {
-        let Records { held, deleted, .. } = std::mem::take(&mut world.checks.records);
+        let Records { held, deleted, written, .. } = std::mem::take(&mut world.checks.records);
+        world.checks.records.written = written;
         for marker in held.keys().filter(|marker| !has_marker(configuration, marker)) {
             Self::fail(world, format!("S15: {marker} was in force and is gone"));
         }

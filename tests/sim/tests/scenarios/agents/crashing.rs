@@ -129,8 +129,9 @@ fn a_start_in_place_that_times_out_is_not_repeated() {
 fn no_start_in_place_follows_a_start_elsewhere_during_a_split() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = Plan { fencing: false, policy: "stop", ..quiet(seed, 2, Rack::default()) };
-        plan.inject(6000, "a service crashes, and its stop is slow", |world| {
-            world.slow_agents.push(("stop", 3500));
+        plan.inject(6000, "a service crashes, and its stop is slow", move |world| {
+            // The stop has to end after the nodes have met, and before the DC's next transition.
+            world.slow_agents.push(("stop", 2050 + 30 * seed));
             crash(world, "r1");
         });
         cut_off(&mut plan, 6050, 2000);
