@@ -139,7 +139,7 @@ impl Store {
             }
             has_had_conflict = true;
             let Some(pause) = turn.after_conflict() else {
-                let text = "the configuration changes too fast, and this change was not made; try again";
+                let text = "this change has waited too long for others, and was not made; try again";
                 return Err(Problem::new(Exit::Timeout, text));
             };
             std::thread::sleep(pause);

@@ -307,7 +307,7 @@ impl Controller {
             self.schedule_deadline(cx),
             self.standing_deadline(cx),
             self.changes_deadline(cx),
-            self.turns.deadline(),
+            self.turns.deadline(cx.now.mono_ms),
             self.records_deadline(cx),
         ]
         .into_iter()

@@ -11,10 +11,13 @@ use rhapsody_protocol::{CoreError, Precedence, Response};
 
 /// How long a client that hangs, or was killed, keeps the others waiting.
 const TURN_MS: u64 = 10_000;
+/// How long it does so before it has asked again. A client that was suspended in the queue never does, and several
+/// such clients must not cost a whole turn each.
+const SILENT_TURN_MS: u64 = 500;
 
 #[derive(Default)]
 pub(super) struct Turns {
-    /// There are several only if a higher precedence has come to a lower one, or an agent to another.
+    /// There are several if a holder is silent, a higher precedence has come to a lower one, or an agent to another.
     held: Vec<Claim>,
     /// In the order in which they get their turns.
     waiting: Vec<Claim>,
@@ -26,6 +29,8 @@ struct Claim {
     precedence: Precedence,
     /// When the turn, or the wait for it, ends.
     until: u64,
+    /// Until when the turn keeps others from getting one.
+    excludes_until: u64,
 }
 
 impl Claim {
@@ -36,9 +41,10 @@ impl Claim {
 
 impl Turns {
     /// The end of a turn needs a timer only if somebody waits for it.
-    pub fn deadline(&self) -> Option<u64> {
-        let held = self.held.iter().filter(|_| !self.waiting.is_empty());
-        self.waiting.iter().chain(held).map(|claim| claim.until).min()
+    pub fn deadline(&self, now: u64) -> Option<u64> {
+        let ends = self.held.iter().map(|claim| claim.excludes_until);
+        let ends = ends.filter(|at| *at > now && !self.waiting.is_empty());
+        self.waiting.iter().map(|claim| claim.until).chain(ends).min()
     }
 }
 
@@ -53,7 +59,10 @@ impl Controller {
     ) {
         let Turns { held, waiting } = &mut self.turns;
         let now = cx.now.mono_ms;
-        if held.iter().any(|claim| claim.is_of(origin.node, holder) && now < claim.until) {
+        if let Some(claim) =
+            held.iter_mut().find(|claim| claim.is_of(origin.node, holder) && now < claim.until)
+        {
+            claim.excludes_until = claim.until;
             return cx.respond(origin, Response::Done);
         }
         // A request that is sent again in a new view keeps its place.
@@ -62,7 +71,8 @@ impl Controller {
             return;
         }
         let place = waiting.partition_point(|claim| claim.precedence >= precedence);
-        waiting.insert(place, Claim { origin, holder, precedence, until: now.saturating_add(timeout_ms) });
+        let until = now.saturating_add(timeout_ms);
+        waiting.insert(place, Claim { origin, holder, precedence, until, excludes_until: 0 });
         self.tick_turns(cx);
     }
 
@@ -82,14 +92,15 @@ impl Controller {
         // A change in progress would outdate what the next client reads.
         let is_settled = self.changes.is_idle() && cx.log.is_applied();
         while let Some(next) = waiting.first() {
-            let is_free = is_settled && held.iter().all(|claim| claim.precedence < next.precedence);
+            let is_passed = |claim: &Claim| claim.precedence < next.precedence || now >= claim.excludes_until;
+            let is_free = is_settled && held.iter().all(is_passed);
             if !is_free && next.precedence != Precedence::Agent {
                 break;
             }
             let claim = waiting.remove(0);
             if cx.is_member(claim.origin.node) {
                 cx.respond(claim.origin, Response::Done);
-                held.push(Claim { until: now + TURN_MS, ..claim });
+                held.push(Claim { until: now + TURN_MS, excludes_until: now + SILENT_TURN_MS, ..claim });
             }
         }
         for claim in waiting.extract_if(.., |claim| now >= claim.until) {
@@ -151,9 +162,24 @@ mod tests {
     fn a_client_that_hangs_or_has_left_loses_its_turn() {
         let single = &mut start();
         assert_eq!([1, 2, 3].map(|holder| ask(single, holder, Ordinary)), [true, false, false]);
+        assert!(ask(single, 1, Ordinary));
         single.handle(Input::Abandoned { id: 2 });
-        single.advance(TURN_MS + 1);
+        single.advance(TURN_MS - 1);
+        assert!(single.replies.is_empty());
+        single.advance(2);
         assert_eq!(std::mem::take(&mut single.replies), [Response::Done]);
         assert!(ask(single, 3, Ordinary));
+    }
+
+    #[test]
+    fn suspended_clients_hold_up_the_others_only_briefly_and_a_slow_one_keeps_its_turn() {
+        let single = &mut start();
+        assert_eq!([1, 2, 3].map(|holder| ask(single, holder, Ordinary)), [true, false, false]);
+        single.advance(2 * SILENT_TURN_MS + 1);
+        assert_eq!(std::mem::take(&mut single.replies), [Response::Done, Response::Done]);
+        assert!(ask(single, 1, Ordinary) && !ask(single, 4, Ordinary));
+        single.advance(2 * SILENT_TURN_MS);
+        assert!(single.replies.is_empty());
+        assert_eq!(end(single, 1), 1);
     }
 }
