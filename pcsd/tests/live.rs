@@ -27,7 +27,9 @@ async fn a_change_that_may_be_lost_is_forced_beside_an_unfenced_node_but_not_wit
         pcsd.run_command(&token, "node.standby_unstandby_list", params)
     };
     core.state.lock().unwrap().no_quorum = true;
-    assert_eq!(codes(&standby(true).await), ["NO_QUORUM"]);
+    let answer = standby(true).await;
+    assert_eq!(codes(&answer), ["NO_QUORUM"]);
+    assert!(answer["reports"][0]["severity"]["force_code"].is_null(), "{answer}");
     core.state.lock().unwrap().no_quorum = false;
     core.state.lock().unwrap().has_unfenced_peer = true;
     assert_eq!(codes(&standby(false).await), ["CLUSTER_REQUEST_FAILED"]);

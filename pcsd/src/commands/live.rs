@@ -137,7 +137,10 @@ impl Request {
         if self.undoes_on_failure {
             return Box::pin(release::run(ctx, old, &new, force, self.wait)).await.map(|()| true);
         }
-        commit::apply(ctx, old, new, Attempt { force, may_be_lost: self.may_be_lost, ..attempt }).await
+        let lacks_force = rhapsody_ops::declaration(&self.step.command)
+            .is_some_and(|command| (command.signature.blank)().get("force_flags").is_none());
+        let attempt = Attempt { force, may_be_lost: self.may_be_lost, lacks_force, ..attempt };
+        commit::apply(ctx, old, new, attempt).await
     }
 }
 

@@ -24,11 +24,13 @@ pub struct Attempt {
     pub force: bool,
     /// The change may be made beside a peer that is not fenced, if the core allows that. `force` implies it.
     pub may_be_lost: bool,
+    /// The command's request has no field for `--force`, so a refusal must not advise it.
+    pub lacks_force: bool,
 }
 
 impl Attempt {
     pub fn unforced(may_retry: bool) -> Attempt {
-        Attempt { may_retry, force: false, may_be_lost: false }
+        Attempt { may_retry, force: false, may_be_lost: false, lacks_force: false }
     }
 }
 
@@ -82,8 +84,10 @@ pub async fn apply_unguarded(ctx: &Ctx, old: &Cib, new: Cib, attempt: Attempt) -
     if !is_empty && response.as_ref().is_err_and(EngineError::may_have_applied) {
         ctx.reports.versions().is_uncertain = true;
     }
-    if is_empty && is_refused_for_quorum(&response) && !attempt.force {
-        return Err(ctx.fail(Report::error(messages::no_quorum_to_be_sure()).forceable("FORCE")));
+    if is_refused_for_quorum(&response) && !attempt.force {
+        let report =
+            Report::error(if is_empty { messages::no_quorum_to_be_sure() } else { messages::no_quorum() });
+        return Err(ctx.fail(if attempt.lacks_force { report } else { report.forceable("FORCE") }));
     }
     let version = response.map_err(|error| ctx.refused(&error))?;
     unsupported.into_iter().for_each(|message| ctx.warning(message));
