@@ -37,6 +37,8 @@ struct Held {
     left_behind: BTreeSet<usize>,
     /// The holders had quorum only by a witness without storage.
     is_unrecorded: bool,
+    /// They lacked a change that another side had made with the vote of such a witness.
+    has_missed_change: bool,
 }
 
 impl Records {
@@ -90,8 +92,8 @@ fn find_bypassed_records(world: &mut World, view: &View) {
     world.checks.records.open = open;
 }
 
-/// Whether a side has lost the merge although a witness without storage had voted for it (docs/witness.md). Its records
-/// go with its changes.
+/// Whether machine `m` lacks a change that rests on the vote of a witness without storage (docs/witness.md). Both sides
+/// have then acted, and the records of one go with its changes.
 fn lacks_unrecorded_change(world: &World, m: usize) -> bool {
     world.checks.unrecorded.iter().any(|change| !is_in_force(world, m, change))
 }
@@ -143,7 +145,8 @@ impl Checks {
         }
         let machines: Vec<usize> = holders.keys().copied().collect();
         let is_unrecorded = world.plan.witness_is_stateless && !Self::is_majority(world, m, &machines);
-        let held = Held { since, holders, is_unrecorded, ..Held::default() };
+        let has_missed_change = lacks_unrecorded_change(world, m);
+        let held = Held { since, holders, is_unrecorded, has_missed_change, ..Held::default() };
         world.checks.records.held.insert(marker, held);
     }
 
@@ -192,7 +195,8 @@ impl Checks {
             } else if held.holders.is_empty() || (view.quorum.quorate && !has_holder) {
                 continue;
             } else if view.quorum.quorate && view.id > held.since {
-                let has_lost_merge = held.is_unrecorded && lacks_unrecorded_change(world, m);
+                let has_lost_merge =
+                    held.is_unrecorded && (held.has_missed_change || lacks_unrecorded_change(world, m));
                 let mut members = held.holders.keys().filter(|m| view.members.contains_key(&node_id(**m)));
                 let are_left_behind = members.all(|m| held.left_behind.contains(m));
                 let is_contested = world.checks.splits.is_contested(&marker);
