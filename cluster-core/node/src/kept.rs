@@ -99,6 +99,7 @@ mod tests {
             include_bytes!("../../../tests/fixtures/0.6.0-witness/cib-meta.json"),
             include_bytes!("../../../tests/fixtures/0.7.0-witness/cib-meta.json"),
             include_bytes!("../../../tests/fixtures/0.8.0-witness/cib-meta.json"),
+            include_bytes!("../../../tests/fixtures/0.9.0-witness/cib-meta.json"),
         ] {
             let meta: Meta = super::read(stored).unwrap();
             let armed = meta.persistent.watchdogs.values().filter_map(|record| record.armed.as_ref());

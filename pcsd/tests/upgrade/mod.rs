@@ -50,7 +50,9 @@ pub fn age_tokens(path: PathBuf) {
 
 #[tokio::test]
 async fn files_of_every_release_are_opened() {
-    for name in ["format-0", "format-1", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0"] {
+    for name in
+        ["format-0", "format-1", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0"]
+    {
         let (root, port) = install(name);
         let own = root.path().join("var/lib/rhapsody/pcsd");
         if name == "format-0" {
@@ -96,6 +98,7 @@ async fn api_tokens_of_every_release_stay_valid_or_revoked() {
         "0.6.0-witness",
         "0.7.0-witness",
         "0.8.0-witness",
+        "0.9.0-witness",
     ] {
         check_api_tokens(&fixture(name)).await;
     }

@@ -87,7 +87,7 @@ mod tests {
 
     #[test]
     fn the_contexts_of_each_release_are_read_whole() {
-        ["0.7.0", "0.8.0"].into_iter().for_each(check_contexts);
+        ["0.7.0", "0.8.0", "0.9.0"].into_iter().for_each(check_contexts);
     }
 
     fn check_contexts(release: &str) {

@@ -126,6 +126,7 @@ mod tests {
             "0.6.0-witness",
             "0.7.0-witness",
             "0.8.0-witness",
+            "0.9.0-witness",
         ] {
             let paths = Paths::below(fixtures.join(release));
             let file = |name| File::open(paths.watchdog(name)).unwrap();

@@ -187,7 +187,7 @@ mod tests {
         let memory = load_fixture("c8ab2d3");
         assert_eq!((&memory.holders, memory.views, memory.revision.version), (&[1].into(), 18, (0, 4)));
         for (release, epoch) in
-            [("0.3.0", 4), ("0.4.0", 4), ("0.5.0", 4), ("0.6.0", 3), ("0.7.0", 4), ("0.8.0", 4)]
+            [("0.3.0", 4), ("0.4.0", 4), ("0.5.0", 4), ("0.6.0", 3), ("0.7.0", 4), ("0.8.0", 4), ("0.9.0", 4)]
         {
             let memory = load_fixture(&format!("{release}-witness"));
             assert_eq!((&memory.holders, memory.revision.version), (&[1].into(), (0, epoch)));

@@ -49,7 +49,9 @@ fn core(cluster: &Cluster, args: &[&str]) -> Output {
 
 #[test]
 fn configuration_and_journal_of_every_release_are_opened() {
-    for fixture in ["format-0", "format-1", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0"] {
+    for fixture in
+        ["format-0", "format-1", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0"]
+    {
         let mut cluster = with_files(60, fixture);
         let journal = cluster.root(1).join("var/log/rhapsody/journal.jsonl");
         let old_events = fs::read_to_string(&journal).unwrap().lines().count() as u64;

@@ -103,7 +103,7 @@ fn a_change_that_brings_a_timer_back_is_disarmed_at_once() {
     assert!(!has_timer(&in_next_epoch(before.cib)));
 }
 
-const RELEASES: [&str; 6] = ["0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0"];
+const RELEASES: [&str; 7] = ["0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0"];
 
 /// The CIB of a release in the middle of this work, in which web moves from n1 to n2.
 fn unfinished(release: &str, work: &str) -> Cib {

@@ -159,7 +159,7 @@ mod tests {
 
     #[test]
     fn the_unfinished_switch_of_each_release_is_read_whole() {
-        for release in ["0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0"] {
+        for release in ["0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0"] {
             let path = Path::new(env!("CARGO_MANIFEST_DIR"))
                 .join(format!("../tests/fixtures/{release}/unfinished/engine-switch.json"));
             let state: State = read(&path).unwrap().unwrap();
