@@ -56,6 +56,7 @@ exemptions! {
     }
     "S10" {
         SecondCopyHasCrashed: "stonith-enabled=false, and no monitor has found the crash yet",
+        SecondCopyIsStarting: "stonith-enabled=false, and the copy that meets the order runs on another node",
         StopIsAFaultOfTheView: "S2: a node stops when it loses quorum or its view, and others cannot see that",
     }
     "S11" {

@@ -1,7 +1,7 @@
 //! Checks that operations keep the order of the group and of the constraints (S10), and where the resources end up.
 
 use super::{CLONE, GROUP, PROMOTABLE, PROMOTED};
-use crate::checks::Checks;
+use crate::checks::{Checks, Exemption};
 use crate::machine::Machine;
 use crate::world::World;
 use rhapsody_node::Operation;
@@ -29,6 +29,16 @@ impl Order {
         operations.any(|operation| {
             operation.task == self.first_task && self.first.contains(&operation.resource.id.as_str())
         })
+    }
+
+    /// Whether a machine has finished the start of all first resources, so that a pending start is that of a second copy.
+    fn is_met_elsewhere(&self, world: &World) -> bool {
+        let is_met = |machine: &Machine| {
+            !self.is_pending_on(machine) && self.first.iter().all(|id| machine.active.contains(*id))
+        };
+        !world.plan.fencing
+            && ![CLONE, PROMOTABLE].contains(&self.first[0])
+            && world.machines.iter().any(is_met)
     }
 }
 
@@ -58,6 +68,7 @@ pub(super) fn keeps_order_constraints(world: &mut World, m: usize, operation: &O
         if operation.resource.id == then
             && world.plan.constraints.contains(id)
             && order.is_pending_on(&world.machines[m])
+            && !Checks::is_waived(world, [(Exemption::SecondCopyIsStarting, order.is_met_elsewhere(world))])
         {
             Checks::fail(
                 world,
