@@ -18,7 +18,11 @@ impl Checks {
         let version = belief.config;
         // Digests are compared within a scope. The default view id stands for the whole run.
         let is_unaware = times_to_notice(world, m, node).iter().any(|(_, applies)| *applies);
-        let is_made_apart = world.checks.splits.note_version(version, node.configuration_made_in());
+        // A view also puts in force what an earlier one has only prepared.
+        let is_new = !world.checks.last_digests.contains_key(&version);
+        let adopted_in = node.view_id().filter(|_| is_new);
+        let makers = adopted_in.into_iter().chain([node.configuration_made_in()]);
+        let is_made_apart = world.checks.splits.note_version(version, makers);
         let exemptions = reasons_for_reuse(world, version, is_unaware, is_made_apart);
         let scope = match &belief.view {
             Some(view) if exemptions.iter().any(|(_, applies)| *applies) => view.id,

@@ -48,8 +48,8 @@ impl Splits {
     }
 
     /// Called for the configuration of a quorate node. Returns whether any view that lacked a node has made this version.
-    pub fn note_version(&mut self, version: Version, made_in: ViewId) -> bool {
-        if self.partial_views.contains(&made_in) {
+    pub fn note_version(&mut self, version: Version, mut makers: impl Iterator<Item = ViewId>) -> bool {
+        if makers.any(|view| self.partial_views.contains(&view)) {
             self.versions_made_apart.insert(version);
         }
         self.versions_made_apart.contains(&version)
