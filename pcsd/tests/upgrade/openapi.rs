@@ -110,7 +110,7 @@ fn breaks(old: &Value, new: &Value) -> BTreeSet<String> {
 
 #[tokio::test]
 async fn the_document_offers_all_that_the_last_release_did() {
-    let old = super::read_json(super::fixture("0.8.0").join("openapi.json"));
+    let old = super::read_json(super::fixture("0.9.0").join("openapi.json"));
     let pcsd = crate::common::Pcsd::start();
     let served = crate::common::client().get(pcsd.url("/openapi.json")).send().await.unwrap();
     let mut new: Value = serde_json::from_str(&served.text().await.unwrap()).unwrap();
