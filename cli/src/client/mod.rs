@@ -33,6 +33,7 @@ use rhapsody_host::{Paths, release};
 use rhapsody_ops::Call;
 use rhapsody_reports::task::{Command, CommandOptions, TaskResult};
 use rhapsody_reports::{Message, Report};
+use rhapsody_requests::Effect;
 use serde::Serialize;
 use serde_json::Value;
 use std::path::PathBuf;
@@ -156,7 +157,11 @@ impl Live {
         let envelope = Command { command_name: command.to_owned(), params, options };
         let body = serde_json::to_vec(&envelope)
             .map_err(|error| LiveError::BadResponse { text: error.to_string() })?;
-        let response = self.post(TASK_RUN_PATH, &body, timeout)?;
+        let is_read = || rhapsody_requests::declaration(command).is_some_and(|it| it.effect == Effect::Read);
+        let response = self.post(TASK_RUN_PATH, &body, timeout).map_err(|error| match error {
+            LiveError::Lost { host, text } if !is_read() => LiveError::OutcomeUnknown { host, text },
+            other => other,
+        })?;
         match response.status {
             http::OK => {
                 let task: TaskResult = serde_json::from_slice(&response.body).map_err(|error| {

@@ -348,12 +348,7 @@ impl Remote {
                     self.say_once(line);
                 }
             }
-            let task = chosen.host.run_named(command, params.clone(), options.clone(), timeout).map_err(
-                |error| match error {
-                    LiveError::Lost { host, text } if !is_read => LiveError::OutcomeUnknown { host, text },
-                    other => other,
-                },
-            )?;
+            let task = chosen.host.run_named(command, params.clone(), options.clone(), timeout)?;
             if awaits_resources && super::error_of(&task.reports).is_none() {
                 chosen.confirm_wait()?;
             }
