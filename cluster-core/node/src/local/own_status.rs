@@ -54,14 +54,18 @@ impl LocalOperations {
     pub(super) fn forget_crossed_result(&mut self, cx: &mut Context, outcome: &Outcome) {
         let (node, resource, record) = (outcome.node, &outcome.resource.id, &outcome.record);
         let outcome_slot = record.task.slot(record.interval_ms);
-        // The probes that follow a refresh may have begun a new history.
-        let is_new_probe = |slot: &str, op: &OpRecord| {
-            slot != outcome_slot && op.task == Task::Monitor && op.interval_ms == 0
+        // A refresh leaves a pending operation, and the probes that follow it may have begun a new history.
+        let may_follow_refresh = |slot: &str, op: &OpRecord| {
+            slot != outcome_slot && op.interval_ms == 0 && (op.is_pending() || op.task == Task::Monitor)
         };
         let history = self.state.resources.get(resource);
         let is_forgotten =
-            history.is_none_or(|history| history.ops.iter().all(|(slot, op)| is_new_probe(slot, op)));
-        if is_forgotten
+            history.is_none_or(|history| history.ops.iter().all(|(slot, op)| may_follow_refresh(slot, op)));
+        // After such an operation has ended, only the missing failure shows the refresh.
+        let is_failure_forgotten = outcome.failed
+            && !record.task.is_migration()
+            && record_in(&self.state, resource, LAST_FAILURE_SLOT).is_none();
+        if (is_forgotten || is_failure_forgotten)
             && outcome.recorded
             && outcome.incarnation == cx.config.incarnation
             && !planted!(KeepsCrossedResults)

@@ -3,7 +3,10 @@
 use super::{Context, LocalOperations, Reads};
 use crate::context::Emitted;
 use crate::fixture::Fixture;
-use crate::replica::entry::Intent;
+use crate::ocf::ExecStatus;
+use crate::replica::apply::pending_record;
+use crate::replica::entry::{Entry, Intent, Outcome};
+use crate::replica::status::OpRecord;
 use crate::testing::{
     DEGRADED, ERROR, NOT_CONFIGURED, NOT_INSTALLED, NOT_RUNNING, SUCCESS, SingleNode, action,
 };
@@ -507,5 +510,29 @@ fn start_needs_an_installed_view_and_the_current_incarnation() {
         local.begin_intent(&mut cx, &start);
         assert_eq!(cx.emitted().iter().any(|item| matches!(item, Emitted::Output(Output::Execute(_)))), runs);
         assert_eq!(local.check_invariants(&cx), Ok(()));
+    }
+}
+
+#[test]
+fn failure_that_crosses_a_refresh_is_erased_although_a_stop_has_begun() {
+    let fixture = Fixture::new(CONFIGURATION, &[1]);
+    let incarnation = fixture.env.config.incarnation;
+    let stop = Intent::of(&fixture.env, 1, &action(1, "stop", "a", ""), 1, incarnation).unwrap();
+    let ended = |rc: i32| OpRecord { rc: rc.into(), status: ExecStatus::Done, ..pending_record(&stop) };
+    let record = OpRecord { task: crate::Task::Monitor, interval_ms: 10_000, ..ended(NOT_RUNNING) };
+    let resource = stop.resource.clone();
+    let failure =
+        Outcome { node: 1, incarnation, resource, record, failed: true, recorded: true, answers: false };
+    for (own_stop, is_refreshed) in
+        [(pending_record(&stop), true), (ended(SUCCESS), true), (ended(SUCCESS), false)]
+    {
+        let (mut local, mut cx) = component(&fixture);
+        if !is_refreshed {
+            local.state.record(&stop.resource, failure.record.clone(), true);
+        }
+        local.state.record(&stop.resource, own_stop, false);
+        local.on_entry(&mut cx, &Entry::Outcome(Box::new(failure.clone())));
+        let is_erased = cx.emitted().iter().any(|item| matches!(item, Emitted::Submit(Entry::Forget { .. })));
+        assert_eq!(is_erased, is_refreshed);
     }
 }
