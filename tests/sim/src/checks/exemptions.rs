@@ -80,6 +80,7 @@ exemptions! {
         PromotionHasFailed: "as in Pacemaker, the next transition considers the instance again",
         RestartIsHiddenByDemote: "as in Pacemaker, the history keeps only the last operation and failure",
         BlockedResourceShiftsBalance: "on-fail=block without fencing, and resource-stickiness=0",
+        RoleInMaintenanceIsUnknown: "compatibility.md: a failed probe on a node in maintenance blocks promotion",
     }
     "L4" {
         JoinNeedsMoreTime: "L4 sets no time: the links stay narrow for 10 s more, and the check is repeated",

@@ -2,8 +2,9 @@
 
 use super::{Checks, Exemption};
 use crate::machine::{Machine, machine_index};
+use crate::topics::arrangements::PROMOTABLE;
 use crate::world::World;
-use rhapsody_cib::{Cib, Element};
+use rhapsody_cib::{Cib, Element, nvpair};
 use rhapsody_transition::ActionKind;
 
 /// The check runs this long after a DC has become idle.
@@ -98,13 +99,35 @@ fn is_expected_to_find_work(world: &mut World, dc: usize) -> bool {
             Exemption::BlockedResourceShiftsBalance,
             !world.plan.fencing && histories().any(|history| failed_task(history) == Some("stop")),
         ),
+        // The scheduler plans a promotion, and the core drops it, because that instance may be the primary.
+        (Exemption::RoleInMaintenanceIsUnknown, has_unknown_role_in_maintenance(&cib)),
     ];
     Checks::is_waived(world, exemptions)
 }
 
-/// The task of the history's entry whose id has this suffix.
+/// Whether the last operation of the promotable resource on a node in maintenance is a probe that has found no role.
+fn has_unknown_role_in_maintenance(cib: &Cib) -> bool {
+    let named = |name| cib.descendants(cib.root()).filter(move |element| cib.name(*element) == name);
+    let in_maintenance: Vec<_> = named("node")
+        .filter(|node| nvpair::value(cib, *node, "instance_attributes", "maintenance") == Some("on"))
+        .map(|node| cib.attr(node, "id"))
+        .collect();
+    named("node_state")
+        .filter(|state| in_maintenance.contains(&cib.attr(*state, "id")))
+        .flat_map(|state| cib.descendants(state))
+        .filter(|history| cib.attr(*history, "id") == Some(PROMOTABLE))
+        .filter_map(|history| recorded(cib, history, LAST_OPERATION))
+        .any(|op| {
+            cib.attr(op, "operation") == Some("monitor")
+                && !matches!(cib.attr(op, "rc-code"), Some("0" | "7" | "8"))
+        })
+}
+
+/// The history's entry whose id has this suffix.
+fn recorded(cib: &Cib, history: Element, suffix: &str) -> Option<Element> {
+    cib.children(history).find(|entry| cib.attr(*entry, "id").is_some_and(|id| id.ends_with(suffix)))
+}
+
 fn recorded_task<'a>(cib: &'a Cib, history: Element, suffix: &str) -> Option<&'a str> {
-    let mut entries = cib.children(history);
-    let entry = entries.find(|entry| cib.attr(*entry, "id").is_some_and(|id| id.ends_with(suffix)))?;
-    cib.attr(entry, "operation")
+    cib.attr(recorded(cib, history, suffix)?, "operation")
 }

@@ -138,6 +138,8 @@ impl World {
         self.checks.left(m);
         self.checks.records.forget_holder(m);
         if self.faults_have_ended {
+            // A failed stop can delay the shutdown far beyond the planned end of its fault.
+            self.checks.mark_disturbed(Some(m), self.now);
             self.start_process_after(m, REJOIN_MS);
         }
     }

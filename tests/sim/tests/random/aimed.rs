@@ -43,10 +43,12 @@ fn a_seed_gives_one_run() {
 }
 
 /// In the first run, a failed write had overtaken an earlier one. In the second, a change waits for a slow join. The others
-/// have rare cases of S3, S10 and S15.
+/// have rare cases of S3, S10 and S15, and a late shutdown beside a witness.
 #[test]
 fn runs_that_have_shown_errors_of_the_simulation_pass() {
-    for seed in [135805303, 135806492, 135807765, 135201562, 135207538, 135501315, 270108923, 146790062] {
+    for seed in
+        [135805303, 135806492, 135807765, 135201562, 135207538, 135501315, 270108923, 146790062, 147140481]
+    {
         let failure = rhapsody_sim::run(seed, aimed::plan(seed, None), false).failure;
         assert!(failure.is_none(), "{seed}: {failure:?}");
     }
