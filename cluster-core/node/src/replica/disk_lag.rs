@@ -7,7 +7,7 @@ use crate::coverage::cover;
 use crate::invariant::{Checked, ensure};
 use crate::{Document, Start, kept};
 
-/// The key for the committed configuration while the disk fails. A `two_node` peer keeps its quorum across a restart,
+/// The key for the committed configuration while the disk lacks it. A `two_node` peer keeps its quorum across a restart,
 /// and must not continue from an older configuration.
 const UNSTORED_KEY: &str = "unstored";
 /// The key for rolled-back changes, in case the process dies before the disk is rolled back too. The value is their
@@ -40,15 +40,24 @@ impl Replica {
         };
         self.disk_lag.unstored = Some(configuration.stamp.clone());
         if configuration.stamp.version() > self.committed.stamp.version() {
+            cover!(UnstoredConfigurationRestored);
             self.committed = configuration;
             self.disk.persistent = persistent;
         }
     }
 
-    /// Saves the committed configuration while the disk lacks it, and deletes that copy afterwards.
+    /// Saves the committed configuration while a failing disk lacks it, and deletes that copy afterwards.
     pub(super) fn save_unstored(&mut self, cx: &mut Context) {
-        let lags = (self.disk_is_failing() || self.disk_lag.unstored.is_some())
-            && !self.is_stored(&self.committed.stamp);
+        self.save_unstored_if(cx, self.disk_is_failing());
+    }
+
+    /// One of two nodes may act alone from its first view on, so even a sound disk gets no time to catch up.
+    pub(super) fn save_adopted(&mut self, cx: &mut Context) {
+        self.save_unstored_if(cx, self.disk_is_failing() || cx.two_node_peer().is_some());
+    }
+
+    fn save_unstored_if(&mut self, cx: &mut Context, is_at_risk: bool) {
+        let lags = (is_at_risk || self.disk_lag.unstored.is_some()) && !self.is_stored(&self.committed.stamp);
         let unstored = lags.then(|| self.committed.stamp.clone());
         if unstored != self.disk_lag.unstored {
             self.disk_lag.unstored = unstored;

@@ -86,7 +86,7 @@ impl Replica {
         self.save_detached(cx);
         self.record_watchdogs(cx);
         self.save_peer_down(cx);
-        self.save_unstored(cx);
+        self.save_adopted(cx);
         self.save_tickets(cx);
         self.prune_records(cx);
     }
