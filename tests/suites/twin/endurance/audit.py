@@ -19,7 +19,8 @@ FILE_BOUNDS = [
     ("var/log/rhapsody/audit.jsonl*", 8, 4 * MIB),
     ("var/log/rhapsody/core.log*", 2, 9 * MIB),
     ("var/log/rhapsody/agents.log*", 2, 9 * MIB),
-    ("var/lib/rhapsody/cib/*", 110, MIB),
+    # Each of the 10 configurations with only a new budget has a mark beside it.
+    ("var/lib/rhapsody/cib/*", 130, MIB),
     ("var/lib/rhapsody/transitions/*", 410, MIB),
     ("var/lib/rhapsody/*", 50, MIB),
     ("var/lib/rhapsody/pcsd/*", 50, MIB),
