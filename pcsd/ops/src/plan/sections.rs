@@ -83,7 +83,16 @@ fn new_resource_ids<'a>(current: &'a Configuration, wanted: &'a Configuration) -
 
 fn update_properties(changes: &mut Difference, current: &[Nvset], wanted: &[Nvset]) {
     let (current, wanted) = (writable_properties(current), writable_properties(wanted));
-    changes.update_attributes(&Section::Properties.existing(""), &current, &wanted, |cluster_properties| {
+    let subject = Section::Properties.existing("");
+    changes.update_attributes(&subject, &current, &wanted, |mut cluster_properties| {
+        // A property's former name alone would also change the value that is wanted under its current name.
+        let also_changed =
+            Vec::from_iter(cluster_properties.keys().filter_map(|name| property::set::current_name(name)));
+        for pair in wanted.iter().flat_map(|set| &set.nvpairs) {
+            if also_changed.contains(&pair.name.as_str()) {
+                cluster_properties.insert(pair.name.clone(), pair.value.clone());
+            }
+        }
         Request::SetProperties(property::set::Request { cluster_properties, ..Default::default() })
     });
 }

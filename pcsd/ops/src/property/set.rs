@@ -40,11 +40,22 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let before: Vec<Option<String>> =
         given.keys().map(|name| before.configured(name).map(str::to_owned)).collect();
     let set = first_set_or_new(&mut work.cib);
+    // A value under the current name would stay in force. If the request has that name too, the next loop sets it.
+    for (name, value) in given.iter().filter(|(_, value)| !value.is_empty()) {
+        if let Some(current) = current_name(name).filter(|it| nvpair::find(&work.cib, set, it).is_some()) {
+            nvpair::set(&mut work.cib, set, current, value);
+        }
+    }
     for (name, value) in given {
         nvset::set_short(&mut work.cib, set, name, value);
     }
     warn_if_not_in_force(work, set, given, &before);
     Ok(())
+}
+
+/// The current name of the property that was formerly called `name`.
+pub(crate) fn current_name(name: &str) -> Option<&'static str> {
+    rhapsody_options::property(name).map(|property| property.name).filter(|current| *current != name)
 }
 
 /// The first property set, which is the one that this command writes.

@@ -5,7 +5,7 @@ use serde_json::json;
 
 /// A configuration of which no guard warns.
 const SOUND: &str = "\
-property set maintenance-mode=true fencing-action=reboot --force
+property set maintenance-mode=true --force
 stonith create power fence_rhapsody_lab
 stonith create spare fence_rhapsody_lab pcmk_host_list=n1
 stonith disable spare
@@ -104,13 +104,6 @@ const GUARDS: &[Guard] = &[
         pcs: "property set shutdown-escalation=5min",
         crm: "configure property shutdown-escalation=5min",
         api_v1: Some((SET_PROPERTIES, r#"{"cluster_properties": {"shutdown-escalation": "5min"}}"#)),
-        console: None,
-    },
-    Guard {
-        says: "has no effect, because fencing-action=reboot",
-        pcs: "property set stonith-action=off",
-        crm: "configure property stonith-action=off",
-        api_v1: Some((SET_PROPERTIES, r#"{"cluster_properties": {"stonith-action": "off"}}"#)),
         console: None,
     },
     Guard {
