@@ -248,15 +248,9 @@ const LAYERS: [&[&str]; 6] = [
     &["server"],
 ];
 
-/// The state, the tables, and the translations for the last release. They may name any module, and any module may name them.
-const OUTSIDE_LAYERS: [&str; 6] = [
-    "app",
-    "duties::table",
-    "commands::handlers",
-    "commands::calls",
-    "commands::guards",
-    "peers::release_0_8",
-];
+/// The state and the tables. They may name any module, and any module may name them.
+const OUTSIDE_LAYERS: [&str; 5] =
+    ["app", "duties::table", "commands::handlers", "commands::calls", "commands::guards"];
 
 /// The paths that a `use` tree or an expression at the start of `text` names, and the text after it.
 fn paths_at(text: &str) -> (Vec<String>, &str) {

@@ -16,7 +16,6 @@ mod identity;
 mod kept;
 pub mod known_hosts;
 pub mod memory;
-pub mod release_0_8;
 mod remote;
 pub mod selection;
 mod survey;

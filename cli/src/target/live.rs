@@ -1,6 +1,6 @@
 //! The live cluster: pcsd over its unix socket (root) or HTTPS (`--host`, or not root).
 
-use crate::client::{Live, Remote, release_0_8, selection};
+use crate::client::{Live, Remote, selection};
 use crate::failure::Failure;
 use crate::options::Options;
 use crate::progress;
@@ -50,14 +50,12 @@ impl LiveTarget {
         if !self.accepts_harm || rhapsody_ops::declaration(name).is_none() {
             return self.run_once(name, params);
         }
-        let mut response = self.run_once(name, params.clone())?;
-        for consent in release_0_8::CONSENTS {
-            if response.reports.iter().any(|it| guards::is_refusal(it) && consent.covers(&it.message)) {
-                consent.give(&mut params);
-                response = self.run_once(name, params.clone())?;
-            }
+        let response = self.run_once(name, params.clone())?;
+        if !response.reports.iter().any(guards::is_refusal) {
+            return Ok(response);
         }
-        Ok(response)
+        guards::Consent::All.give(&mut params);
+        self.run_once(name, params)
     }
 
     fn run_once(&mut self, name: &str, params: Value) -> Result<Response, Failure> {

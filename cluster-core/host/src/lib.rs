@@ -1,5 +1,4 @@
-//! The host's files and processes, as all Rhapsody programs use them. Items that are hidden from this documentation can
-//! change in any release.
+//! The host's files and processes, as all Rhapsody programs use them.
 //!
 //! Start reading at [`Paths`], the table of paths. [`files`] writes files atomically, [`state`] reads them,
 //! [`Process`] identifies a process despite pid reuse, and [`known_hosts`] has the hosts that can be contacted.

@@ -74,7 +74,7 @@ pub struct QuorumConfig {
     pub auto_tie_breaker: bool,
     /// `auto_tie_breaker_node: lowest | highest | list`.
     pub auto_tie_breaker_node: TieBreaker,
-    /// The quorum device. It is not in the [mark](CorosyncConf::mark), which nodes of 0.8.0 must compute alike.
+    /// The quorum device. It is not in the [mark](CorosyncConf::mark), which all releases must compute alike.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub device: Option<rhapsody_witness::Settings>,
 }

@@ -8,6 +8,7 @@ use crate::ocf::Task;
 use crate::replica::entry::Entry;
 use crate::wire::Message;
 use crate::{NodeId, format};
+use serde::Deserialize;
 use std::collections::BTreeMap;
 
 /// The longest delay of an entry that its receiver only records.
@@ -71,8 +72,8 @@ pub(crate) fn linger_ms(entry: &Entry, to: NodeId) -> u64 {
 /// Reads a batch, or a single message.
 pub(crate) fn read(bytes: &[u8]) -> Option<Vec<Message>> {
     match format::parse(bytes)? {
-        Tree::List(batch) => batch.into_iter().map(Message::from_tree).collect(),
-        single => Some(vec![Message::from_tree(single)?]),
+        Tree::List(batch) => batch.into_iter().map(|it| Message::deserialize(it).ok()).collect(),
+        single => Some(vec![Message::deserialize(single).ok()?]),
     }
 }
 

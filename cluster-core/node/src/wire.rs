@@ -1,14 +1,10 @@
 //! The messages between nodes. [`format`](crate::format) encodes them and has the rules for changing them. Values of
 //! the API are embedded as JSON.
 
-mod version5;
-
-pub(crate) use version5::has_turns;
-
 use crate::capacity::Capacity;
 use crate::config::CorosyncConf;
 use crate::fencing::wire::{Call, End};
-use crate::format::{self, tree::Tree};
+use crate::format;
 use crate::membership::catch_up::{Step, TransferId};
 use crate::membership::exchange::Known;
 use crate::membership::view::{View, ViewId};
@@ -80,19 +76,12 @@ pub enum Message {
 impl Message {
     /// Decodes a message; `None` if the bytes are damaged, or of a kind that this version does not know.
     pub fn read(bytes: &[u8]) -> Option<Message> {
-        Message::from_tree(format::parse(bytes)?)
+        format::read(bytes)
     }
 
-    pub(crate) fn from_tree(mut tree: Tree) -> Option<Message> {
-        version5::lift_table(&mut tree);
-        let mut message = Message::deserialize(tree).ok()?;
-        version5::lift_edits(&mut message);
-        Some(message)
-    }
-
-    /// Encodes the message for the members of `view`, or for a node of any supported version.
-    pub fn write(&self, view: Option<&View>) -> Vec<u8> {
-        version5::write(self, view).unwrap_or_else(|| format::write(self))
+    /// Encodes the message.
+    pub fn write(&self) -> Vec<u8> {
+        format::write(self)
     }
 
     /// Whether the message may overtake a backlog: it is repeated, needs no ordering, and something would time out if

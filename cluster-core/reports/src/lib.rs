@@ -1,6 +1,5 @@
 //! Wire types shared by the CLI, pcsd and the core: data and serde, and the table of conditions. It does no I/O.
 //! Start reading at [`report`].
-//! Items that are hidden from this documentation serve Rhapsody's own crates, and can change.
 //!
 //! - [`report`]: what a command reports (code, severity, fields), the same for text, JSON and tests
 //! - [`messages`]: the text and the fields of each report

@@ -1,7 +1,6 @@
 //! How the command line and pcsd verify a host. By default the certificate seen at `host auth` is pinned by its
 //! SHA-256, and neither names nor dates count. With a file of [authorities](Authority), those decide instead. Start
 //! reading at [`Trust`].
-//! Items that are hidden from this documentation serve Rhapsody's own crates, and can change.
 
 mod authority;
 mod failure;

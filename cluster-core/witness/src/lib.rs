@@ -1,5 +1,4 @@
 //! The witness of a cluster (a quorum device): corosync-qnetd's protocol, and both of its ends as state machines.
-//! Items that are hidden from this documentation serve Rhapsody's own crates, and can change.
 //!
 //! There are no sockets, clocks or files here. `rhapsody-core` and the simulation pass in bytes and the time, and
 //! carry out the outputs. `docs/internals/protocol.md` explains the leases, and the extension by which the witness

@@ -14,6 +14,6 @@ release_refusal() (
     /^node_state /h
     /^nvpair .*name="#program"/ {
       G
-      /crmd="online"/s/.*value="\(0\.[0-7]\.[0-9]*\).*uname="\([^"]*\)".*/\2 has version \1, which is too old for this package./p
-    }' | sed -n '1s/$/ Upgrade all nodes to 0.8.0 first, or stop the cluster./p'
+      /crmd="online"/s/.*value="\(0\.[0-8]\.[0-9]*\).*uname="\([^"]*\)".*/\2 has version \1, which is too old for this package./p
+    }' | sed -n '1s/$/ Upgrade all nodes to 0.9.0 first, or stop the cluster./p'
 )

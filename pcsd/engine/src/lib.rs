@@ -1,5 +1,4 @@
 //! One interface to the two engines that can run a cluster: the embedded core, and Corosync with Pacemaker.
-//! Items that are hidden from this documentation serve Rhapsody's own crates, and can change.
 //!
 //! Callers get an [`Engine`] from [`Engines`] and never ask which one it is. Where engines differ, they consult
 //! [`Capabilities`]. This crate acts on the local node only, and does no authentication.

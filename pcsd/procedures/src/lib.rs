@@ -1,5 +1,4 @@
-//! Procedures: the changes of a cluster that take several steps. Items that are hidden from this documentation can
-//! change in any release.
+//! Procedures: the changes of a cluster that take several steps.
 //!
 //! Each passes the [`admission`] check, records its progress, and decides its next step without I/O. It is a future that
 //! gets the time, its observations and its effects from a [`Runner`]. pcsd is one runner, and the simulation is another.

@@ -1,5 +1,4 @@
-//! Predicts what each failure would do to the services of a cluster. Items that are hidden from this documentation can
-//! change in any release.
+//! Predicts what each failure would do to the services of a cluster.
 //!
 //! A failure is written into a copy of the CIB. Then the cluster's own code for quorum, fencing and scheduling runs
 //! on it until nothing changes. There is no I/O here: the caller passes the time and the results of the probes in a

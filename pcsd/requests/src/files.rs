@@ -101,20 +101,15 @@ pub struct CheckpointOf {
 }
 
 /// Makes a backup. A node without quorum returns that of the node with the newest configuration.
-// A pcsd of 0.8.0 rejects both fields, so they are sent only when they are set.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Backup {
     /// Pack this node's files, even if another node has newer ones.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default)]
     pub local: bool,
     /// `SKIP_OFFLINE_NODES` leaves out the nodes whose configuration cannot be compared.
-    #[serde(default, skip_serializing_if = "has_no_flags")]
+    #[serde(default)]
     pub force_flags: ForceFlags,
-}
-
-fn has_no_flags(flags: &ForceFlags) -> bool {
-    flags.0.is_empty()
 }
 
 /// Restores the configuration files from a backup.
@@ -128,7 +123,7 @@ pub struct Restore {
     pub local: bool,
     /// `DATA_RESTORED` takes DRBD's bars and the agents' records from the backup; otherwise the present ones stay.
     /// `FORCE` goes on although a node may have newer ones.
-    #[serde(default, skip_serializing_if = "has_no_flags")]
+    #[serde(default)]
     pub force_flags: ForceFlags,
 }
 

@@ -99,20 +99,6 @@ impl Search {
     }
 }
 
-/// One node's answer to a [`Search`].
-#[derive(Serialize, Deserialize, JsonSchema)]
-pub struct Found {
-    pub events: Vec<Event>,
-    /// The reasons why events are missing.
-    pub gaps: Vec<String>,
-}
-
-impl Found {
-    pub fn new(events: Vec<Event>, gaps: Vec<String>) -> Found {
-        Found { events, gaps }
-    }
-}
-
 /// Asks for the newest events of a kind.
 #[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -154,16 +140,6 @@ impl Query {
         };
         let (from_ms, to_ms) = (from.saturating_mul(1000), to.saturating_mul(1000).saturating_add(999));
         Query { from_ms, to_ms, wanted, limit: EVENTS_MAX, is_local: !all }
-    }
-
-    /// The search that finds at least as much.
-    pub fn to_search(&self) -> Search {
-        let about = match &self.wanted {
-            Wanted::All | Wanted::Changes | Wanted::Problems => None,
-            Wanted::About { names, .. } => Some(names.clone()),
-            Wanted::LastFailover => Some(Vec::new()),
-        };
-        Search { from: self.from_ms / 1000, to: self.to_ms / 1000, all: !self.is_local, about }
     }
 }
 

@@ -1,7 +1,6 @@
 //! The declarations of pcsd's own commands, shared by pcsd and its clients: a constant for each command, with the types
 //! of its request and response. Commands that only change the CIB or corosync.conf are in the tables of `rhapsody_ops`.
 //! Start reading at `table.rs`, which lists the commands; the other modules hold their types.
-//! Items that are hidden from this documentation serve Rhapsody's own crates, and can change.
 //!
 //! These types are the JSON of `/api/v2`, which pcs and neighbouring versions also use. A request is sent with all of
 //! its fields, and is refused if it has an unknown one. So a new field of a request needs `#[serde(default)]` for older

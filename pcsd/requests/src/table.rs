@@ -12,7 +12,7 @@ use indexmap::IndexMap;
 use rhapsody_ops::cluster::{nodes, rename};
 use rhapsody_ops::configuration::Configuration;
 use rhapsody_ops::{Declaration, Signature, commands};
-use rhapsody_reports::core::{Event, FenceEvent, Response};
+use rhapsody_reports::core::{FenceEvent, Response};
 use serde_json::Value;
 use std::collections::BTreeMap;
 
@@ -640,9 +640,6 @@ commands! {
     FAILOVERS_PART "rhapsody.failovers_part" Superuser: readiness::Document => readiness::Document { effect: Internal };
     LOG_SEARCH "rhapsody.log_search" Read:
         journal::Search => Vec<journal::OfNode> { effect: Read, internal, for_any_token };
-    LOG_SEARCH_PART "rhapsody.log_search_part" Read:
-        journal::Search => journal::Found { effect: Read, nested, internal };
-    LOG_PART "rhapsody.log_part" Read: journal::Period => Vec<Event> { effect: Read, nested, internal };
     /// List the transitions that each node has stored
     TRANSITIONS "rhapsody.transitions" Read: Nothing => IndexMap<String, journal::Kept> { effect: Read };
     TRANSITIONS_PART "rhapsody.transitions_part" Read: Nothing => journal::Kept { effect: Read, internal };

@@ -36,13 +36,13 @@ pub struct HostSummary {
     pub view: Option<(u64, Vec<u32>)>,
     /// The engine is not stopped, but does not answer or runs only in part.
     pub is_stalled: bool,
-    /// The stored CIB of a node without quorum (up to 0.8.0, only of a stopped one), or the reason why it cannot be read.
+    /// The stored CIB of a node without quorum, or the reason why it cannot be read.
     pub stored: Option<Result<StoredCopy, String>>,
     /// When the caller's login ends, in seconds since 1970. 0 means never.
     pub login_expires: Option<u64>,
     /// The random id of the pcsd process, which no copy of the machine's disk has.
     pub instance: Option<String>,
-    /// The version of the pcsd. `None` up to 0.8.0.
+    /// The version of the pcsd. `None` for one that is too old to be used.
     pub release: Option<String>,
     /// The node is stopped, and its `cib.xml` has a change that a start would not use.
     pub has_edited_file: bool,

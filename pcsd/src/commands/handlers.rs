@@ -372,8 +372,6 @@ handlers! {
     HISTORY_PART => log::select_locally;
     FAILOVERS_PART => log::failovers::serve;
     LOG_SEARCH => log::search;
-    LOG_SEARCH_PART => log::search_locally;
-    LOG_PART => log::local_events;
     TRANSITIONS => transitions::list;
     TRANSITIONS_PART => transitions::local_inputs;
     TRANSITION_INPUT => transitions::input;

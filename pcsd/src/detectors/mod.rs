@@ -7,6 +7,7 @@ pub mod probes;
 pub mod spares;
 pub mod state_files;
 pub mod warnings;
+pub mod worded;
 
 use crate::app::App;
 use crate::auth::token_sync;

@@ -5,7 +5,6 @@ mod error;
 pub mod form;
 pub mod known_hosts;
 mod release;
-pub mod release_0_8;
 mod request;
 mod single;
 

@@ -171,6 +171,6 @@ async fn the_logged_commands_of_a_release_are_read() {
     // The journal has some commands too.
     fs::remove_file(root.path().join("var/log/rhapsody/journal.jsonl")).unwrap();
     let pcsd = Pcsd::run(root, port);
-    let events = pcsd.run_command(token, "rhapsody.log_part", json!({"from": 0, "to": u32::MAX})).await;
+    let events = pcsd.run_command(token, "rhapsody.log", json!({"from": 0, "to": u32::MAX})).await;
     assert!(events["result"].to_string().contains("/etc/site.conf"), "{events}");
 }

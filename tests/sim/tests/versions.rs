@@ -10,8 +10,8 @@ use rhapsody_sim::world::{Event, World};
 use rhapsody_sim::{Report, run};
 
 /// The protocol versions of two releases.
-const RELEASE_0_7: Versions = Versions(1, 4);
 const RELEASE_0_8: Versions = Versions(1, 5);
+const RELEASE_0_9: Versions = Versions(5, 6);
 
 /// A plan with fencing and without random faults.
 fn quiet(seed: u64, nodes: usize) -> Plan {
@@ -180,21 +180,21 @@ fn a_lost_node_that_returns_with_unreadable_heartbeats_is_fenced() {
     assert!(report.log.iter().any(|line| line.contains("POWER OFF (fenced)")));
 }
 
-/// Machine `m` comes back with the version `comes`, which the first of `versions` does not support. A member of 0.8.0
+/// Machine `m` comes back with the version `comes`, which the first of `versions` does not support. A member of 0.9.0
 /// supports both, so it takes the node that is left out for lost, and may fence it once.
 fn meet(seed: u64, versions: Vec<Versions>, m: usize, comes: Versions, departure: Departure) {
     let what = format!("seed {seed}: {versions:?}, n{} returns with {comes} after {departure:?}", m + 1);
-    let bridges = (0..versions.len()).any(|other| other != m && versions[other] == RELEASE_0_8);
+    let bridges = (0..versions.len()).any(|other| other != m && versions[other] == RELEASE_0_9);
     let mut plan = mixed(seed, versions);
     plan.inject(8_000, "replace", move |world| {
         world.machines[m].speaks = comes;
         replace_program(world, m, departure);
     });
     start_again(&mut plan, 12_000, m);
-    plan.inject(28_000, "upgrade to 0.8.0", |world| {
+    plan.inject(28_000, "upgrade to 0.9.0", |world| {
         for m in 0..world.plan.nodes {
-            if world.machines[m].speaks == RELEASE_0_7 {
-                world.machines[m].speaks = RELEASE_0_8;
+            if world.machines[m].speaks == RELEASE_0_8 {
+                world.machines[m].speaks = RELEASE_0_9;
                 replace_program(world, m, Departure::Killed);
             }
         }
@@ -203,39 +203,39 @@ fn meet(seed: u64, versions: Vec<Versions>, m: usize, comes: Versions, departure
     let log = report.log.join("\n");
     assert!(report.failure.is_none(), "{what}: {:#?}\n{log}", report.failure);
     assert!(log.matches("POWER OFF (fenced)").count() <= usize::from(bridges), "{what}\n{log}");
-    let is_refusal = |line: &&String| line.contains("refused: ") && line.contains("to 0.8.0 first");
+    let is_refusal = |line: &&String| line.contains("refused: ") && line.contains("to 0.9.0 first");
     let refusal = report.log.iter().find(is_refusal).unwrap_or_else(|| panic!("{what}: no refusal\n{log}"));
     assert!(
-        comes != RELEASE_0_7 || refusal.contains(&format!("n{} and this node", m + 1)),
+        comes != RELEASE_0_8 || refusal.contains(&format!("n{} and this node", m + 1)),
         "{what}: {refusal}"
     );
 }
 
 #[test]
-fn a_node_of_0_7_0_and_a_current_one_refuse_each_other() {
-    for (stays, comes) in [(SPEAKS, RELEASE_0_7), (RELEASE_0_7, SPEAKS)] {
-        for others in [vec![stays], vec![stays, stays], vec![stays, RELEASE_0_8], vec![RELEASE_0_8, stays]] {
+fn a_node_of_0_8_0_and_a_current_one_refuse_each_other() {
+    for (stays, comes) in [(SPEAKS, RELEASE_0_8), (RELEASE_0_8, SPEAKS)] {
+        for others in [vec![stays], vec![stays, stays], vec![stays, RELEASE_0_9], vec![RELEASE_0_9, stays]] {
             for (m, departure) in (0..=others.len()).flat_map(|m| DEPARTURES.map(|departure| (m, departure)))
             {
                 let mut versions = others.clone();
-                versions.insert(m, RELEASE_0_8);
+                versions.insert(m, RELEASE_0_9);
                 meet(m as u64 + 1, versions, m, comes, departure);
             }
         }
     }
 }
 
-/// The planted bug makes the proposer of 0.8.0 assume version 1 every time, as it does for a member without a heartbeat.
+/// The planted bug makes the proposer of 0.9.0 assume version 5 every time, as it does for a member without a heartbeat.
 #[test]
 #[cfg(debug_assertions)]
 fn a_view_of_too_old_a_version_is_proposed_again_and_no_node_is_fenced() {
     for (seed, nodes) in (1..=6).flat_map(|seed| [(seed, 2), (seed, 3)]) {
         let mut versions = vec![SPEAKS; nodes];
-        versions[0] = RELEASE_0_8;
+        versions[0] = RELEASE_0_9;
         let mut plan = mixed(seed, versions);
         plan.inject(8_000, "restart", move |world| replace_program(world, nodes - 1, Departure::Killed));
-        expect_version(&mut plan, 7_000, 5);
-        expect_version(&mut plan, 12_000, 5);
+        expect_version(&mut plan, 7_000, 6);
+        expect_version(&mut plan, 12_000, 6);
         let scenario = || assert_passed_without_fencing(seed, &run(seed, plan, true));
         let is_hit = with_bug("OverlooksHeartbeats", || is_hit_by("TooOldViewRefused", scenario));
         assert!(is_hit, "seed {seed}");

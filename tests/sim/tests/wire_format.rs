@@ -192,47 +192,6 @@ fn bytes_of(sample: &Value) -> Vec<u8> {
     (0..hex.len()).step_by(2).map(|at| u8::from_str_radix(&hex[at..at + 2], 16).unwrap()).collect()
 }
 
-/// Moves the agents' records in a message of 0.8.0 to their present places.
-fn in_current_form(mut message: Value) -> Value {
-    for (holder, status) in [("/Flush/state", "others"), ("/Install", "status")] {
-        if let Some(holder) = message.pointer_mut(holder)
-            && let Some(table) = holder[status]["tickets"].as_object_mut().and_then(|it| it.remove("records"))
-        {
-            holder["records"] = table;
-        }
-    }
-    let edits = |json: &Value| serde_json::from_str::<Vec<Value>>(json.as_str()?).ok();
-    if let Some(edits) = edits(&message["Ordered"]["entry"]["TicketRestricted"]["ticket"]) {
-        message["Ordered"]["entry"] = json!({"Records": edits});
-    }
-    let request = message.pointer("/Submit/submission/Request").cloned().unwrap_or_default();
-    if let Some(edits) = edits(&request["json"]) {
-        message["Submit"]["submission"] = json!({"Records": {"request": request["request"], "edits": edits}});
-    }
-    message
-}
-
-#[test]
-fn a_node_of_0_8_0_gets_its_own_messages_back() {
-    let samples: Vec<Value> = serde_json::from_str(&std::fs::read_to_string(file("0.8.0")).unwrap()).unwrap();
-    let mut translated = BTreeSet::new();
-    for sample in samples.iter().filter(|sample| in_current_form(sample["says"].clone()) != sample["says"]) {
-        let (kind, _) = sample["says"].as_object().unwrap().iter().next().unwrap();
-        let then = bytes_of(sample);
-        let now = Message::read(&then).unwrap().write(None);
-        // A view change has one field more at its end, which also changes the count of fields.
-        let differences = then.iter().zip(&now).filter(|(then, now)| then != now).count();
-        let is_view_change = kind == "Flush" || kind == "Install";
-        assert_eq!(
-            (differences, now.len().cmp(&then.len()) as i8),
-            (is_view_change.into(), is_view_change.into()),
-            "{sample}"
-        );
-        translated.insert(kind.as_str());
-    }
-    assert!(translated.is_superset(&["Flush", "Install", "Ordered"].into()), "{translated:?}");
-}
-
 #[test]
 fn messages_of_earlier_versions_are_understood() {
     for entry in std::fs::read_dir(file("x").parent().unwrap()).unwrap() {
@@ -243,7 +202,7 @@ fn messages_of_earlier_versions_are_understood() {
             let (kind, bytes) = (sample["kind"].as_str().unwrap(), bytes_of(&sample));
             let now =
                 read(kind, &bytes).unwrap_or_else(|| panic!("{}: unreadable: {sample}", path.display()));
-            is_compatible(&in_current_form(sample["says"].clone()), &now)
+            is_compatible(&sample["says"], &now)
                 .unwrap_or_else(|at| panic!("{}: {kind} {at}", path.display()));
         }
     }

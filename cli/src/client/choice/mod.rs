@@ -3,7 +3,6 @@
 #[cfg(test)]
 mod tests;
 
-use super::release_0_8;
 use super::survey::{Answer, Survey};
 use rhapsody_requests::workstation::{HostSummary, newest};
 use std::cmp::Reverse;
@@ -50,11 +49,9 @@ pub fn choose(survey: &Survey, need: Need) -> Result<Choice<'_>, String> {
         Need::Cluster | Need::Backup if has_quorum => {}
         Need::Cluster | Need::Backup if survey.is_stopped() => {
             answer = newest.map_err(|reason| format!("the cluster is stopped, and {reason}"))?;
-            match unasked_nodes(survey, answer) {
-                Some(doubt) if need == Need::Cluster => notes.push(format!("Warning: {doubt}")),
-                Some(doubt) if release_0_8::compares_no_nodes(&answer.summary) => return Err(doubt),
-                _ => {}
-            }
+            // For a backup, the chosen host itself compares all nodes.
+            let doubt = unasked_nodes(survey, answer).filter(|_| need == Need::Cluster);
+            notes.extend(doubt.map(|doubt| format!("Warning: {doubt}")));
         }
         Need::Cluster | Need::Backup => {
             return Err(format!("no host that answers has quorum ({})", states(survey)));

@@ -86,10 +86,8 @@ fn stopped_hosts_are_ranked_or_must_agree() {
 }
 
 #[test]
-fn a_backup_through_a_short_list_needs_a_host_that_asks_the_other_nodes() {
+fn a_backup_through_a_short_list_leaves_the_other_nodes_to_the_host() {
     let host = with(stopped(1, "a"), json!({"nodes": ["n1", "n2", "n3"]}));
-    assert_outcome(&[host.clone(), host.clone()], Need::Backup, "refused: n1 is stopped, and only 2");
-    let host = with(host, json!({"release": "0.9.0"}));
     assert_eq!(choose(&survey(&[host.clone(), host]), Need::Backup).unwrap().notes, [""; 0]);
 }
 

@@ -85,7 +85,7 @@ pub fn ask(host: &Live) -> Result<HostSummary, LiveError> {
     }
     let summary =
         requests::HOST_SUMMARY.answer(task.result).map_err(|text| LiveError::BadResponse { text })?;
-    if !summary.is_complete {
+    if summary.release.is_none() {
         host.refuse_old_release(TIMEOUT)?;
         return Err(LiveError::BadResponse { text: format!("the summary of {} is incomplete", host.name()) });
     }

@@ -2,7 +2,6 @@
 
 use super::tarball::{self, EXTENSION};
 use crate::Done;
-use crate::client::release_0_8;
 use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
@@ -42,12 +41,6 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
 }
 
 fn fetch(context: &mut Context, skips_nodes: bool) -> Result<String, Failure> {
-    if skips_nodes {
-        let request = Backup { force_flags: vec!["SKIP_OFFLINE_NODES"].into(), ..Backup::default() };
-        let response = context.run_raw(requests::CONFIG_BACKUP, &request)?;
-        if !release_0_8::has_rejected_a_field(&response) {
-            return context.decode_response(requests::CONFIG_BACKUP, response);
-        }
-    }
-    context.run(requests::CONFIG_BACKUP, &Backup::default())
+    let flags = if skips_nodes { vec!["SKIP_OFFLINE_NODES"] } else { Vec::new() };
+    context.run(requests::CONFIG_BACKUP, &Backup { force_flags: flags.into(), ..Backup::default() })
 }

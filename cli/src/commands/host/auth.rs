@@ -54,12 +54,7 @@ pub fn log_in_by_pcsd(context: &mut Context, mut hosts: Hosts) -> Done {
 /// pcsd fetches the certificates, because this machine may not reach the hosts.
 fn unpinned_by_pcsd(context: &mut Context, hosts: &Hosts) -> Result<Fingerprints, Failure> {
     let request = Unpinned { hosts: hosts.clone().into_iter().collect(), force: context.options.force() };
-    let response = context.run_raw(requests::HOST_FINGERPRINTS, &request)?;
-    if client::release_0_8::lacks_the_command(&response) {
-        eprintln!("Warning: this rhapsody-pcsd is too old to show the hosts' certificates");
-        return Ok(Fingerprints::new());
-    }
-    context.decode_response(requests::HOST_FINGERPRINTS, response)
+    context.run(requests::HOST_FINGERPRINTS, &request)
 }
 
 /// Stores a token that the hosts already accept (`pcsd accept_token`), so that no password is sent.

@@ -13,8 +13,6 @@ use std::sync::{PoisonError, RwLock};
 pub const PROGRAM_ATTRIBUTE: &str = "#program";
 /// The transient attribute with the `TZ` that a member has found in Pacemaker's file of variables.
 pub const ZONE_ATTRIBUTE: &str = "#time-zone";
-/// The first release that follows that `TZ`, and tolerates what Pacemaker 2 does.
-const FIRST_TOLERANT_RELEASE: (u32, u32) = (0, 9);
 
 type Source = Box<dyn Fn() -> Dialect + Send + Sync>;
 static ASSUMED: RwLock<Option<Source>> = RwLock::new(None);
@@ -23,8 +21,7 @@ static ASSUMED: RwLock<Option<Source>> = RwLock::new(None);
 pub struct Dialect {
     /// A value of `TZ`. Without one, the zone of this machine applies.
     pub zone: Option<String>,
-    /// A condition with a malformed value fails, as in 0.8.0 and in Pacemaker 3. Otherwise that value is skipped, as
-    /// in Pacemaker 2.1.5.
+    /// A condition with a malformed value fails, as in Pacemaker 3. Otherwise that value is skipped, as in Pacemaker 2.1.5.
     pub is_strict: bool,
 }
 
@@ -45,9 +42,6 @@ pub struct Member<'a> {
 }
 
 impl Dialect {
-    /// That of 0.8.0.
-    pub const FORMER: Dialect = Dialect { zone: None, is_strict: true };
-
     /// The dialect of the cluster that the document describes.
     pub fn of(doc: &Document) -> Dialect {
         Dialect::of_members(&members(doc)).unwrap_or_else(|| {
@@ -57,12 +51,8 @@ impl Dialect {
         })
     }
 
-    /// The dialect of these members, if there are any. Any of them can become the DC, so all keep the former one while
-    /// one knows no other, and the first zone counts for all.
+    /// The dialect of these members, if there are any. Any of them can become the DC, so the first zone counts for all.
     pub fn of_members(members: &[Member<'_>]) -> Option<Dialect> {
-        if members.iter().any(|member| is_former_release(member.program)) {
-            return Some(Dialect::FORMER);
-        }
         let zone = members.iter().find_map(|member| member.zone).map(str::to_owned);
         (!members.is_empty()).then_some(Dialect { zone, is_strict: false })
     }
@@ -117,11 +107,6 @@ pub fn members(doc: &Document) -> Vec<Member<'_>> {
     states.filter(|state| doc.attr(*state, "crmd") == Some("online")).filter_map(member).collect()
 }
 
-/// Whether this version of Rhapsody knows only [`Dialect::FORMER`].
-pub fn is_former_release(version: &str) -> bool {
-    version.ends_with("-rhapsody") && major_and_minor(version).is_some_and(|it| it < FIRST_TOLERANT_RELEASE)
-}
-
 /// The version of the DC, if that runs Pacemaker.
 pub(crate) fn pacemaker_version(doc: &Document) -> Option<(u32, u32)> {
     let section = doc.child(doc.child(doc.root(), "configuration")?, "crm_config")?;
@@ -157,11 +142,10 @@ mod tests {
     }
 
     #[test]
-    fn the_zone_and_the_tolerance_wait_for_the_last_member() {
-        let (new, plain) = (["online", "0.9.0", "JST-9"], ["online", "0.10.0", ""]);
-        assert_eq!(dialect("0.9.0-rhapsody", &[new, ["online", "0.8.0", ""]]), Dialect::FORMER);
-        let upgraded = dialect("0.8.0-rhapsody", &[plain, new, ["offline", "0.8.0", ""]]);
-        assert_eq!(upgraded.at(0), Reading { utc_offset_s: 9 * 3600, is_strict: false });
+    fn the_first_zone_of_an_online_member_counts() {
+        let nodes = [["offline", "0.9.0", "EST5"], ["online", "0.10.0", ""], ["online", "0.9.0", "JST-9"]];
+        let reading = dialect("0.9.0-rhapsody", &nodes).at(0);
+        assert_eq!(reading, Reading { utc_offset_s: 9 * 3600, is_strict: false });
     }
 
     #[test]

@@ -2,12 +2,10 @@
 //! whether a malformed value makes its condition fail.
 
 mod attribute;
-mod changes;
 pub(crate) mod date;
 pub mod dialect;
 mod effect;
 
-pub use changes::changed_by_upgrade;
 pub use dialect::{Dialect, Reading};
 pub use effect::{Effect, Unclear, effect};
 

@@ -16,7 +16,7 @@ use std::io;
 use std::marker::PhantomData;
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 
-/// A node process of 0.8.0 replaces a feeder with a lower [`State::version`].
+/// A node process replaces a feeder with a lower [`State::version`].
 pub const VERSION: u32 = 1;
 /// Every record is padded to this size, so that a later write needs no more space.
 const RECORD_BYTES: usize = 4096;

@@ -15,7 +15,11 @@ pub(super) fn check(client: &mut Client) -> anyhow::Result<()> {
     let Response::Snapshot { cib } = client.request(Request::Snapshot).context(unread)? else {
         bail!(unread)
     };
-    let devices = assignment::all(&Cib::parse(&cib).context(unread)?, rhapsody_host::unix_seconds() as i64);
+    check_devices(&Cib::parse(&cib).context(unread)?)
+}
+
+fn check_devices(cib: &Cib) -> anyhow::Result<()> {
+    let devices = assignment::all(cib, rhapsody_host::unix_seconds() as i64);
     let lines: String = devices
         .into_iter()
         .filter(Assigned::is_in_doubt)
@@ -27,4 +31,26 @@ pub(super) fn check(client: &mut Client) -> anyhow::Result<()> {
          machine with them, so correct them now:{lines}"
     );
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn check_board(parameters: &str) -> anyhow::Result<()> {
+        let xml = format!(
+            "<cib><configuration><nodes><node id='1' uname='n1'/></nodes><resources>\
+             <primitive id='board' class='stonith' type='fence_ipmilan'><instance_attributes id='i'>\
+             <nvpair id='a' name='ip' value='192.0.2.1'/>{parameters}</instance_attributes></primitive>\
+             </resources></configuration></cib>"
+        );
+        check_devices(&Cib::parse(&xml).unwrap())
+    }
+
+    #[test]
+    fn a_device_that_would_count_for_nobody_is_named_with_its_repair() {
+        let error = check_board("").unwrap_err().to_string();
+        assert!(error.contains("update board pcmk_host_list="), "{error}");
+        check_board("<nvpair id='l' name='pcmk_host_list' value='n1'/>").unwrap();
+    }
 }

@@ -6,19 +6,17 @@ use rhapsody_client::frame;
 use rhapsody_protocol::{Hello, PROTOCOL, Request, RequestFrame, Response, ResponseFrame};
 use std::process::Output;
 
-/// Runs a subcommand beside a core that has this version, and a board with these further parameters.
-fn beside_core(version: &str, parameters: &str, subcommand: &str) -> Output {
+/// Runs a subcommand beside a core that has this version, and a board that counts for no node.
+fn beside_core(version: &str, subcommand: &str) -> Output {
     let cluster = Cluster::new(69, 1, 300);
     let run = cluster.root(1).join("run/rhapsody");
     std::fs::create_dir_all(&run).unwrap();
     let listener = std::os::unix::net::UnixListener::bind(run.join("core.sock")).unwrap();
     let hello = Hello { protocol: PROTOCOL, build: format!("rhapsody-core {version}"), name: "n1".into() };
-    let cib = format!(
-        "<cib><configuration><nodes><node id='1' uname='n1'/></nodes><resources>\
+    let cib = "<cib><configuration><nodes><node id='1' uname='n1'/></nodes><resources>\
          <primitive id='board' class='stonith' type='fence_ipmilan'><instance_attributes id='i'>\
-         <nvpair id='a' name='ip' value='192.0.2.1'/>{parameters}</instance_attributes></primitive>\
-         </resources></configuration></cib>"
-    );
+         <nvpair id='a' name='ip' value='192.0.2.1'/></instance_attributes></primitive>\
+         </resources></configuration></cib>";
     let running_core = std::thread::spawn(move || {
         let (mut stream, _) = listener.accept().unwrap();
         frame::write(&mut stream, &hello).unwrap();
@@ -26,7 +24,7 @@ fn beside_core(version: &str, parameters: &str, subcommand: &str) -> Output {
         while let Ok(RequestFrame { id, request, .. }) = frame::read(&mut stream) {
             let response = match request {
                 Request::FenceHistory => Response::FenceHistory { events: Vec::new() },
-                Request::Snapshot => Response::Snapshot { cib: cib.clone() },
+                Request::Snapshot => Response::Snapshot { cib: cib.to_owned() },
                 other => panic!("the core must be left alone: {other:?}"),
             };
             frame::write(&mut stream, &ResponseFrame { id, response }).unwrap();
@@ -38,14 +36,9 @@ fn beside_core(version: &str, parameters: &str, subcommand: &str) -> Output {
 }
 
 #[test]
-fn an_older_core_stays_while_a_fence_device_would_count_for_nobody() {
-    for subcommand in ["check-upgrade", "detach"] {
-        let output = beside_core("0.8.0", "", subcommand);
-        let error = String::from_utf8_lossy(&output.stderr);
-        assert!(output.status.code() == Some(1) && error.contains("update board pcmk_host_list="), "{error}");
+fn a_device_that_the_running_core_does_not_use_either_prevents_no_upgrade() {
+    for subcommand in ["check-upgrade", "check-formats"] {
+        let output = beside_core("0.9.0", subcommand);
+        assert!(output.status.success(), "{output:?}");
     }
-    let listed = "<nvpair id='l' name='pcmk_host_list' value='n1'/>";
-    assert!(beside_core("0.8.0", listed, "check-upgrade").status.success());
-    assert!(beside_core("0.8.0", "", "check-formats").status.success());
-    assert!(beside_core("0.9.0", "", "check-upgrade").status.success());
 }

@@ -145,39 +145,16 @@ fn a_core_is_not_replaced_while_it_or_a_member_is_too_old() {
     let cluster = Cluster::new(63, 1, 300);
     for subcommand in ["detach", "check-upgrade", "check-formats"] {
         for (own, other, reason) in [
-            ("0.7.0", "0.8.0", "the running core has version 0.7.0"),
-            ("0.8.0", "0.6.0", "n2 has version 0.6.0"),
+            ("0.8.0", "0.9.0", "the running core has version 0.8.0"),
+            ("0.9.0", "0.8.0", "n2 has version 0.8.0"),
         ] {
             let (output, requests) = beside_core(&cluster, subcommand, own, other);
             let error = String::from_utf8_lossy(&output.stderr);
             assert!(output.status.code() == Some(1) && error.contains(reason), "{error}");
-            assert!(error.contains("Upgrade all nodes to 0.8.0 first, or stop the cluster."), "{error}");
+            assert!(error.contains("Upgrade all nodes to 0.9.0 first, or stop the cluster."), "{error}");
             assert!(requests.iter().all(|request| *request == Request::Snapshot), "{requests:?}");
         }
     }
-    let (output, _) = beside_core(&cluster, "check-upgrade", "0.8.0", "0.8.0");
+    let (output, _) = beside_core(&cluster, "check-upgrade", "0.9.0", "0.9.0");
     assert!(output.status.success(), "{output:?}");
-}
-
-#[test]
-fn the_check_names_the_rules_that_the_upgrade_changes() {
-    let cluster = with_files(64, "0.8.0");
-    let notes = || {
-        let output = core(&cluster, &["check-upgrade"]);
-        assert!(output.status.success(), "{output:?}");
-        String::from_utf8_lossy(&output.stdout).into_owned()
-    };
-    let path = newest_configuration(&cluster);
-    let stored = Stored::parse(&fs::read_to_string(&path).unwrap()).unwrap();
-    let mut cib = rhapsody_cib::Cib::parse(&stored.xml).unwrap();
-    let ban = "<rsc_location id='ban' rsc='web'><rule id='r' score='-INFINITY'>
-        <date_expression id='d' operation='date_spec'><date_spec id='s' hours='9-16'/></date_expression></rule></rsc_location>";
-    let (ban, section) = (rhapsody_cib::Document::parse(ban).unwrap(), cib.constraints_mut());
-    cib.copy_from(section, 0, &ban, ban.root());
-    fs::write(&path, Stored { xml: cib.to_xml(), ..stored }.render()).unwrap();
-    assert_eq!(notes(), "");
-
-    fs::create_dir_all(cluster.root(1).join("etc/default")).unwrap();
-    fs::write(cluster.root(1).join("etc/default/pacemaker"), "TZ=ODD-3:07\n").unwrap();
-    assert!(notes().contains("rule 'r' of 'ban' will use the time zone TZ=ODD-3:07"), "{}", notes());
 }

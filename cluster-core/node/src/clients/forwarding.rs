@@ -11,7 +11,7 @@ use crate::replica::config::Stamp;
 use crate::replica::disk::STALL_MS;
 use crate::replica::entry::Origin;
 use crate::replica::records::{self, edit::Edit};
-use crate::wire::{Message, Submission, has_turns};
+use crate::wire::{Message, Submission};
 use crate::{Incarnation, NodeId, Output};
 use rhapsody_protocol::{CoreError, FenceAction, Request, Response};
 
@@ -137,7 +137,7 @@ impl Clients {
     /// Sends a pending request to the current DC. Without a view it stays pending, and [`Self::on_view`] sends it.
     fn send_to_dc(&mut self, cx: &mut Context, id: u64) {
         // A turn only assists, so nobody waits for a DC that could give one.
-        if self.pending.get(&id).and_then(Pending::holder).is_some() && !cx.view().is_some_and(has_turns) {
+        if self.pending.get(&id).and_then(Pending::holder).is_some() && cx.view().is_none() {
             return self.reply(cx, id, Response::Error(CoreError::Unsupported));
         }
         let (Some(view), Some(pending)) = (cx.view(), self.pending.get_mut(&id)) else { return };
@@ -319,7 +319,7 @@ fn dc_of(view: &View) -> (NodeId, Incarnation) {
 impl Context<'_> {
     /// Tells the DC that a client needs its turn no longer. If that is lost, the turn runs out.
     pub(super) fn end_turn(&mut self, id: u64, holder: u64) {
-        let Some(view) = self.view().filter(|view| has_turns(view)) else { return };
+        let Some(view) = self.view() else { return };
         let request = Request::EndTurn { holder };
         if view.dc == self.me() {
             self.emit(Effect::Request(Origin { node: self.me(), request: id }, request, None));

@@ -21,7 +21,7 @@ use std::fmt;
 use tree::Tree;
 
 /// The protocol versions that this build supports: at least its own and that of the last release.
-pub const SPEAKS: Versions = Versions(5, 6);
+pub const SPEAKS: Versions = Versions(6, 6);
 
 /// Stands for the versions of a peer whose heartbeats cannot be read.
 pub(crate) const UNREADABLE: Versions = Versions(0, 0);

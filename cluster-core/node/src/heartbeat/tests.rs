@@ -253,7 +253,7 @@ fn no_cluster_is_formed_beside_unreadable_heartbeats() {
             }
         }
     }
-    assert!(refusals.len() == 1 && refusals[0].contains("to 0.8.0 first"), "{refusals:?}");
+    assert!(refusals.len() == 1 && refusals[0].contains("to 0.9.0 first"), "{refusals:?}");
     assert!(node.view_id().is_some());
 }
 

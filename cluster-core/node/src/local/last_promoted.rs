@@ -4,7 +4,7 @@
 //! that was promoted last stops without a failure. The [replica](crate::replica::promotions) keeps it across a clean
 //! shutdown, and the DC then [waits for this node](crate::transition::last_promoted) before it promotes another.
 
-use super::{Context, LocalOperations, Reads};
+use super::{Context, LocalOperations};
 use crate::coverage::cover;
 use crate::kept;
 use crate::ocf::{ExecStatus, OcfCode, Task};
@@ -43,7 +43,7 @@ impl LocalOperations {
         }
         match (&record.task, record.rc) {
             (Task::Stop, OcfCode::Success) => {
-                let may_claim = !self.is_declared_fenced() && !cx.has_older_member();
+                let may_claim = !self.is_declared_fenced();
                 if let Some(at) = self.promoted_last.remove(id).filter(|_| may_claim) {
                     cover!(LastPromotedClaimed);
                     self.publish_attribute(cx, &attribute(id), Some(&encode(at)));
@@ -59,7 +59,7 @@ impl LocalOperations {
     pub(super) fn review_claims(&mut self, cx: &mut Context) {
         let Some(view) = cx.view() else { return };
         let members = || view.members.keys().filter_map(|node| cx.state_of(*node));
-        let is_void = |id: &str| cx.has_older_member() || members().any(|state| state.has_primary_of(id));
+        let is_void = |id: &str| members().any(|state| state.has_primary_of(id));
         let own = self.state.claims().map(|(id, _)| id).chain(self.promoted_last.keys().map(String::as_str));
         let void: Vec<String> = own.filter(|id| is_void(id)).map(str::to_owned).collect();
         void.iter().for_each(|id| self.drop_claim(cx, id));
@@ -99,13 +99,6 @@ pub(super) fn refute_claims(cx: &mut Context) {
                 cx.submit(Entry::Attribute { node, name: attribute(id), value: None });
             }
         }
-    }
-}
-
-impl Reads<'_> {
-    /// A member of an older version would not store the promotions that refute a claim.
-    fn has_older_member(&self) -> bool {
-        self.last_view().is_some_and(|view| view.version < self.config.speaks.1)
     }
 }
 

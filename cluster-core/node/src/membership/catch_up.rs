@@ -159,7 +159,7 @@ impl Membership {
         };
         // A proposal is encoded only to show that its sender still has the bases.
         let base = if matches!(message, Message::Propose(_)) { &[] } else { &transfer.sent[..] };
-        let delta = Delta::encode(base, &message.write(None));
+        let delta = Delta::encode(base, &message.write());
         send_step(cx, to, (proposer, transfer.number), Step::Encoded(delta));
     }
 

@@ -93,7 +93,7 @@ impl Membership {
 fn log_incompatible(cx: &mut Context, id: NodeId, theirs: Versions) {
     let (node, mine) = (cx.name(id), cx.config.speaks);
     let remedy = if theirs.newest() < mine.oldest() {
-        "upgrade all nodes to 0.8.0 first, or stop the cluster"
+        "upgrade all nodes to 0.9.0 first, or stop the cluster"
     } else {
         "this node needs a newer program, or the other one an older"
     };

@@ -43,7 +43,7 @@ impl Node {
             self.controller(|c, cx| c.handle_submitted(cx, entry));
         } else {
             let message = Message::Submit { view, submission: Submission::Entry(entry) };
-            self.add_to_batch(dc, &message.write(self.membership.view()), 0);
+            self.add_to_batch(dc, &message.write(), 0);
         }
     }
 
@@ -51,7 +51,7 @@ impl Node {
     pub(super) fn sequence(&mut self, entry: Entry) {
         let Some(&View { id: view, .. }) = self.membership.view() else { return };
         let message = Message::Ordered { view, number: self.log.last() + 1, entry };
-        let bytes = message.write(self.membership.view());
+        let bytes = message.write();
         // Moves the entry back out of the message, to avoid a copy.
         let Message::Ordered { entry, .. } = message else { return };
         for member in self.cluster().other_members().collect::<Vec<_>>() {
@@ -77,7 +77,7 @@ impl Node {
 
     /// Sends a message on the reliable channel, or past its backlog if the message allows that.
     pub(super) fn send(&mut self, to: NodeId, message: &Message) {
-        let bytes = message.write(self.membership.view());
+        let bytes = message.write();
         if message.may_overtake() && self.transport.overtake(to, &bytes) {
             return;
         }

@@ -61,7 +61,7 @@ async fn cib_of(ctx: &Ctx, holder: &Answer, is_here: bool) -> anyhow::Result<Cib
 
 /// The backup of another node's own files, in base64.
 pub async fn tarball_of(ctx: &Ctx, node: &Answer) -> anyhow::Result<String> {
-    let request = files::Backup { local: node.summary.release.is_some(), ..files::Backup::default() };
+    let request = files::Backup { local: true, ..files::Backup::default() };
     let (nodes, timeout) = (std::slice::from_ref(&node.host), ctx.request_timeout(peers::REQUEST_TIMEOUT));
     let mut responses =
         peers::call_all(&ctx.app, nodes, requests::CONFIG_BACKUP, &request, &ctx.user, timeout).await;

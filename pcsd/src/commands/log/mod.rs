@@ -10,17 +10,14 @@ mod selection;
 use super::access::hosts::warn_unreachable;
 use crate::app::App;
 use crate::local::cluster_files;
-use crate::peers::{self, PeerError, PeerRequest, release_0_8};
+use crate::peers::{self, PeerError, PeerRequest};
 use crate::run::{Ctx, Done};
 use event_filter::EventFilter;
 use rhapsody_engine::audit;
 use rhapsody_engine::journal::blocks::Blocks;
-use rhapsody_reports::core::Event;
 use rhapsody_reports::{Report, messages};
 use rhapsody_requests::HISTORY_PART;
-use rhapsody_requests::journal::{
-    EVENTS_MAX, Found, History, Log, OfNode, Period, Query, Search, Selected, Wanted,
-};
+use rhapsody_requests::journal::{EVENTS_MAX, History, Log, OfNode, Query, Search, Selected, Wanted};
 use selection::select;
 use std::time::Duration;
 use tokio::sync::Semaphore;
@@ -108,16 +105,8 @@ pub async fn history(ctx: &Ctx, query: Query) -> Done<History> {
 
 async fn select_on(ctx: &Ctx, node: &String, query: &Query) -> Result<Selected, PeerError> {
     let (nodes, timeout) = (std::slice::from_ref(node), ctx.request_timeout(NODE_TIMEOUT));
-    let answer = async {
-        let response =
-            peers::call_all(&ctx.app, nodes, HISTORY_PART, query, &ctx.user, timeout).await.remove(0).1;
-        match response {
-            Err(error) if error.is_unknown_command(HISTORY_PART.name) => {
-                release_0_8::select_events(&ctx.app, nodes, query, &ctx.user, timeout).await
-            }
-            response => response,
-        }
-    };
+    let answer =
+        async { peers::call_all(&ctx.app, nodes, HISTORY_PART, query, &ctx.user, timeout).await.remove(0).1 };
     let silence = async {
         tokio::time::sleep(DOUBT_DELAY).await;
         let probe = PeerRequest::get("remote/check_auth", &ctx.user)
@@ -143,15 +132,4 @@ pub async fn show(ctx: &Ctx, params: Log) -> Done<Vec<OfNode>> {
 
 pub async fn search(ctx: &Ctx, search: Search) -> Done<Vec<OfNode>> {
     Ok(Box::pin(history(ctx, Query::of_search(search))).await?.journals)
-}
-
-pub async fn search_locally(ctx: &Ctx, search: Search) -> Done<Found> {
-    let Selected { events, mut gaps, cut_ms } = select_locally(ctx, Query::of_search(search)).await?;
-    gaps.extend(cut_ms.map(too_many));
-    Ok(Found::new(events, gaps))
-}
-
-/// Returns this node's newest events in the period.
-pub async fn local_events(ctx: &Ctx, Period { from, to }: Period) -> Done<Vec<Event>> {
-    Ok(search_locally(ctx, Search::new(&Log { from, to, all: false }, None)).await?.events)
 }

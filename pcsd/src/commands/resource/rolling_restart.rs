@@ -10,10 +10,7 @@ use crate::commands::readiness::planned::authorize;
 use crate::commands::units::stay_up::{self, UnitOnNode};
 use crate::commands::units::unit_of;
 use crate::commands::wait;
-use crate::peers::{self, PeerRequest};
 use crate::run::{Ctx, Done};
-use rhapsody_cib::rules::dialect;
-use rhapsody_host::release;
 use rhapsody_ops::resource::tree;
 use rhapsody_procedures::View;
 use rhapsody_procedures::failures::{self, Count};
@@ -21,7 +18,6 @@ use rhapsody_procedures::restart::{self, Service, Step};
 use rhapsody_procedures::runner::{Cluster as _, Process as _};
 use rhapsody_reports::messages;
 use rhapsody_requests::wait::Wait;
-use serde_json::Value;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -32,7 +28,6 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 const IDLE_INTERVAL: Duration = Duration::from_secs(2);
 /// How long the addresses are kept off a failed instance, for the checks to take that over.
 const FALL_TIME: Duration = Duration::from_secs(30);
-const PEER_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Why the restart ends early.
 enum End {
@@ -137,9 +132,6 @@ impl Restart {
         let refuse = |reason: String| ctx.stop(messages::rolling_restart_refused(id, &reason));
         let view = ctx.view().await?;
         let service = Service::read(&view, id).map_err(refuse)?;
-        if let Some(reason) = older_member(ctx, &view).await {
-            return Err(refuse(reason));
-        }
         let in_force = rhapsody_procedures::bans::in_force(&view.cib, ctx.now());
         if in_force.iter().any(|(_, resource)| *resource == id) {
             return Err(refuse("another command restarts it".to_owned()));
@@ -346,22 +338,4 @@ impl Restart {
             sleep(health::RETRY_INTERVAL).await;
         }
     }
-}
-
-/// Names a member whose core or pcsd is of an earlier release, and so would not remove the bans of a lost command.
-async fn older_member(ctx: &Ctx, view: &View) -> Option<String> {
-    let cores = dialect::members(&view.cib).into_iter();
-    let mut versions: Vec<(String, String)> =
-        cores.map(|it| (it.name.to_owned(), it.program.to_owned())).collect();
-    let request = PeerRequest::get("remote/get_sw_versions", &User::superuser()).with_timeout(PEER_TIMEOUT);
-    for (node, response) in peers::send_all(&ctx.app, &Vec::from_iter(view.online_members()), &request).await
-    {
-        let answer = response.ok().and_then(|text| serde_json::from_str::<Value>(&text).ok());
-        versions.extend(answer.and_then(|all| Some((node, all["rhapsody"].as_str()?.to_owned()))));
-    }
-    let (node, version) = versions.into_iter().find(|(_, version)| release::is_older(version))?;
-    Some(format!(
-        "{node} has version {}; upgrade it first",
-        version.trim_end_matches("-rhapsody").escape_debug()
-    ))
 }

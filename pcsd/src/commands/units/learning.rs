@@ -1,6 +1,6 @@
 //! The duty by which a node whose cluster is stopped learns the running cluster's units, for the hold at its next boot.
 //!
-//! The stopped node asks, with requests that only read and that 0.8.0 has too. So no change waits for it, and it does
+//! The stopped node asks, with requests that only read. So no change waits for it, and it does
 //! not matter what made the change.
 
 use super::boot_hold::LATE_UNIT;

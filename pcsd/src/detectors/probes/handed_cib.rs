@@ -52,13 +52,11 @@ async fn send_to(ctx: &Ctx, node: &String, xml: Arc<str>) -> Option<()> {
     let visible = move || Some(acl_filter::by_acls(&reader, Cib::parse(&xml).ok()?)?.to_xml());
     let request = Json::from(blocking(visible).await.ok()??);
     let nodes = std::slice::from_ref(node);
-    match peers::call_all(&ctx.app, nodes, CLUSTER_CHECK_CIB, &request, &ctx.user, SHARE_TIMEOUT)
+    peers::call_all(&ctx.app, nodes, CLUSTER_CHECK_CIB, &request, &ctx.user, SHARE_TIMEOUT)
         .await
         .pop()?
-    {
-        (_, Ok(())) => Some(()),
-        (_, Err(error)) => peers::release_0_8::reads_the_cib_itself(&error).then_some(()),
-    }
+        .1
+        .ok()
 }
 
 pub async fn receive(ctx: &Ctx, request: Json<String>) -> Done {
@@ -66,7 +64,7 @@ pub async fn receive(ctx: &Ctx, request: Json<String>) -> Done {
     Ok(())
 }
 
-/// The CIB for this node's probes. A remote node reads it only for a member of 0.8.0, or a check that is typed there.
+/// The CIB for this node's probes. A remote node reads it only for a check that is typed there.
 pub async fn or_live(ctx: &Ctx) -> Done<Cib> {
     match ctx.app.readiness.handed.at(Instant::now()).filter(|_| cluster_files::is_remote_node(&ctx.app)) {
         Some(xml) => Cib::parse(&xml).map_err(|error| ctx.stop(messages::cib_load_error(error))),

@@ -20,7 +20,7 @@ pub fn conditions(cib: &Cib, cluster: &Cluster) -> Vec<Condition> {
     found.extend(unfenced_nodes(cluster));
     found.extend(node_warnings(cluster));
     found.extend(unsupported::warnings(cib));
-    found.extend(crate::rules::warnings(cib, cluster.now));
+    found.extend(crate::rules::warnings(cib));
     found.extend(crate::needs_pacemaker::all(cib, cluster).into_iter().map(|it| it.condition));
     found.extend(Notice::all(cib).into_iter().map(of_notice));
     found

@@ -105,7 +105,7 @@ fn a_returning_node_does_not_replace_a_record() {
 
 #[test]
 fn a_returning_node_of_the_last_release_gets_the_record() {
-    check(|seed| old_primary_returns(seed, Versions(1, 5)), "RecordsMerged");
+    check(|seed| old_primary_returns(seed, Versions(5, 6)), "RecordsMerged");
 }
 
 #[test]
@@ -149,7 +149,7 @@ fn a_record_needs_no_disk_beside_a_member_of_the_last_release() {
     for (seed, older) in seeds().flat_map(|seed| [0, 1, 2].map(|older| (seed, older))) {
         let mut plan = on_failing_disks(seed, 3, 15_000);
         plan.power_on[older] = 10;
-        plan.inject(1, "older", move |world| world.machines[older].speaks = Versions(1, 5));
+        plan.inject(1, "older", move |world| world.machines[older].speaks = Versions(5, 6));
         record(&mut plan, 8000, 1);
         let report = run(seed, plan, true);
         must(&report, goes_on(&report, 8.0), "the agent goes on within a second").unwrap();

@@ -35,8 +35,6 @@ pub struct Program {
     pub uses: Vec<Use>,
     pub logs: Vec<Log>,
     pub failed_run: Option<FailedRun>,
-    #[serde(flatten)]
-    knows_runs: crate::peers::release_0_8::KnowsRuns,
     pub notes: Notes,
 }
 

@@ -260,7 +260,7 @@ impl Prober<'_> {
     fn failure(&self, error: QueryError) -> ProbeResult {
         ProbeResult::Failed(self.scrub(match error {
             QueryError::Failed(reason) => reason,
-            QueryError::NotRun(reason) => format!("{}{reason}", crate::peers::release_0_8::NOT_ASKED),
+            QueryError::NotRun(reason) => format!("unknown, because {reason}"),
         }))
     }
 

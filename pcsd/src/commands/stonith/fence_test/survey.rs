@@ -66,7 +66,7 @@ async fn query_member(ctx: &Ctx, here: &str, member: &str, request: ProbeDevices
     let responses =
         peers::call_all(&ctx.app, &names, CLUSTER_CHECK_DEVICES, &request, &ctx.user, SURVEY_TIMEOUT).await;
     let (_, response) = responses.into_iter().next()?;
-    response.ok().map(peers::release_0_8::with_unasked_devices)
+    response.ok()
 }
 
 /// Returns the devices that were skipped or whose query did not run, each with the reason. Such a query proves nothing,

@@ -1,7 +1,6 @@
 //! n1 is stopped, n2 becomes the primary and is stopped too. Then both start, and n2's database is the slower one.
 
 use super::*;
-use rhapsody_node::format::Versions;
 
 const LAST_STOP_MS: u64 = 8000;
 const START_MS: u64 = 16_000;
@@ -114,16 +113,6 @@ fn a_restore_on_a_running_cluster_ends_the_memory() {
         });
         n2_is_forgotten(seed, plan)
     });
-}
-
-#[test]
-fn an_older_member_ends_the_memory() {
-    let mut plan = stopped_in_turn(1, EQUAL_SCORES);
-    plan.inject(10_000, "n1 is downgraded", |world| {
-        let Versions(oldest, _) = world.machines[0].speaks;
-        world.machines[0].speaks = Versions(oldest, oldest);
-    });
-    n2_is_forgotten(1, plan).unwrap();
 }
 
 #[test]

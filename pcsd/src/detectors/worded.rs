@@ -1,48 +1,13 @@
-//! All that pcsd translates for a pcsd of 0.8.0. This file goes when that release is no longer supported.
+//! The format in which nodes send each other the results of probes and comparisons.
 
-use super::PeerError;
 use rhapsody_reports::conditions::{Condition, Kind};
 use rhapsody_reports::readiness::WordedProblem;
-use rhapsody_requests::LOG_SEARCH_PART;
-use rhapsody_requests::fencing::{ProbeResult, Probed};
-use rhapsody_requests::journal::{Query, Selected};
 use serde::de::{DeserializeOwned, Error as _};
 use serde::ser::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Map, Value, json};
 
-/// A field of a diagnosis. Without it, 0.8.0 would quote the journal beside the failed run.
-#[derive(Serialize, Deserialize)]
-#[serde(default)]
-pub struct KnowsRuns {
-    knows_runs: bool,
-}
-
-impl Default for KnowsRuns {
-    fn default() -> Self {
-        KnowsRuns { knows_runs: true }
-    }
-}
-
-/// Whether a remote node can be probed although it has not taken the CIB. 0.8.0 reads the cluster itself.
-pub fn reads_the_cib_itself(error: &PeerError) -> bool {
-    matches!(error, PeerError::Refused(_))
-}
-
-/// 0.8.0 has no field for a fence device that was not asked. It begins the reason of the failure with these words.
-pub const NOT_ASKED: &str = "unknown, because ";
-
-pub fn with_unasked_devices(mut probed: Probed) -> Probed {
-    for probe in probed.probes.iter_mut().filter(|it| it.not_asked.is_none()) {
-        if let ProbeResult::Failed(reason) = &probe.result {
-            probe.not_asked = reason.strip_prefix(NOT_ASKED).map(str::to_owned);
-        }
-    }
-    probed
-}
-
-/// Results of probes as 0.8.0 sends them. Words stand in place of each condition, and the field `sources` maps the
-/// words to the conditions.
+/// Words stand in place of each condition, and the field `sources` maps the words to the conditions.
 #[derive(Clone)]
 pub struct Worded<T>(pub T);
 
@@ -106,7 +71,7 @@ impl<'de, T: DeserializeOwned> Deserialize<'de> for Worded<T> {
         for path in CONDITIONS {
             visit_all(&mut value, path, &mut |place| {
                 let key = source_key(place);
-                // 0.8.0 has no source for a doubt that is only a sentence.
+                // Words without a source must not make the whole result unreadable.
                 let source = sources.get(&key).cloned().unwrap_or_else(|| json!(Kind::Assumed.says(key)));
                 match place.get("kind") {
                     Some(_) => place["reason"] = source,
@@ -116,19 +81,6 @@ impl<'de, T: DeserializeOwned> Deserialize<'de> for Worded<T> {
         }
         serde_json::from_value(value).map(Worded).map_err(D::Error::custom)
     }
-}
-
-/// Asks one node, which has only the search of 0.8.0. It sends more than the query wants, which the client leaves out.
-pub async fn select_events(
-    app: &std::sync::Arc<crate::app::App>,
-    node: &[String],
-    query: &Query,
-    user: &crate::auth::User,
-    timeout: std::time::Duration,
-) -> Result<Selected, PeerError> {
-    let search = query.to_search();
-    let found = super::call_all(app, node, LOG_SEARCH_PART, &search, user, timeout).await.remove(0).1?;
-    Ok(Selected { events: found.events, gaps: found.gaps, cut_ms: None })
 }
 
 #[cfg(test)]
