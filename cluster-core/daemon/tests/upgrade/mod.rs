@@ -3,7 +3,6 @@
 mod fencing;
 
 use crate::support::{Cluster, until};
-use rhapsody_cib::stored::Stored;
 use rhapsody_protocol::{FenceState, Request, Response};
 use std::fs;
 use std::path::{Path, PathBuf};
