@@ -19,7 +19,7 @@ demo: ## boots three nodes on this machine, finds and fixes a broken spare, and 
 	@echo "The first build takes most of the time; README.md has the figures."
 	@# Only root with namespaces installs the lab's tools. Without them, the nodes are plain processes.
 	@if unshare --net true 2> /dev/null; then tests/setup/packages --demo; fi
-	CARGO_INCREMENTAL=0 $(CARGO) build --config tests/unoptimised.toml $(BINS)
+	CARGO_INCREMENTAL=0 $(CARGO) build --config tests/suites/demo/profile.toml $(BINS)
 	@tests/suites/demo/demo target/debug
 
 build: ## release programs in target/release
@@ -27,14 +27,14 @@ build: ## release programs in target/release
 
 # With a test among the targets, the dependencies get the same features as in `make test`.
 programs: ## debug programs in target/debug
-	tests/cargo build -q --bins --test live
+	tests/tools/cargo-with-clippy build -q --bins --test live
 
 quick: ## format, lints and tests of the changed crates and their dependents (BASE=REV)
-	@tests/tools/quick
+	@tests/tools/test-changed-crates
 
 lint: ## format, clippy, shellcheck, ruff and mypy
 	$(CARGO) fmt --all --check
-	@tests/tools/lint-scripts && tests/tools/warnings
+	@tests/tools/lint-scripts && tests/tools/fail-on-warnings
 
 test: ## unit tests, simulation and a few live clusters, for any user
 	@tests/setup/toolchain && tests/setup/packages --basic && tests/tools/test
@@ -43,13 +43,13 @@ setup: ## installs what test-system needs: Pacemaker, nginx, Chromium and nextes
 	@tests/setup/toolchain && tests/setup/packages && tests/setup/nextest
 
 test-system: setup ## the tests that need root or those packages, and most seeds
-	@exec tests/tools/runner $@ system
+	@exec tests/tools/run-tier $@ system
 
 test-long: setup ## all other tests, as root; it takes hours (LIST=1, ONLY='rolling::', AGAIN=1, PART=2/6)
-	@exec tests/tools/runner $@ long
+	@exec tests/tools/run-tier $@ long
 
 soak: ## searches the simulation with fresh seeds (MINUTES=60)
-	@exec tests/tools/search soak
+	@exec tests/tools/search-simulation soak
 
 conformance: programs ## compares with the peers' recorded answers in RHAPSODY_RECORDED=DIR
 	@exec tests/suites/conformance/run scores
@@ -58,7 +58,7 @@ deny: ## checks the licences, sources and advisories of the dependencies
 	@exec tests/suites/deny/run dependencies
 
 reference: ## regenerates docs/reference, docs/openapi.json and completions/ from the code
-	UPDATE=1 tests/cargo test -q --lib --bins -- _is_current _are_current page_matches_the_
+	UPDATE=1 tests/tools/cargo-with-clippy test -q --lib --bins -- _is_current _are_current page_matches_the_
 
 docs: ## renders the manual to target/book
 	@tests/suites/docs/run book

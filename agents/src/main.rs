@@ -30,7 +30,8 @@ use std::process::ExitCode;
 use glue::installed::InstalledPlugin;
 use ocf::{Env, Exit, Outcome};
 
-// Cargo otherwise warns that this dev-dependency is unused.
+// Cargo otherwise warns that these dependencies are unused.
+use rhapsody_features as _;
 #[cfg(test)]
 use rhapsody_workspace_hack as _;
 

@@ -17,7 +17,7 @@ struct Wire {
 impl Wire {
     /// If namespaces cannot be created, reports the missing requirement and returns `None`.
     fn new(name: &str) -> Option<Wire> {
-        if !rhapsody_needs::has_namespaces() {
+        if !rhapsody_test_support::has_namespaces() {
             return None;
         }
         let holder = || {
@@ -26,7 +26,7 @@ impl Wire {
             command.stdin(Stdio::null()).stdout(Stdio::null()).spawn().ok()
         };
         let (Some(a), Some(b)) = (holder(), holder()) else {
-            rhapsody_needs::missing(&format!("{name} needs root, unshare, nsenter and ip"));
+            rhapsody_test_support::missing(&format!("{name} needs root, unshare, nsenter and ip"));
             return None;
         };
         let wire = Wire { a, b, dir: TempDir::new().unwrap() };
@@ -114,7 +114,7 @@ fn text(bytes: &[u8]) -> String {
 
 #[track_caller]
 fn until(what: &str, f: impl FnMut() -> bool) {
-    rhapsody_needs::Wait::new(Duration::from_secs(5), 5).until_true(what, f);
+    rhapsody_test_support::Wait::new(Duration::from_secs(5), 5).until_true(what, f);
 }
 
 #[test]

@@ -102,7 +102,7 @@ mod tests {
     /// Returns the path of the script for `shell`, after checking its syntax. Returns `None` if the shell is missing.
     fn checked_script(shell: &str) -> Option<String> {
         if Command::new(shell).arg("--version").output().is_err() {
-            rhapsody_needs::missing(&format!("{shell} is not installed"));
+            rhapsody_test_support::missing(&format!("{shell} is not installed"));
             return None;
         }
         let path = format!("{}/src/completion/rhapsody.{shell}", env!("CARGO_MANIFEST_DIR"));

@@ -55,7 +55,8 @@ use options::Options;
 use rhapsody_crm::suggest;
 use std::process::ExitCode;
 
-// Cargo otherwise warns that this dev-dependency is unused.
+// Cargo otherwise warns that these dependencies are unused.
+use rhapsody_features as _;
 #[cfg(test)]
 use rhapsody_workspace_hack as _;
 

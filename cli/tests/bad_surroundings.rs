@@ -4,7 +4,7 @@
 #[path = "files/mod.rs"]
 mod files;
 
-use rhapsody_needs::PublicCopy;
+use rhapsody_test_support::PublicCopy;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::os::unix::process::CommandExt;
@@ -146,7 +146,7 @@ fn missing_permissions_are_reported() {
 #[ignore = "needs root: make test-system"]
 fn the_owner_of_the_file_is_preserved() {
     if !is_root() {
-        rhapsody_needs::missing("a file of somebody else needs root");
+        rhapsody_test_support::missing("a file of somebody else needs root");
         return;
     }
     let dir = TestDir::new();

@@ -173,7 +173,7 @@ fn the_real_tools_answer_as_recorded() {
     let is_installed =
         Command::new("crm_attribute").arg("--version").output().is_ok_and(|out| out.status.success());
     if !is_installed {
-        rhapsody_needs::missing("Pacemaker is not installed");
+        rhapsody_test_support::missing("Pacemaker is not installed");
         return;
     }
     let temp = tempfile::tempdir().unwrap();

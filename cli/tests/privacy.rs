@@ -1,7 +1,7 @@
 //! What other users of the machine can see of a command.
 
 use crate::json::Site;
-use rhapsody_needs::Wait;
+use rhapsody_test_support::Wait;
 use std::os::unix::fs::PermissionsExt;
 use std::process::Stdio;
 use std::time::Duration;

@@ -61,7 +61,7 @@ fn is_a_day_short(value: &str, ours: Option<&str>, theirs: Option<&str>) -> bool
 fn compare(kind: &Kind) {
     let is_pacemaker = std::fs::canonicalize(PACEMAKER).is_ok_and(|path| path.ends_with("crm_simulate"));
     if !is_pacemaker {
-        return rhapsody_needs::missing("pacemaker-cli-utils");
+        return rhapsody_test_support::missing("pacemaker-cli-utils");
     }
     let seed = std::env::var("SEED").map_or(1, |seed| seed.parse().unwrap());
     let mut rng = Rng::with_seed(seed);

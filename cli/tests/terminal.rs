@@ -64,7 +64,7 @@ fn tab_completes_in_each_shell() {
     ] {
         let site = Site::new();
         if !site.run(&format!("command -v {shell}")).status.success() {
-            rhapsody_needs::missing(&format!("{shell} is not installed"));
+            rhapsody_test_support::missing(&format!("{shell} is not installed"));
             continue;
         }
         std::fs::write(site.0.path().join(file), settings).unwrap();

@@ -25,7 +25,8 @@ use rhapsody_host::Paths;
 use std::process::ExitCode;
 use tokio::signal::unix::{SignalKind, signal};
 
-// Cargo otherwise warns that this dev-dependency is unused.
+// Cargo otherwise warns that these dependencies are unused.
+use rhapsody_features as _;
 #[cfg(test)]
 use rhapsody_workspace_hack as _;
 

@@ -157,7 +157,7 @@ async fn a_node_of_a_large_cluster_asks_the_dc_and_predicts_for_itself_once_that
 
 #[test]
 fn files_are_mirrored_without_inotify() {
-    use rhapsody_needs::old_kernel;
+    use rhapsody_test_support::old_kernel;
     old_kernel::run(&[old_kernel::SYS_inotify_init1], || {
         tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
             let pcsd = Pcsd::start();

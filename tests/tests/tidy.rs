@@ -4,7 +4,7 @@
 use rhapsody_reports::conditions::{Kind, ROWS};
 use rhapsody_tests::tree;
 use serde_json::Value;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::LazyLock;
@@ -217,6 +217,35 @@ fn only_the_table_spells_a_code_or_takes_an_id_apart() {
         );
     }
     assert!(found.is_empty(), "use a row of reports/src/conditions/table.rs:\n{}", found.join("\n"));
+}
+
+/// Each of our libraries in a program, with the crates below it and their features.
+fn libraries_of(program: &str) -> BTreeMap<String, BTreeSet<String>> {
+    let options = "--locked --edges=normal,build --no-dedupe --prefix=depth --format=|{p}|{f}".split(' ');
+    let listing = cargo(&Vec::from_iter(["tree", "--package", program].into_iter().chain(options)));
+    let lines = listing.lines().filter_map(|line| line.split_once('|'));
+    let lines = Vec::from_iter(lines.map(|(depth, text)| (depth.parse::<u32>().unwrap(), text)));
+    let ours = lines.iter().enumerate().skip(1).filter(|(_, (_, text))| text.starts_with("rhapsody-"));
+    ours.map(|(at, (depth, library))| {
+        let below = lines[at + 1..].iter().take_while(|(lower, _)| lower > depth);
+        (library.to_string(), below.map(|(_, text)| text.to_string()).collect())
+    })
+    .collect()
+}
+
+#[test]
+fn cargo_install_builds_each_library_once_for_all_programs() {
+    let mut first = BTreeMap::new();
+    for program in ["rhapsody-cli", "rhapsody-pcsd", "rhapsody-daemon", "rhapsody-agents"] {
+        for (library, below) in libraries_of(program) {
+            let differences = &*first.entry(library).or_insert_with(|| below.clone()) ^ &below;
+            assert!(
+                differences.is_empty(),
+                "{program} needs these in cluster-core/features: {differences:#?}"
+            );
+        }
+    }
+    assert!(first.keys().any(|library| library.starts_with("rhapsody-node ")));
 }
 
 #[test]

@@ -1,7 +1,7 @@
 # The parts of `make test`. Most of them wait for something, so tests/tools/test runs four at a time.
 
 CARGO ?= cargo
-TESTS := tests/cargo test -q --no-fail-fast
+TESTS := tests/tools/cargo-with-clippy test -q --no-fail-fast
 SIMULATED := random:: scenarios::
 PARTS := build format lint-scripts scripts python libraries programs pcsd simulation namespaces
 

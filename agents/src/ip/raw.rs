@@ -140,7 +140,7 @@ mod tests {
 
     #[test]
     fn inherited_descriptors_are_closed_without_close_range() {
-        rhapsody_needs::old_kernel::run_alone(&[], || {
+        rhapsody_test_support::old_kernel::run_alone(&[], || {
             let fd = std::fs::File::open("/dev/null").unwrap().into_raw_fd();
             super::close_inherited();
             assert!(std::fs::read_link(format!("/proc/self/fd/{fd}")).is_err());

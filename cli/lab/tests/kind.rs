@@ -20,7 +20,7 @@ fn up(prefix: &[&str], kind: &str) -> (String, Option<String>) {
 #[test]
 #[ignore = "needs root with namespaces: make test-system"]
 fn root_gets_namespaces_unless_it_lacks_a_capability() {
-    if !rhapsody_needs::has_namespaces() {
+    if !rhapsody_test_support::has_namespaces() {
         return;
     }
     assert_eq!(up(&[], "").1.as_deref(), Some("10.77.0.11"));

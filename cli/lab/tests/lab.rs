@@ -409,7 +409,7 @@ fn private_directories_are_isolated_and_persistent() {
 #[test]
 #[ignore = "needs root with namespaces: make test-system"]
 fn without_root() {
-    let program = rhapsody_needs::PublicCopy::of(&program());
+    let program = rhapsody_test_support::PublicCopy::of(&program());
     let name = format!("u-{}", std::process::id());
     let temp = tempfile::tempdir().unwrap();
     let runtime = temp.path();
@@ -421,7 +421,7 @@ fn without_root() {
     }
     let has_user_namespaces = user.args(["-rn", "true"]).output().is_ok_and(|o| o.status.success());
     if !has_user_namespaces {
-        rhapsody_needs::skipped("an ordinary user may have no namespaces here");
+        rhapsody_test_support::skipped("an ordinary user may have no namespaces here");
         return;
     }
     let script = format!(

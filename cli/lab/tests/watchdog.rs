@@ -11,7 +11,7 @@ const ARM: &str =
 
 fn check(systemd: bool) {
     if std::fs::File::open("/dev/fuse").is_err() {
-        rhapsody_needs::skipped("the lab's watchdog needs /dev/fuse");
+        rhapsody_test_support::skipped("the lab's watchdog needs /dev/fuse");
         return;
     }
     let options =

@@ -143,7 +143,7 @@ fn groff_accepts_every_manual_page() {
             .stdin(Stdio::piped())
             .stderr(Stdio::piped())
             .spawn();
-        let Ok(mut groff) = groff else { return rhapsody_needs::missing("groff") };
+        let Ok(mut groff) = groff else { return rhapsody_test_support::missing("groff") };
         groff.stdin.take().unwrap().write_all(page.text.as_bytes()).unwrap();
         let output = groff.wait_with_output().unwrap();
         assert_eq!(String::from_utf8_lossy(&output.stderr), "", "{}", page.name);

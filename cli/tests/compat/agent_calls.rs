@@ -102,7 +102,7 @@ fn parse_only(call: &[String]) -> Output {
 fn every_call_in_debians_agents_is_understood() {
     let listed = Command::new("dpkg-query").arg("-L").args(PACKAGES).output();
     let Some(listed) = listed.ok().filter(|listed| listed.status.success()) else {
-        return rhapsody_needs::missing(&PACKAGES.join(", "));
+        return rhapsody_test_support::missing(&PACKAGES.join(", "));
     };
     let listed = String::from_utf8_lossy(&listed.stdout);
     let scanner = Scanner::new();

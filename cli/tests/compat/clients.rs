@@ -76,7 +76,7 @@ fn help_names_the_options_that_pcs_looks_for() {
 fn status_is_valid_by_the_installed_schema() {
     let schemas = Path::new("/usr/share/pacemaker");
     if !schemas.join("api").exists() || !Path::new("/usr/bin/xmllint").exists() {
-        return rhapsody_needs::missing("Pacemaker's schemas or xmllint are not installed");
+        return rhapsody_test_support::missing("Pacemaker's schemas or xmllint are not installed");
     }
     let temp = tempfile::tempdir().unwrap();
     let root = temp.path();

@@ -40,7 +40,7 @@ fn examples_that_work_on_a_file_succeed() {
         "/usr/sbin/fence_ipmilan",
     ] {
         if !Path::new(agent).exists() {
-            return rhapsody_needs::missing(agent);
+            return rhapsody_test_support::missing(agent);
         }
     }
     let temp = tempfile::tempdir().unwrap();

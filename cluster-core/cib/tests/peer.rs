@@ -10,7 +10,7 @@ fn run(program: &str, args: &[&str]) -> Option<String> {
     match Command::new(program).args(args).output() {
         Ok(output) => Some(String::from_utf8_lossy(&output.stdout).into_owned()),
         Err(_) => {
-            rhapsody_needs::missing(&format!("{program} is not installed"));
+            rhapsody_test_support::missing(&format!("{program} is not installed"));
             None
         }
     }

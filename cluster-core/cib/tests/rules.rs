@@ -181,7 +181,7 @@ fn pacemaker() -> Option<u32> {
     let text = output.map(|output| String::from_utf8_lossy(&output.stdout).into_owned()).unwrap_or_default();
     let version = text.split_whitespace().nth(1).and_then(|version| version.split('.').next()?.parse().ok());
     if version.is_none() {
-        rhapsody_needs::missing("crm_simulate is not installed");
+        rhapsody_test_support::missing("crm_simulate is not installed");
     }
     version
 }

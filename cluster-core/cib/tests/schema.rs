@@ -124,7 +124,7 @@ fn verdicts_agree() {
     for case in &cases {
         let cib = cib(case);
         let Some(theirs) = accepted(&file, &cib) else {
-            rhapsody_needs::missing("no Pacemaker schemas or no xmllint here");
+            rhapsody_test_support::missing("no Pacemaker schemas or no xmllint here");
             break;
         };
         let errors = cib.errors();

@@ -15,7 +15,7 @@ fn corosync_accepts(text: &str) -> Option<bool> {
     match output {
         Ok(output) => Some(output.status.success()),
         Err(_) => {
-            rhapsody_needs::missing("corosync is not installed");
+            rhapsody_test_support::missing("corosync is not installed");
             None
         }
     }

@@ -27,7 +27,8 @@ use rhapsody_protocol::Request;
 use std::process::ExitCode;
 use std::time::Duration;
 
-// Cargo otherwise warns that this dev-dependency is unused.
+// Cargo otherwise warns that these dependencies are unused.
+use rhapsody_features as _;
 #[cfg(test)]
 use rhapsody_workspace_hack as _;
 

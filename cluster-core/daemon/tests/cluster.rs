@@ -235,7 +235,7 @@ fn tear_newest(cluster: &Cluster, node: usize) {
 #[test]
 #[ignore = "needs root with namespaces: make test-system"]
 fn a_full_disk_refuses_a_change_and_loses_nothing() {
-    if !rhapsody_needs::has_namespaces() {
+    if !rhapsody_test_support::has_namespaces() {
         return;
     }
     let mut cluster = Cluster::new(6, 1, TOKEN_MS);

@@ -108,7 +108,7 @@ impl Connection {
 
 #[track_caller]
 fn until<T>(check: impl FnMut() -> Option<T>) -> T {
-    rhapsody_needs::Wait::new(TIMEOUT, 2).until_some(check)
+    rhapsody_test_support::Wait::new(TIMEOUT, 2).until_some(check)
 }
 
 fn start_time(pid: u32) -> Option<u64> {
@@ -300,7 +300,7 @@ fn operations_run_also_where_run_is_full() {
     let mounted =
         Command::new("mount").args(["-t", "tmpfs", "-o", "size=64k", "none"]).arg(&directory).status();
     if !mounted.is_ok_and(|status| status.success()) {
-        return rhapsody_needs::missing("to mount a tmpfs");
+        return rhapsody_test_support::missing("to mount a tmpfs");
     }
     let mut node = fixture.start_executor();
     let full = fs::write(directory.join("fill"), vec![1; 1 << 20]);

@@ -203,7 +203,7 @@ fn killed_daemons_disturb_no_start_in_flight() {
 
 #[test]
 fn a_restarted_core_waits_for_a_running_agent_without_pidfd_open() {
-    rhapsody_needs::old_kernel::run(&[libc::SYS_pidfd_open], || kill_daemons_during_a_start(90));
+    rhapsody_test_support::old_kernel::run(&[libc::SYS_pidfd_open], || kill_daemons_during_a_start(90));
 }
 
 fn kill_daemons_during_a_start(number: u8) {
@@ -344,7 +344,7 @@ fn a_node_that_shuts_down_moves_its_resources_first() {
 fn a_resource_starts_on_the_oldest_kernel_and_in_a_container() {
     let also =
         [libc::SYS_pidfd_open, libc::SYS_mlockall, libc::SYS_sched_setscheduler, libc::SYS_setpriority];
-    rhapsody_needs::old_kernel::run(&also, || {
+    rhapsody_test_support::old_kernel::run(&also, || {
         let mut cluster = Cluster::new(40, 1, TOKEN_MS);
         let log = install(&cluster, 1);
         start_all(&mut cluster, 1);

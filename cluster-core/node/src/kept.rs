@@ -78,7 +78,7 @@ mod tests {
         values.iter().map(|(key, value)| (key.clone(), to_bytes(key, value))).collect()
     }
 
-    /// Run once for each version that is released: `RHAPSODY_RECORD=1 tests/cargo test --lib kept::`.
+    /// Run once for each version that is released: `RHAPSODY_RECORD=1 tests/tools/cargo-with-clippy test --lib kept::`.
     #[test]
     fn state_of_this_version_is_recorded() {
         let path = recordings_directory().join(concat!(env!("CARGO_PKG_VERSION"), ".json"));

@@ -158,7 +158,7 @@ mod tests {
             for hash in ["-sha256", "-sha384", "-sha512"] {
                 let ca_key = format!("ec -pkeyopt ec_paramgen_curve:{curve}");
                 let Some((authority, der)) = issue(&ca_key, hash, "") else {
-                    return rhapsody_needs::missing("openssl");
+                    return rhapsody_test_support::missing("openssl");
                 };
                 assert_eq!(verify(&authority, &der), Ok(()), "{curve} {hash}");
                 assert!(verify(&authority, &with_wrong_signature(der)).is_err(), "{curve} {hash}");
@@ -175,7 +175,7 @@ mod tests {
             ("ed25519", "extendedKeyUsage=clientAuth", "serverAuth"),
         ] {
             let Some((authority, der)) = issue(ca_key, "", extensions) else {
-                return rhapsody_needs::missing("openssl");
+                return rhapsody_test_support::missing("openssl");
             };
             let refusal = verify(&authority, &der).unwrap_err();
             assert!(refusal.contains(expected), "{refusal}");

@@ -221,7 +221,7 @@ mod tests {
     #[test]
     fn the_copy_of_a_missing_file_judges_logins_under_its_name() {
         if !reads_copies() {
-            return rhapsody_needs::missing("needs Linux-PAM 1.4");
+            return rhapsody_test_support::missing("needs Linux-PAM 1.4");
         }
         let root = tempfile::tempdir().unwrap();
         let paths = Paths::below(root.path());

@@ -246,7 +246,7 @@ pub fn codes(answer: &Value) -> Vec<&str> {
 
 /// Polls for a condition.
 pub async fn until(mut condition: impl AsyncFnMut() -> bool) {
-    let (wait, began) = (rhapsody_needs::Wait::new(Duration::from_secs(90), 50), Instant::now());
+    let (wait, began) = (rhapsody_test_support::Wait::new(Duration::from_secs(90), 50), Instant::now());
     while !condition().await {
         tokio::time::sleep(wait.next_pause(began, "the condition", "false")).await;
     }

@@ -108,7 +108,7 @@ mod long {
             shell.arg(std::env::current_exe().unwrap()).current_dir(directory.path()).output().unwrap()
         };
         if !in_mount("true").status.success() {
-            return rhapsody_needs::missing("root, a loop device and XFS");
+            return rhapsody_test_support::missing("root, a loop device and XFS");
         }
         let output = in_mount("\"$0\" --ignored a_tree_is_copied_exactly");
         assert!(String::from_utf8_lossy(&output.stdout).contains(" 1 passed"), "{output:?}");

@@ -27,7 +27,7 @@ fn fixed_cases_are_decided_as_by_the_installed_pacemaker() {
     let directory = std::env::temp_dir().join(format!("rhapsody-differential-{}", std::process::id()));
     let judges = match Judge::open(Path::new("crm_simulate"), &directory) {
         Ok(judge) => [judge],
-        Err(error) => return rhapsody_needs::missing(&error.to_string()),
+        Err(error) => return rhapsody_test_support::missing(&error.to_string()),
     };
     let mut differences = Vec::new();
     for seed in (1..).filter(|seed| !DISPUTED.contains(seed) && *seed != KNOWN_DIFFERENCE).take(200) {

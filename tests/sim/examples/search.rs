@@ -1,4 +1,4 @@
-//! The program behind `tests/tools/search`. It exits with 1 if a run has failed, and with 2 on bad input.
+//! The program behind `tests/tools/search-simulation`. It exits with 1 if a run has failed, and with 2 on bad input.
 
 use rhapsody_sim::search::{Budget, GENERATORS, Generator, Outcome, Setup, shrink, soak};
 use std::hash::{BuildHasher, RandomState};
@@ -7,7 +7,8 @@ use std::process::ExitCode;
 use std::str::FromStr;
 use std::time::Duration;
 
-const USAGE: &str = "usage: tests/tools/search soak | replay GENERATOR SEED | shrink GENERATOR SEED";
+const USAGE: &str =
+    "usage: tests/tools/search-simulation soak | replay GENERATOR SEED | shrink GENERATOR SEED";
 const DEFAULT_TIME: Duration = Duration::from_secs(3600);
 /// A first seed is drawn from this range. It lies above the seeds of all tests, and two searches hardly ever overlap.
 const FRESH_SEEDS: std::ops::Range<u64> = 1_000_000_000..1_000_000_000_000;

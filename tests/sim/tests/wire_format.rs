@@ -143,7 +143,7 @@ fn examples(kind: &str, mut all: Vec<Vec<u8>>) -> Vec<Value> {
     kept
 }
 
-/// Run once for each version that is released: `RHAPSODY_RECORD=1 tests/cargo test --test sim wire_format`.
+/// Run once for each version that is released: `RHAPSODY_RECORD=1 tests/tools/cargo-with-clippy test --test sim wire_format`.
 #[test]
 fn this_version_is_on_record() {
     let path = file(env!("CARGO_PKG_VERSION"));

@@ -23,7 +23,7 @@ class Build:
     def __init__(self, directory: Path) -> None:
         self.directory = directory
         self.binaries = json.loads(
-            output("tests/cargo", "nextest", "list", "--list-type=binaries-only", "--message-format=json")
+            output("tests/tools/cargo-with-clippy", "nextest", "list", "--list-type=binaries-only", "--message-format=json")
         )
         self.built = Path(self.binaries["rust-build-meta"]["target-directory"]) / "debug"
         # Rustc replaces its output with a new file, so a link keeps the old one. Tests find others by relative paths.

@@ -18,13 +18,17 @@ pub fn new_name() -> String {
 }
 
 pub fn lab_with(test: &str, options: Options) -> Option<Lab> {
-    rhapsody_needs::has_namespaces().then(|| Lab::up(&options).expect(test))
+    rhapsody_test_support::has_namespaces().then(|| Lab::up(&options).expect(test))
 }
 
 /// Returns the path of the `lab` example.
 pub fn program() -> PathBuf {
-    let path = rhapsody_needs::profile_dir().join("examples/lab");
-    assert!(path.is_file(), "{} is not built; run: tests/cargo build --example lab", path.display());
+    let path = rhapsody_test_support::profile_dir().join("examples/lab");
+    assert!(
+        path.is_file(),
+        "{} is not built; run: tests/tools/cargo-with-clippy build --example lab",
+        path.display()
+    );
     path
 }
 
@@ -36,7 +40,7 @@ pub fn run(lab: &Lab, node: &str, script: &str) -> String {
 
 #[track_caller]
 pub fn until(what: &str, f: impl FnMut() -> bool) {
-    rhapsody_needs::Wait::new(Duration::from_secs(10), 5).until_true(what, f);
+    rhapsody_test_support::Wait::new(Duration::from_secs(10), 5).until_true(what, f);
 }
 
 /// Returns the command lines that contain `word`.

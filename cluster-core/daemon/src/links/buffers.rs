@@ -37,7 +37,7 @@ mod tests {
 
     #[test]
     fn without_the_capability_buffers_grow_up_to_the_system_limit() {
-        rhapsody_needs::old_kernel::run(&[], || {
+        rhapsody_test_support::old_kernel::run(&[], || {
             let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
             assert!(sockopt::set_socket_recv_buffer_size_force(&socket, BYTES).is_err());
             sockopt::set_socket_recv_buffer_size(&socket, 4096).unwrap();

@@ -225,7 +225,7 @@ mod tests {
 
     #[test]
     fn without_the_status_of_a_reaped_process_its_pid_file_decides() {
-        rhapsody_needs::old_kernel::run(&[libc::SYS_ioctl], || {
+        rhapsody_test_support::old_kernel::run(&[libc::SYS_ioctl], || {
             for is_file_left in [false, true] {
                 let temp = tempfile::tempdir().unwrap();
                 let file = temp.path().join("service.pid");

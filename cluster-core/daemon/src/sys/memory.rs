@@ -85,7 +85,7 @@ mod tests {
 
     #[test]
     fn without_mlockall_memory_is_locked_within_the_limit() {
-        rhapsody_needs::old_kernel::run_alone(&[libc::SYS_mlockall], || {
+        rhapsody_test_support::old_kernel::run_alone(&[libc::SYS_mlockall], || {
             assert!(!lock_memory());
             let limit = getrlimit(Resource::Memlock).current.unwrap_or(u64::MAX).min(2 * STACK_RESERVE_BYTES);
             setrlimit(Resource::Memlock, Rlimit { current: Some(limit), maximum: Some(limit) }).unwrap();

@@ -150,7 +150,7 @@ mod tests {
     /// It runs in a process of its own, because it would close the descriptors of other tests.
     #[test]
     fn descriptors_are_closed_without_close_range() {
-        rhapsody_needs::old_kernel::run_alone(&[], || {
+        rhapsody_test_support::old_kernel::run_alone(&[], || {
             let [kept, other] = [(); 2].map(|()| std::fs::File::open("/dev/null").unwrap().into_raw_fd());
             // SAFETY: this process uses only its standard descriptors from here on.
             unsafe { close_all_except([kept; 3]) };
@@ -166,7 +166,7 @@ mod tests {
         use std::time::Duration;
         // Without `kill`, the signal can only go through the descriptor.
         for other in [libc::SYS_kill, libc::SYS_pidfd_send_signal] {
-            rhapsody_needs::old_kernel::run(&[libc::SYS_pidfd_open, other], || {
+            rhapsody_test_support::old_kernel::run(&[libc::SYS_pidfd_open, other], || {
                 let mut child = std::process::Command::new("sleep").arg("60").spawn().unwrap();
                 let process = Process::of(child.id()).unwrap();
                 let (watch, earlier) = (ExitWatch::of(process).unwrap(), Process { started: 0, ..process });
@@ -184,7 +184,7 @@ mod tests {
     #[test]
     fn without_pidfds_a_lack_of_descriptors_is_no_exit() {
         use rustix::process::{Resource, Rlimit, setrlimit};
-        rhapsody_needs::old_kernel::run_alone(&[libc::SYS_pidfd_open], || {
+        rhapsody_test_support::old_kernel::run_alone(&[libc::SYS_pidfd_open], || {
             let watch = rhapsody_host::ExitWatch::of(rhapsody_host::Process::current()).unwrap();
             setrlimit(Resource::Nofile, Rlimit { current: Some(3), maximum: Some(3) }).unwrap();
             assert!(!watch.has_exited());

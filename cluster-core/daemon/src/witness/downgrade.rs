@@ -104,7 +104,7 @@ mod tests {
         first.start_tls();
         first.receive(b"data").unwrap();
         assert!(!accepts(&mut first, "q1", Tls::On, Tls::Off));
-        rhapsody_needs::Wait::new(std::time::Duration::from_secs(60), 10)
+        rhapsody_test_support::Wait::new(std::time::Duration::from_secs(60), 10)
             .until_true("the record", || paths.qdevice_tls_witness().exists());
 
         let mut guard = Guard::new(paths.clone());

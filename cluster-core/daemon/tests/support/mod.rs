@@ -210,7 +210,7 @@ pub fn send(signal: Signal, pid: impl ToString) {
 
 #[track_caller]
 pub fn until<T>(check: impl FnMut() -> Option<T>) -> T {
-    rhapsody_needs::Wait::new(TIMEOUT, 5).until_some(check)
+    rhapsody_test_support::Wait::new(TIMEOUT, 5).until_some(check)
 }
 
 /// The next event with this code.

@@ -67,7 +67,7 @@ fn mappings(process: &Path, inodes: &BTreeSet<u64>) -> Vec<PathBuf> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rhapsody_needs::old_kernel;
+    use rhapsody_test_support::old_kernel;
 
     /// It runs in a process of its own, because `std` remembers whether the call has worked.
     #[test]

@@ -1,4 +1,4 @@
-//! Searches fresh seeds for failures, and shrinks what it finds. `tests/tools/search` is the command.
+//! Searches fresh seeds for failures, and shrinks what it finds. `tests/tools/search-simulation` is the command.
 
 mod shrink;
 mod soak;
@@ -26,7 +26,7 @@ impl Setup {
         Setup { bug: Some(bug), topic: None }
     }
 
-    /// The variables with which `tests/tools/search` repeats it, each with a space after it.
+    /// The variables with which `tests/tools/search-simulation` repeats it, each with a space after it.
     fn variables(self) -> String {
         let (bug, topic) =
             (self.bug.map(|bug| format!("BUG={bug} ")), self.topic.map(|name| format!("TOPIC='{name}' ")));

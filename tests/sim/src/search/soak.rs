@@ -135,7 +135,7 @@ impl fmt::Display for Findings {
             for Finding { generator, seed, violation } in failures {
                 writeln!(
                     f,
-                    "  {violation}\n    {variables}tests/tools/search replay {} {seed}",
+                    "  {violation}\n    {variables}tests/tools/search-simulation replay {} {seed}",
                     generator.name
                 )?;
             }

@@ -25,7 +25,10 @@ fn aimed_runs_keep_the_invariants() {
     );
     let (tally, failures) = all.into_inner().unwrap();
     println!("{count} aimed runs:\n{}", tally.audit);
-    assert!(failures.is_empty(), "tests/tools/search replay aimed SEED shows a log: {failures:#?}");
+    assert!(
+        failures.is_empty(),
+        "tests/tools/search-simulation replay aimed SEED shows a log: {failures:#?}"
+    );
     if count >= 300 {
         for event in aimed::EVENTS {
             assert!(tally.of_sprung(event) > 0, "{event} in vain");

@@ -20,7 +20,7 @@ fn a_busy_cluster_makes_progress() {
         true
     });
     let failures = failures.into_inner().unwrap();
-    assert!(failures.is_empty(), "tests/tools/search replay load SEED shows a log: {failures:#?}");
+    assert!(failures.is_empty(), "tests/tools/search-simulation replay load SEED shows a log: {failures:#?}");
 }
 
 /// With the first bug, a member drops the install, and further changes keep the proposer waiting for it. The second bug

@@ -23,7 +23,10 @@ fn services_run_while_a_minority_stays_away() {
     });
     let (tally, failures) = all.into_inner().unwrap();
     println!("{count} outages:\n{tally}");
-    assert!(failures.is_empty(), "tests/tools/search replay outages SEED shows a log: {failures:#?}");
+    assert!(
+        failures.is_empty(),
+        "tests/tools/search-simulation replay outages SEED shows a log: {failures:#?}"
+    );
     if count >= 10 {
         assert!(outage::KINDS.iter().all(|kind| tally.of_injection(kind) > 0));
         assert!(tally.of_injection(outage::HOLDS) > 3 * count, "L5 is waived too often");

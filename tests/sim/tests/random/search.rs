@@ -29,7 +29,10 @@ fn a_search_goes_on_after_a_failure_and_names_each_replay() {
     let report = findings.to_string();
     assert!(report.contains("\nS1 ("), "{report}");
     for seed in failing {
-        assert!(report.contains(&format!("BUG={BUG} tests/tools/search replay faults {seed}\n")), "{report}");
+        assert!(
+            report.contains(&format!("BUG={BUG} tests/tools/search-simulation replay faults {seed}\n")),
+            "{report}"
+        );
     }
 }
 

@@ -25,11 +25,11 @@ struct Bench {
 
 impl Bench {
     fn new() -> Option<Bench> {
-        if !rhapsody_needs::has_namespaces() {
+        if !rhapsody_test_support::has_namespaces() {
             return None;
         }
         if !std::path::Path::new("/dev/loop-control").exists() {
-            rhapsody_needs::skipped("the kernel has no loop devices");
+            rhapsody_test_support::skipped("the kernel has no loop devices");
             return None;
         }
         let root = tempfile::tempdir().unwrap();
@@ -156,7 +156,7 @@ async fn a_disk_with_contents_is_refused_until_it_is_erased_as_advised() {
         .output()
         .is_ok_and(|it| !it.status.success())
     {
-        return rhapsody_needs::missing("needs drbd-utils and xfsprogs");
+        return rhapsody_test_support::missing("needs drbd-utils and xfsprogs");
     }
     let write =
         |bytes: &str, offset: u32| format!("printf '{bytes}' | dd of=$d bs=1 seek={offset} conv=fsync\n");
@@ -278,7 +278,7 @@ async fn a_doubt_about_the_disks_is_told_and_can_be_accepted() {
 async fn the_stamp_is_read_on_a_disk_of_any_size() {
     let Some(mut bench) = Bench::new() else { return };
     if Command::new("drbdmeta").output().is_err() {
-        return rhapsody_needs::missing("needs drbd-utils");
+        return rhapsody_test_support::missing("needs drbd-utils");
     }
     for (format, peers, cut) in [("v08", "", 0), ("v08", "", 33), ("v09", "1", 0), ("v09", "1", 33)] {
         let name = format!("{format}-{cut}");
@@ -321,7 +321,7 @@ async fn the_generations_of_each_version_are_read_without_a_write() {
     use crate::commands::volume::adopt::{Place, read_metadata};
     let Some(mut bench) = Bench::new() else { return };
     if Command::new("drbdmeta").output().is_err() {
-        return rhapsody_needs::missing("needs drbd-utils");
+        return rhapsody_test_support::missing("needs drbd-utils");
     }
     let line = "39BEA07DB4E4DCC1:E39175E01455AF9F:99171217FC1BC28B:0000000000000004:1:1";
     for (version, peers, peer) in [(8, "", ""), (9, "1", "--node-id=1")] {

@@ -117,11 +117,11 @@ fn the_file_of_each_version_is_fenced_and_takes_another_disk() {
 fn drbdadm_accepts_the_file_of_each_version() {
     for (version, program) in [(8, "/lib/drbd/drbdadm-84"), (9, "/usr/sbin/drbdadm")] {
         if !std::path::Path::new(program).exists() {
-            return rhapsody_needs::missing("needs drbd-utils");
+            return rhapsody_test_support::missing("needs drbd-utils");
         }
         // A loaded module decides which version drbdadm is.
         if std::path::Path::new("/proc/drbd").exists() {
-            return rhapsody_needs::skipped("DRBD's module is loaded");
+            return rhapsody_test_support::skipped("DRBD's module is loaded");
         }
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(&file, format!("global {{ usage-count no; }}\n{}", record(version).file())).unwrap();
