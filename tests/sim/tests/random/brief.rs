@@ -19,7 +19,7 @@ fn objects(cib: &Cib, now: i64) -> Value {
 #[test]
 fn a_brief_cib_shows_the_same_objects() {
     let (mut shortened, first) = (0, super::from_env("RHAPSODY_FIRST_SEED").unwrap_or(1));
-    for seed in first..first + super::seed_count(200) / 2 {
+    for seed in first..first + super::seed_count(1000).div_ceil(10) {
         let mut world = World::new(seed, Plan::new(seed), false);
         queue_planned_events(&mut world);
         let mut last_key = None;

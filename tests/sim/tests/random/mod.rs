@@ -102,10 +102,11 @@ fn random_runs_keep_the_invariants() {
     }
 }
 
-/// Each seed runs with the number of topics that it had when it failed.
+/// Each seed runs with the number of topics that it had when it failed. A quick run takes every eighth seed.
 #[test]
 fn seeds_that_once_failed_keep_the_invariants() {
-    for line in include_str!("named.txt").lines().filter(|line| !line.starts_with('#')) {
+    let lines = include_str!("named.txt").lines().filter(|line| !line.starts_with('#'));
+    for line in lines.step_by(if crate::wants_all_seeds() { 1 } else { 8 }) {
         let mut words = line.split_whitespace();
         let seed = words.next().unwrap().parse().unwrap();
         let plan = match words.next().unwrap() {
