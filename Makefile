@@ -19,11 +19,11 @@ demo: ## boots three nodes on this machine, finds and fixes a broken spare, and 
 	@echo "The first build takes most of the time; README.md has the figures."
 	@# Only root with namespaces installs the lab's tools. Without them, the nodes are plain processes.
 	@if unshare --net true 2> /dev/null; then tests/setup/packages --demo; fi
-	CARGO_INCREMENTAL=0 $(CARGO) build --config tests/suites/demo/profile.toml $(BINS)
+	. packaging/build/huge-pages.sh && CARGO_INCREMENTAL=0 $(CARGO) build --config tests/suites/demo/profile.toml $(BINS)
 	@tests/suites/demo/demo target/debug
 
-build: ## release programs in target/release
-	$(CARGO) build --release $(BINS)
+build: ## optimised programs in target/release
+	. packaging/build/huge-pages.sh && $(CARGO) build --release $(BINS)
 
 # With a test among the targets, the dependencies get the same features as in `make test`.
 programs: ## debug programs in target/debug
@@ -69,9 +69,8 @@ man: programs ## manual pages in target/man
 screenshots: programs ## the console's views in target/screenshots
 	@tests/suites/console/browse screenshots target/debug target/screenshots
 
-# The harness needs no link-time optimisation.
 bench: ## measures the programs of `make dist`, or those in PROGRAMS=DIR
-	CARGO_PROFILE_RELEASE_LTO=off $(CARGO) build --release --target-dir target/bench -p rhapsody-tests --bin bench
+	$(CARGO) build --release --target-dir target/bench -p rhapsody-tests --bin bench
 	@programs=$(or $(PROGRAMS),$$(packaging/build/portable-build)) && \
 	  tests/tools/bench target/bench/release/bench "$$programs" '$(or $(SHARED),$(RHAPSODY_RECORDED))'
 
@@ -81,8 +80,9 @@ install: ## DESTDIR= PREFIX=/usr COMMANDS=no; as root also accounts and units (b
 	@[ -n "$(DESTDIR)" ] || [ "$$(id -u)" != 0 ] || packaging/node/settle $(PREFIX)
 	@[ "$(COMMANDS)" = no ] || packaging/build/commands/install-all "$(DESTDIR)" $(PREFIX)
 
-deb: build ## Debian packages for this machine's glibc, in target/deb
-	packaging/deb $(RELEASE) target/deb
+deb: ## Debian packages for this machine's glibc, in target/deb
+	. packaging/build/huge-pages.sh && $(CARGO) build --profile packages $(BINS)
+	packaging/deb target/packages target/deb
 
 dist: ## Debian packages, RPMs and a tarball for glibc 2.28, with checksums, in target/dist
 	packaging/dist target/dist
