@@ -32,7 +32,10 @@ fn a_member_that_stays_outside_the_view_is_noticed() {
     let load = Generator::named("load").unwrap();
     let violation = |seed, bug| load.run(seed, Setup::with_bug(bug), false).violation;
     // The first seed avoids a search, as long as its run does not change.
-    let found = [19].into_iter().chain(1..=100).find_map(|seed| Some((seed, violation(seed, "StaysOutsideUnderLoad")?)));
+    let found = [19]
+        .into_iter()
+        .chain(1..=100)
+        .find_map(|seed| Some((seed, violation(seed, "StaysOutsideUnderLoad")?)));
     let (seed, text) = found.expect("the bug went unnoticed");
     println!("seed {seed}: {text}");
     assert!(text.contains("L6"), "{text}");
