@@ -6,6 +6,7 @@ use crate::machine::node_id;
 use crate::plan::{FIRST_MS, LAST_MS, Plan, PlannedFault, SETUP_MS};
 use crate::rng::Rng;
 use crate::tally::Fault;
+use crate::topics::neighbours;
 use crate::world::World;
 use rhapsody_cib::{Cib, nvpair};
 use rhapsody_node::QuorumConfig;
@@ -83,6 +84,9 @@ pub fn plan(seed: u64) -> Plan {
     plan.inject(rng.between(FIRST_MS, LAST_MS - SERVICE_BOUND_MS), "a service crashes", move |world| {
         world.machines.iter_mut().for_each(|machine| _ = machine.active.remove(&resource));
     });
+    if rng.percent(10) {
+        neighbours::add_random(&mut plan, rng);
+    }
     plan
 }
 
@@ -105,7 +109,7 @@ fn write(world: &mut World, mut writers: Writers) {
     world.later(BURST_INTERVAL_MS, move |world| write(world, writers));
 }
 
-fn set_property(cib: &mut Cib, value: &str) {
+pub(crate) fn set_property(cib: &mut Cib, value: &str) {
     let crm_config = cib.crm_config_mut();
     let Some(properties) = cib.children_named(crm_config, "cluster_property_set").next() else { return };
     nvpair::set(cib, properties, "load", value);

@@ -5,7 +5,7 @@ use crate::checks::{Checks, Exemption};
 use crate::plan::{FIRST_MS, LAST_MS, Plan, PlannedFault};
 use crate::rng::Rng;
 use crate::tally::Fault;
-use crate::topics::arrangements;
+use crate::topics::{arrangements, neighbours};
 use crate::world::World;
 
 /// The names of the injection that begins an outage.
@@ -56,13 +56,16 @@ pub fn plan(seed: u64) -> Plan {
         plan.clients.retain(|client_at| *client_at < at);
         plan.faults.retain(|planned| planned.at < at);
     }
+    if rng.percent(5) {
+        neighbours::add_random(&mut plan, rng);
+    }
     plan
 }
 
 /// When the last fault of this plan ends.
 pub(crate) fn end_ms(plan: &Plan) -> u64 {
     if !KINDS.iter().any(|kind| plan.has_injection(kind)) {
-        return LAST_MS;
+        return if plan.has_injection(neighbours::LABEL) { neighbours::END_MS } else { LAST_MS };
     }
     LAST_MS + BOUND_MS + if may_restart_in_race(plan) { LATE_SLOTS_MS } else { 0 }
 }

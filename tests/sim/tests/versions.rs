@@ -6,6 +6,7 @@ use rhapsody_node::{QuorumConfig, is_hit_by, with_bug};
 use rhapsody_protocol::Request;
 use rhapsody_sim::checks::Checks;
 use rhapsody_sim::plan::Plan;
+use rhapsody_sim::topics::neighbours;
 use rhapsody_sim::world::{Event, World};
 use rhapsody_sim::{Report, run};
 
@@ -222,6 +223,37 @@ fn a_node_of_0_8_0_and_a_current_one_refuse_each_other() {
                 meet(m as u64 + 1, versions, m, comes, departure);
             }
         }
+    }
+}
+
+/// The last node of 0.8.0 loses its quorum to two upgraded ones, which have never seen what it runs.
+#[test]
+fn nothing_starts_while_a_refused_node_runs_unknown_resources() {
+    for (seed, fencing) in (1..=3).flat_map(|seed| [(seed, true), (seed, false)]) {
+        let mut plan = Plan { fencing, ..mixed(seed, vec![RELEASE_0_8; 3]) };
+        plan.add_resource("slow", ("priority", "0"), "n1");
+        for (m, at) in [(1, 6_000), (2, 12_000)] {
+            plan.inject(at, "upgrade", move |world| {
+                world.machines[m].speaks = SPEAKS;
+                replace_program(world, m, Departure::CleanShutdown);
+            });
+            start_again(&mut plan, at + 2_000, m);
+        }
+        plan.inject(11_000, "a slow stop", |world| neighbours::slow_down(world, "slow", "stop", 9_000));
+        plan.inject(28_000, "upgrade", |world| {
+            if !world.machines[1..].iter().any(|machine| machine.active.contains("slow")) {
+                Checks::fail(world, "the upgraded nodes have not taken over".to_owned());
+            }
+            world.machines[0].speaks = SPEAKS;
+            replace_program(world, 0, Departure::Killed);
+        });
+        let report = run(seed, plan, true);
+        assert_passed_without_fencing(seed, &report);
+        // Without fencing, S1 allows for a second copy.
+        let line_of = |what: &str| report.log.iter().position(|line| line.contains(what));
+        let takeover = line_of("n2 EXEC start slow").or(line_of("n3 EXEC start slow"));
+        let seconds = |line: usize| report.log[line].split_whitespace().next()?.parse::<f64>().ok();
+        assert!(takeover.and_then(seconds).is_some_and(|at| at > 21.0), "seed {seed}: {takeover:?}");
     }
 }
 

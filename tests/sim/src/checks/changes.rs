@@ -15,6 +15,7 @@ impl Checks {
             && !Self::is_majority(world, m, &disks_with(&world.machines, &marker))
         {
             world.checks.unrecorded.insert(marker.clone());
+            world.checks.unrecorded_in_split.insert(marker.clone());
         }
         world.checks.has_change_before_meeting |=
             world.checks.two_node && !world.checks.machines[m].has_seen_all;

@@ -57,7 +57,7 @@ exemptions! {
     "S10" {
         SecondCopyHasCrashed: "stonith-enabled=false, and no monitor has found the crash yet",
         SecondCopyIsStarting: "stonith-enabled=false, and the copy that meets the order runs on another node",
-        StopIsAFaultOfTheView: "S2: a node stops when it loses quorum or its view, and others cannot see that",
+        StopIsAFaultOfTheView: "S2: a node stops by itself when it loses quorum or its view, and the DC cannot have seen that",
     }
     "S11" {
         QuorumIsFromWitness: "witness.md, Nodes that start or stop",
@@ -80,7 +80,7 @@ exemptions! {
         PromotionHasFailed: "as in Pacemaker, the next transition considers the instance again",
         RestartIsHiddenByDemote: "as in Pacemaker, the history keeps only the last operation and failure",
         BlockedResourceShiftsBalance: "on-fail=block without fencing, and resource-stickiness=0",
-        RoleInMaintenanceIsUnknown: "compatibility.md: a failed probe on a node in maintenance blocks promotion",
+        RoleInMaintenanceIsUnknown: "compatibility.md: a failed probe on a node in maintenance blocks the promotion and what follows it",
     }
     "L4" {
         JoinNeedsMoreTime: "L4 sets no time: the links stay narrow for 10 s more, and the check is repeated",

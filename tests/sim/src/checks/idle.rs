@@ -5,7 +5,8 @@ use crate::machine::{Machine, machine_index};
 use crate::topics::arrangements::PROMOTABLE;
 use crate::world::World;
 use rhapsody_cib::{Cib, Element, nvpair};
-use rhapsody_transition::ActionKind;
+use rhapsody_transition::{Action, ActionKind, Transition};
+use std::collections::BTreeSet;
 
 /// The check runs this long after a DC has become idle.
 const IDLE_MS: u64 = 3000;
@@ -33,7 +34,11 @@ impl Checks {
             return;
         }
         Self::count(world, "L2");
-        let actions = pending_actions(world, m);
+        let Some((cib, mut transition)) = due_transition(world, m) else { return };
+        if drop_blocked_promotion(&cib, &mut transition) {
+            Self::waive(world, Exemption::RoleInMaintenanceIsUnknown);
+        }
+        let actions = pending_actions(world, m, &transition);
         if !actions.is_empty() && !is_expected_to_find_work(world, m) {
             Self::fail(
                 world,
@@ -49,17 +54,40 @@ fn is_idle_dc(machine: &Machine, now: u64) -> bool {
     now >= machine.resumes_at() && belief.idle && belief.quorate
 }
 
-/// The actions that the scheduler would compute for this machine's current CIB, as text. Pseudo-actions,
-/// cancellations, notifications and operations on nodes outside the view are left out.
-fn pending_actions(world: &World, m: usize) -> Vec<String> {
-    let Some(node) = world.machines[m].node() else { return Vec::new() };
+/// This machine's current CIB, and the transition that the scheduler would compute for it.
+pub(super) fn due_transition(world: &World, m: usize) -> Option<(Cib, Transition)> {
+    let node = world.machines[m].node()?;
     // As in Pacemaker, a step of the wall clock starts no transition. Rules see it only at the scheduler's next run.
     let step_ms = world.machines[m].wall_skew - world.checks.machines[m].scheduled_skew;
     let options = rhapsody_scheduler::Options {
         now: i64::try_from(world.clock(m).wall_ms.saturating_add_signed(-step_ms) / 1000).unwrap_or(i64::MAX),
         ..rhapsody_scheduler::Options::default()
     };
-    let transition = rhapsody_scheduler::schedule(&node.to_plan_for().write(), &options).transition;
+    let cib = node.to_plan_for().write();
+    let transition = rhapsody_scheduler::schedule(&cib, &options).transition;
+    Some((cib, transition))
+}
+
+/// Drops the promotion and what is ordered after it, if an instance in maintenance may be the primary. The core does
+/// that too. Returns whether there was one.
+pub(super) fn drop_blocked_promotion(cib: &Cib, transition: &mut Transition) -> bool {
+    let is_promotion = |action: &&Action| action.task == "promote" && action.kind == ActionKind::Resource;
+    let mut dropped: BTreeSet<_> = transition.actions.iter().filter(is_promotion).map(|it| it.id).collect();
+    if dropped.is_empty() || !has_unknown_role_in_maintenance(cib) {
+        return false;
+    }
+    while let Some(index) = transition.actions.iter().position(|action| {
+        dropped.contains(&action.id) || action.inputs.iter().any(|input| dropped.contains(input))
+    }) {
+        dropped.insert(transition.actions.remove(index).id);
+    }
+    true
+}
+
+/// The actions of a transition as text. Pseudo-actions, cancellations, notifications and operations on nodes outside
+/// the view are left out.
+fn pending_actions(world: &World, m: usize, transition: &Transition) -> Vec<String> {
+    let Some(node) = world.machines[m].node() else { return Vec::new() };
     // Actions on detached nodes are ignored, because those nodes are not sent any.
     let members = node.belief().view.map(|view| view.members).unwrap_or_default();
     let is_member = |name: &str| members.keys().any(|id| world.machines[machine_index(*id)].name == name);
@@ -75,7 +103,7 @@ fn pending_actions(world: &World, m: usize) -> Vec<String> {
 }
 
 /// Whether the DC's CIB is in one of the known states in which a transition leaves work for the next one.
-fn is_expected_to_find_work(world: &mut World, dc: usize) -> bool {
+pub(super) fn is_expected_to_find_work(world: &mut World, dc: usize) -> bool {
     let Some(node) = world.machines[dc].node() else { return false };
     let cib = node.cib();
     let histories = || cib.descendants(cib.root()).filter(|element| cib.name(*element) == "lrm_resource");
@@ -99,8 +127,6 @@ fn is_expected_to_find_work(world: &mut World, dc: usize) -> bool {
             Exemption::BlockedResourceShiftsBalance,
             !world.plan.fencing && histories().any(|history| failed_task(history) == Some("stop")),
         ),
-        // The scheduler plans a promotion, and the core drops it, because that instance may be the primary.
-        (Exemption::RoleInMaintenanceIsUnknown, has_unknown_role_in_maintenance(&cib)),
     ];
     Checks::is_waived(world, exemptions)
 }

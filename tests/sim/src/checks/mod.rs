@@ -18,6 +18,7 @@ mod splits;
 mod status;
 mod timeouts;
 mod views;
+mod waits;
 
 pub use exemptions::{Audit, Exemption};
 
@@ -61,6 +62,8 @@ pub struct Checks {
     /// The acknowledged changes that needed the vote of a witness without storage. The other side may replace them
     /// (docs/witness.md).
     pub unrecorded: BTreeSet<String>,
+    /// Those of them that were made since the last view of all nodes.
+    pub unrecorded_in_split: BTreeSet<String>,
     /// One of two nodes has acknowledged a change before it had seen the other in that boot.
     has_change_before_meeting: bool,
     /// The highest `(admin_epoch, epoch)` that was acknowledged.
@@ -118,6 +121,8 @@ pub struct Checks {
     pub undisturbed: u64,
     /// The times of the latest failures of each action on each machine.
     failed_at: BTreeMap<String, Vec<u64>>,
+    waits: waits::Waits,
+    pub(crate) notifications: arrangements::Notifications,
     /// Since when the cluster has been settled without interruption.
     pub settled_since: Option<u64>,
 }
@@ -162,6 +167,7 @@ impl Checks {
             reconfigured_at: 0,
             acknowledged: Vec::new(),
             unrecorded: BTreeSet::new(),
+            unrecorded_in_split: BTreeSet::new(),
             has_change_before_meeting: false,
             highest_acknowledged: (0, 0),
             refused: BTreeSet::new(),
@@ -188,6 +194,8 @@ impl Checks {
             last_stops: BTreeMap::new(),
             undisturbed: 0,
             failed_at: BTreeMap::new(),
+            waits: waits::Waits::default(),
+            notifications: arrangements::Notifications::default(),
             settled_since: None,
         }
     }
@@ -210,6 +218,9 @@ impl Checks {
             Self::quorum_is_current(world, m);
         }
         Self::single_quorate_partition(world);
+        if world.now.is_multiple_of(waits::SAMPLE_MS) {
+            (0..world.plan.nodes).for_each(|m| Self::no_action_starves(world, m));
+        }
         if !world.now.is_multiple_of(SLOW_CHECKS_MS) {
             return;
         }

@@ -92,10 +92,10 @@ fn find_bypassed_records(world: &mut World, view: &View) {
     world.checks.records.open = open;
 }
 
-/// Whether machine `m` lacks a change that rests on the vote of a witness without storage (docs/witness.md). Both sides
-/// have then acted, and the records of one go with its changes.
+/// Whether machine `m` lacks a change of this split that rests on the vote of a witness without storage
+/// (docs/witness.md). Both sides have then acted, and the records of one go with its changes.
 fn lacks_unrecorded_change(world: &World, m: usize) -> bool {
-    world.checks.unrecorded.iter().any(|change| !is_in_force(world, m, change))
+    world.checks.unrecorded_in_split.iter().any(|change| !is_in_force(world, m, change))
 }
 
 /// Fails unless machine `m` has logged that it has dropped the record, or a losing configuration with it was kept.
@@ -211,6 +211,9 @@ impl Checks {
                 continue;
             }
             world.checks.records.held.insert(marker, held);
+        }
+        if view.members.len() == world.plan.nodes {
+            world.checks.unrecorded_in_split.clear();
         }
     }
 

@@ -1,7 +1,8 @@
 //! Checks that no failing action is retried without backoff (L3).
 
 use super::Checks;
-use crate::world::{World, notify_meta};
+use super::waits::label;
+use crate::world::World;
 use rhapsody_node::Operation;
 
 /// The period over which the failures of an action are counted.
@@ -13,7 +14,8 @@ impl Checks {
     /// Called when an agent has returned an error.
     pub(crate) fn action_failed(world: &mut World, m: usize, operation: &Operation) {
         Self::count(world, "L3");
-        let action = format!("{} on n{}", describe(operation), m + 1);
+        let action = format!("{} on n{}", label(operation), m + 1);
+        world.checks.operation_failed(world.now, operation);
         let times = world.checks.failed_at.entry(action.clone()).or_default();
         times.retain(|at| world.now < at + WINDOW_MS);
         times.push(world.now);
@@ -24,13 +26,4 @@ impl Checks {
             );
         }
     }
-}
-
-/// The task and the resource. Notifications count as different actions if they are about different things.
-fn describe(operation: &Operation) -> String {
-    let mut words = vec![operation.task.as_str(), operation.resource.id.as_str()];
-    for field in ["type", "operation"] {
-        words.extend(notify_meta(operation, field).map(String::as_str));
-    }
-    words.join(" ")
 }

@@ -87,6 +87,7 @@ pub(super) fn draw(seed: u64) -> Plan {
         watchdogs: None,
         properties: Vec::new(),
         extra_resources: String::new(),
+        neighbours: String::new(),
         constraints: String::new(),
         reloads: false,
         encodes_heartbeats: seed.is_multiple_of(ENCODES_HEARTBEATS_EVERY),

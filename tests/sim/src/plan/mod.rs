@@ -46,6 +46,8 @@ pub struct Plan {
     pub properties: Vec<(&'static str, String)>,
     /// XML for `<resources>`, in addition to the plain primitives and the fence devices.
     pub extra_resources: String,
+    /// The same for the [neighbours](crate::topics::neighbours).
+    pub neighbours: String,
     /// XML for `<constraints>`.
     pub constraints: String,
     /// The agent can reload all parameters but `state` and `value`.

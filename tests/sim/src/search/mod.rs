@@ -9,7 +9,7 @@ pub use soak::{Budget, Findings, soak};
 
 use crate::checks::Audit;
 use crate::plan::Plan;
-use crate::{aimed, load, outage, procedures, topics};
+use crate::{aimed, busy, load, outage, procedures, topics};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 /// What a search adds to each run.
@@ -51,7 +51,7 @@ enum Source {
     Procedure(fn(u64, Option<&'static str>, bool) -> Outcome),
 }
 
-pub static GENERATORS: [Generator; 9] = [
+pub static GENERATORS: [Generator; 10] = [
     Generator {
         name: "faults",
         percent: 100,
@@ -110,6 +110,14 @@ pub static GENERATORS: [Generator; 9] = [
         source: Source::Plan {
             draw: |seed, _| load::plan(seed),
             code: |seed, _| format!("rhapsody_sim::load::plan({seed})"),
+        },
+    },
+    Generator {
+        name: "busy",
+        percent: 10,
+        source: Source::Plan {
+            draw: |seed, _| busy::plan(seed),
+            code: |seed, _| format!("rhapsody_sim::busy::plan({seed})"),
         },
     },
 ];

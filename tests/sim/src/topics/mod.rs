@@ -18,6 +18,7 @@ pub(crate) mod maintenance;
 mod manual_edits;
 pub mod migration;
 mod names;
+pub mod neighbours;
 mod nodes;
 mod odd_devices;
 mod operators;
@@ -104,6 +105,7 @@ pub(crate) const ALL: &[(&str, Topic)] = &[
     ("names", names::TOPIC),
     ("records", records::TOPIC),
     ("failed fencing", failed_fencing::TOPIC),
+    ("neighbours", neighbours::TOPIC),
 ];
 
 /// The number of topics.

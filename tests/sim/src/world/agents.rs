@@ -5,7 +5,7 @@ use super::{Event, Stream, World};
 use crate::checks::Checks;
 use crate::machine::{Machine, Running};
 use crate::tally::Fault;
-use crate::topics::{arrangements, leaving, migration, resources};
+use crate::topics::{arrangements, leaving, migration, neighbours, resources};
 use rhapsody_node::{Executed, OpStatus, Operation, OperationId};
 use rhapsody_scheduler::observe::rc::{NOT_CONFIGURED, NOT_RUNNING, OK};
 
@@ -41,6 +41,7 @@ impl World {
     /// Starts an agent. The caller schedules its end.
     pub(super) fn start_agent(&mut self, m: usize, operation: &Operation) -> Outcome {
         Checks::before_operation(self, m, operation);
+        Checks::operation_begins(self, m, operation);
         if operation.task == "stop" {
             Checks::before_stop(self, m, operation);
         }
@@ -51,6 +52,11 @@ impl World {
         let mut outcome = Outcome { duration_ms: self.draw_duration_ms(m, operation), rc: None };
         match (operation.resource.class.as_str(), operation.task.as_str()) {
             ("stonith", "start" | "monitor") => self.call_fence_device(m, operation, &mut outcome),
+            ("ocf", task) if neighbours::is_neighbour(&operation.resource.id) => {
+                if task == "start" {
+                    self.begin_start(m, operation, &outcome);
+                }
+            }
             ("ocf", task) => {
                 // A later fault overrides an earlier one.
                 self.apply_recovery(m, operation, &mut outcome);
@@ -71,6 +77,9 @@ impl World {
 
     /// The duration of an operation that does not hang.
     fn draw_duration_ms(&mut self, m: usize, operation: &Operation) -> u64 {
+        if let Some(duration_ms) = self.neighbours.duration_ms(self.now, operation) {
+            return duration_ms;
+        }
         let task = operation.task.as_str();
         let agent = Stream::agent(m, &operation.resource.id);
         let mut duration_ms = match task {
@@ -192,6 +201,9 @@ impl World {
             Checks::agent_is_killed(self, m, &operation, begun);
         } else if rc == OK && operation.task == "start" {
             self.recoveries.remove(&(m, operation.resource.id.clone()));
+            if self.neighbours.crashes(self.now, &operation.resource.id) {
+                self.machines[m].active.remove(&operation.resource.id);
+            }
         }
         let machine = &mut self.machines[m];
         // The result of a start in place may still be lost, which a real node takes for a killed agent.

@@ -49,7 +49,8 @@ fn cluster_properties(plan: &Plan) -> String {
 }
 
 fn resources(plan: &Plan) -> String {
-    let mut resources = String::new();
+    // Equal actions run in the order of their resources, so the neighbours do the most harm here.
+    let mut resources = plan.neighbours.clone();
     for id in &plan.resources {
         let operations =
             [xml::monitor_every(id, "10s"), xml::start_within(id, "5s"), xml::stop_within(id, "5s")];

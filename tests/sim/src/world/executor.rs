@@ -4,6 +4,7 @@ use super::agents::{GENERIC_ERROR, Outcome};
 use super::{Event, Step, World};
 use crate::checks::Checks;
 use crate::machine::Running;
+use crate::topics::arrangements;
 use rhapsody_node::driver::Call;
 use rhapsody_node::{Executed, OpStatus, OperationId};
 
@@ -18,6 +19,7 @@ impl World {
         let Call { operation, purpose, start_before_ms, .. } = call;
         let (boot, id, mono_ms) = (self.machines[m].boot, operation.id, self.clock(m).mono_ms);
         self.machines[m].purposes.insert(id, purpose);
+        arrangements::on_request(self, m, &operation);
         if start_before_ms.is_some_and(|deadline| mono_ms > deadline) {
             return self.end_without_agent(m, id, OpStatus::NotExecuted, "too late");
         }

@@ -47,6 +47,7 @@ use crate::network::Network;
 use crate::plan::Plan;
 use crate::rng::Rng;
 use crate::tally::{Fault, Tally};
+use crate::topics::neighbours::Neighbours;
 use queue::Queue;
 use rhapsody_node::Input;
 use std::collections::{BTreeMap, BTreeSet};
@@ -75,6 +76,9 @@ pub struct World {
     logins: BTreeMap<&'static str, fencing::Login>,
     /// The scheduler takes up to seconds for each transition.
     pub slow_schedules: bool,
+    /// The time of each run of the scheduler for a large configuration; 0 for a small one.
+    pub(crate) scheduler_ms: u64,
+    pub(crate) neighbours: Neighbours,
     /// Narrow links and slow processors outlast the other faults.
     pub(crate) slowness_is_extended: bool,
     /// Disables the starts that take seconds at random.
@@ -143,6 +147,8 @@ impl World {
             status: status::StatusQueries::default(),
             logins: BTreeMap::new(),
             slow_schedules: false,
+            scheduler_ms: 0,
+            neighbours: Neighbours::default(),
             slowness_is_extended: false,
             prompt_starts: false,
             had_slow_device_start: false,

@@ -64,6 +64,7 @@ impl World {
             Effect::Event(event) | Effect::Warning(event) => {
                 self.log_line(m, || format!("{}: {}", event.code, event.text));
                 self.checks.records.on_event(m, &event);
+                self.checks.follow_fencing(&event);
                 Checks::fenced_only_once(self, m, &event);
                 Checks::note_fenced_peer(self, m, &event);
                 Checks::unresolved_peer_is_spared(self, m, &event);
@@ -100,7 +101,7 @@ impl World {
             self.tally.count(Fault::SlowSchedule);
             self.draws(Stream::Scheduler(m)).between(300, 2500)
         } else {
-            self.draws(Stream::Scheduler(m)).between(1, 5)
+            self.scheduler_ms + self.draws(Stream::Scheduler(m)).between(1, 5)
         };
         let process_id = self.machines[m].process_id;
         self.after(delay_ms, Event::Scheduled { m, process_id, request, transition });

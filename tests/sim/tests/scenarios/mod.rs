@@ -12,6 +12,7 @@ mod fencing;
 mod links;
 mod migrations;
 mod names;
+mod neighbours;
 mod newest_data;
 mod pauses;
 mod power_checks;

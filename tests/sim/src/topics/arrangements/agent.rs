@@ -1,6 +1,6 @@
 //! Models the agent of the promotable clone.
 
-use super::{CRASHED, PROMOTABLE, PROMOTED, PROMOTION_SCORE, checks, stops};
+use super::{CRASHED, PROMOTABLE, PROMOTED, PROMOTION_SCORE, checks, notifications, stops};
 use crate::checks::Checks;
 use crate::machine::Machine;
 use crate::world::{GENERIC_ERROR, World};
@@ -56,8 +56,10 @@ pub fn apply_success(machine: &mut Machine, operation: &Operation) -> Option<i32
 
 /// Called when the result of a successful operation is queued. After its start, the agent sets its promotion score.
 pub(crate) fn after_success(world: &mut World, m: usize, operation: &Operation) {
-    if operation.resource.id == PROMOTABLE && operation.task == "start" {
-        set_score(world, m);
+    match (operation.resource.id.as_str(), operation.task.as_str()) {
+        (PROMOTABLE, "start") => set_score(world, m),
+        (PROMOTABLE, "promote") => notifications::on_promoted(world, m, operation),
+        _ => {}
     }
 }
 

@@ -2,11 +2,13 @@
 
 mod agent;
 mod checks;
+mod notifications;
 mod stops;
 
 pub use agent::apply_success;
 pub(crate) use agent::replica_score;
 pub(crate) use agent::{after_success, before_operation};
+pub(crate) use notifications::{Notifications, on_request};
 pub(crate) use stops::LastStop;
 
 use super::Topic;

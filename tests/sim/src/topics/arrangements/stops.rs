@@ -18,6 +18,8 @@ pub(crate) struct LastStop {
     boot: u64,
     /// The number of the last view that its node had installed.
     view: u64,
+    /// The DC of that view has ordered it.
+    is_ordered: bool,
 }
 
 /// Whether the operation ends what this entry of `Machine::active` stands for.
@@ -50,7 +52,11 @@ pub(super) fn keeps_order_across_machines(world: &mut World, m: usize, operation
             && world.machines[m].active.contains(first)
             && !is_kept_elsewhere(world)
         {
-            let stop = LastStop { machine: m, boot: world.machines[m].boot, view: operation.view };
+            // A node that has lost its view or its quorum stops its resources by itself.
+            let belief = world.machines[m].node().map(|node| node.belief());
+            let is_ordered =
+                belief.is_some_and(|it| it.view.is_some_and(|view| view.quorum.quorate == it.quorate));
+            let stop = LastStop { machine: m, boot: world.machines[m].boot, view: operation.view, is_ordered };
             world.checks.last_stops.insert(first, stop);
         } else if begins(operation, then) && world.plan.constraints.contains(id) {
             check_start(world, m, operation, first);
@@ -80,8 +86,9 @@ fn check_start(world: &mut World, m: usize, operation: &Operation, first: &str) 
         other.node().is_some_and(|node| node.monitored().any(|(resource, _)| resource.id == first))
     };
     let has_crashed_copy = world.machines.iter().any(|other| other.id != machine.id && monitors_first(other));
+    let is_too_late = stop.view > operation.view || (stop.view == operation.view && !stop.is_ordered);
     let exemptions = [
-        (Exemption::StopIsAFaultOfTheView, is_unseen || stop.view >= operation.view),
+        (Exemption::StopIsAFaultOfTheView, is_unseen || is_too_late),
         (Exemption::SecondCopyHasCrashed, !world.plan.fencing && has_crashed_copy),
     ];
     let text = format!(
