@@ -89,6 +89,11 @@ impl Task {
         !matches!(self, Task::Notify | Task::Cancel)
     }
 
+    /// Whether it changes the state of its resource.
+    pub(crate) fn changes_state(&self) -> bool {
+        self.is_recorded() && *self != Task::Monitor
+    }
+
     /// The key of its entry in the operation history.
     pub fn slot(&self, interval_ms: u64) -> String {
         if interval_ms > 0 || self.is_migration() {

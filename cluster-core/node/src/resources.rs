@@ -2,6 +2,8 @@
 //!
 //! Such a name is a primitive's id, with an instance number for a unique clone (`web:3`).
 
+pub(crate) mod attribute_readers;
+pub(crate) mod families;
 pub(crate) mod leftovers;
 pub(crate) mod relations;
 mod selection;

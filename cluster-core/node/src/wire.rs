@@ -221,6 +221,9 @@ pub enum Submission {
         /// For a retried change: the configuration that an earlier DC prepared for it.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         made: Option<Stamp>,
+        /// It sets an attribute and is no agent's, so it may wait for one run of the scheduler.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        may_wait: bool,
     },
     /// An agent's request that consists of records.
     Records { request: u64, edits: Vec<Edit> },

@@ -4,8 +4,8 @@
 use crate::plan::{FIRST_MS, Plan, SETUP_MS};
 use crate::rng::Rng;
 use crate::topics::arrangements::{self, PROMOTABLE, PROMOTED, PROMOTION_SCORE, replica_score};
-use crate::topics::neighbours::{self, Crowd, END_MS, SLOTS, TESTED_ATTRIBUTE};
 use crate::topics::attribute;
+use crate::topics::neighbours::{self, Crowd, END_MS, SLOTS, TESTED_ATTRIBUTE};
 use crate::world::{Event, World};
 use crate::xml;
 use rhapsody_cib::{Cib, nvpair};
@@ -131,16 +131,13 @@ impl Scene {
         plan.inject(SETUP_MS, "no start is slow by chance", |world| world.prompt_starts = true);
         neighbours::add(&mut plan, self.crowd, CROWD_MS);
         let scene = self.clone();
-        plan.inject(SETUP_MS, "the scene", {
-            let scene = self.clone();
-            move |world| world.log_line(0, || format!("{scene:?}"))
-        });
         plan.inject(CROWD_MS + 2000, "changes keep coming", move |world| scene.begin_writing(world));
         self.add_incident(&mut plan, CROWD_MS + rng.between(6000, 14_000));
         plan
     }
 
     fn begin_writing(&self, world: &mut World) {
+        world.log_line(self.crowd.machine, || format!("{self:?}"));
         for task in ["notify", "promote"] {
             neighbours::slow_down(world, PROMOTABLE, task, self.notice_ms);
         }
@@ -205,7 +202,9 @@ impl Scene {
                     neighbours::slow_down(world, ARCHIVE, "stop", END_MS);
                     insist(world, |cib| set_target_role(cib, "Stopped"));
                 });
-                plan.inject(at - 1000, "enable", |world| insist(world, |cib| set_target_role(cib, "Started")));
+                plan.inject(at - 1000, "enable", |world| {
+                    insist(world, |cib| set_target_role(cib, "Started"))
+                });
                 plan.inject(at, "power cut", move |world| cut_power(world, m));
             }
         }

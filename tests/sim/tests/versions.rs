@@ -234,26 +234,24 @@ fn nothing_starts_while_a_refused_node_runs_unknown_resources() {
         plan.add_resource("slow", ("priority", "0"), "n1");
         for (m, at) in [(1, 6_000), (2, 12_000)] {
             plan.inject(at, "upgrade", move |world| {
+                world.checks.mark_disturbed(Some(m), 30_000);
                 world.machines[m].speaks = SPEAKS;
                 replace_program(world, m, Departure::CleanShutdown);
             });
             start_again(&mut plan, at + 2_000, m);
         }
+        plan.inject(1, "no slow starts", |world| world.prompt_starts = true);
         plan.inject(11_000, "a slow stop", |world| neighbours::slow_down(world, "slow", "stop", 9_000));
-        plan.inject(28_000, "upgrade", |world| {
-            if !world.machines[1..].iter().any(|machine| machine.active.contains("slow")) {
-                Checks::fail(world, "the upgraded nodes have not taken over".to_owned());
-            }
-            world.machines[0].speaks = SPEAKS;
-            replace_program(world, 0, Departure::Killed);
-        });
+        plan.inject(24_000, "stop", |world| replace_program(world, 0, Departure::CleanShutdown));
+        plan.inject(28_000, "upgrade", |world| world.machines[0].speaks = SPEAKS);
+        start_again(&mut plan, 28_500, 0);
         let report = run(seed, plan, true);
         assert_passed_without_fencing(seed, &report);
         // Without fencing, S1 allows for a second copy.
-        let line_of = |what: &str| report.log.iter().position(|line| line.contains(what));
-        let takeover = line_of("n2 EXEC start slow").or(line_of("n3 EXEC start slow"));
-        let seconds = |line: usize| report.log[line].split_whitespace().next()?.parse::<f64>().ok();
-        assert!(takeover.and_then(seconds).is_some_and(|at| at > 21.0), "seed {seed}: {takeover:?}");
+        let starts = report.log.iter().filter(|line| line.contains("EXEC start slow"));
+        let mut times = starts.filter_map(|line| line.split_whitespace().next()?.parse::<f64>().ok());
+        assert!(!times.any(|at| (6.0..24.0).contains(&at)), "seed {seed}");
+        assert!(report.log.iter().any(|line| line.contains("starts_wait: ")), "seed {seed}");
     }
 }
 

@@ -202,7 +202,7 @@ impl Connection {
     /// Returns when the loop has handled the request, which may be before its response.
     fn pass_to_loop(&self, id: u64, request: Request, is_brief: bool) -> anyhow::Result<()> {
         let (sender, released) = sync_channel(0);
-        let is_change = matches!(request, Request::Apply { .. });
+        let is_change = matches!(request, Request::Apply { .. } | Request::SetAttribute { .. });
         let operation = is_change.then(|| callers::operation_of(&self.shared.operations, self.pid)).flatten();
         let requester = Requester { client: self.client, id, operation, is_brief };
         let slot = RequestSlot { _sender: sender };

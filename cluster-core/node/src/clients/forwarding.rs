@@ -34,6 +34,8 @@ pub(super) struct Pending {
     request: Request,
     /// If the request is an agent's: its records, which are sent in its place.
     records: Vec<Edit>,
+    /// The request sets an attribute, and is no agent's.
+    may_wait: bool,
     /// When the records stop waiting for a fence race, in monotonic milliseconds.
     race_wait_ends: u64,
     /// In monotonic milliseconds.
@@ -66,6 +68,7 @@ impl Pending {
         Pending {
             request,
             records,
+            may_wait: false,
             race_wait_ends: 0,
             deadline,
             sent_to: None,
@@ -128,9 +131,10 @@ impl Clients {
             Request::Apply { .. } if cx.last_view().is_some() => CHANGE_TIMEOUT_MS,
             _ => TIMEOUT_MS,
         };
+        let may_wait = caller.is_none() && matches!(request, Request::SetAttribute { .. });
         let pending = Pending::new(request, records, cx.now.mono_ms + timeout_ms);
         let race_wait_ends = caller.map_or(0, |caller| cx.race_wait_ends(caller));
-        self.pending.insert(id, Pending { race_wait_ends, ..pending });
+        self.pending.insert(id, Pending { may_wait, race_wait_ends, ..pending });
         self.send_to_dc(cx, id);
     }
 
@@ -151,11 +155,18 @@ impl Clients {
             let submission = if pending.sends_records() {
                 Submission::Records { request: id, edits: pending.records.clone() }
             } else {
-                Submission::Request { request: id, json: request.to_json(), made: prepared }
+                Submission::Request {
+                    request: id,
+                    json: request.to_json(),
+                    made: prepared,
+                    may_wait: pending.may_wait,
+                }
             };
             cx.send(view.dc, Message::Submit { view: view.id, submission });
         } else if pending.sends_records() {
             cx.emit(Effect::Records(origin, pending.records.clone(), pending.race_wait_ends));
+        } else if pending.may_wait {
+            cx.emit(Effect::AttributeOfClient(origin, request));
         } else {
             cx.emit(Effect::Request(origin, request, prepared));
         }
@@ -324,7 +335,8 @@ impl Context<'_> {
         if view.dc == self.me() {
             self.emit(Effect::Request(Origin { node: self.me(), request: id }, request, None));
         } else {
-            let submission = Submission::Request { request: id, json: request.to_json(), made: None };
+            let submission =
+                Submission::Request { request: id, json: request.to_json(), made: None, may_wait: false };
             self.send(view.dc, Message::Submit { view: view.id, submission });
         }
     }

@@ -51,6 +51,8 @@ extends!(Reads, cluster: Cluster<'a>);
 pub(crate) enum Effect {
     /// A request for this node's controller, with the configuration that an earlier DC prepared for it.
     Request(Origin, Request, Option<Stamp>),
+    /// The same for an attribute that no agent sets.
+    AttributeOfClient(Origin, Request),
     /// An agent's records for this node's controller, and the time at which they stop waiting for a fence race.
     Records(Origin, Vec<Edit>, u64),
     /// The DC was asked to let this node detach.
@@ -97,6 +99,11 @@ impl Clients {
 
     pub fn expect_from_operation(&mut self, id: u64, caller: Caller) {
         self.from_operations.insert(id, caller);
+    }
+
+    /// Called for a request that is answered here, and so is never forwarded.
+    pub fn forget_caller(&mut self, id: u64) {
+        self.from_operations.remove(&id);
     }
 
     /// Forgets a forwarded request whose client has disconnected.

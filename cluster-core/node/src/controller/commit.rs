@@ -93,8 +93,13 @@ impl Controller {
             return;
         }
         let Some(view) = cx.view() else { return };
+        let is_new_from_client =
+            change.origin.is_some() && !change.committed && change.recording_until.is_none();
         match cx.decision_on(change, view) {
             Decision::Wait => {}
+            Decision::Commit { .. } if is_new_from_client && self.does_commit_wait(cx) => {
+                self.outpaced.holds_commit = true
+            }
             Decision::Commit { needs_witness, slow_members } => {
                 let recording = if needs_witness { self.record_change(cx) } else { Recording::Settled };
                 if recording != Recording::Awaited {

@@ -31,10 +31,10 @@ impl Controller {
                 && cx.action_node(action) == Some(node)
         };
         let is_schedule_current = match self.phase.runner() {
-            Some(runner) => runner.aborted.is_none() && !runner.waiting().any(determines_state),
+            Some(runner) => !runner.waiting().any(determines_state),
             None => self.term.dirty_since.is_none() && matches!(self.phase, Phase::Idle),
         };
-        is_schedule_current && cx.log.is_applied() && !self.is_busy(cx, node)
+        is_schedule_current && self.owed.is_empty() && cx.log.is_applied() && !self.is_busy(cx, node)
     }
 
     /// A detached node that falls silent or does not return in time is lost, if fencing is enabled.
@@ -64,8 +64,16 @@ impl Controller {
 
     /// Records the state of the nodes that have no protocol version in common with this one. They cannot join, but they
     /// are alive, and must not be fenced as lost. Such a node counts as shut down if its heartbeats show that it runs
-    /// nothing, and otherwise as detached.
+    /// nothing, and as detached if the view knows what it runs. Otherwise it may run anything, so
+    /// [all starts wait](super::unresolved).
     pub(super) fn tick_incompatible_peers(&mut self, cx: &mut Context) {
+        let now = cx.now.mono_ms;
+        // Such a node falls silent also when it is stopped for its upgrade, so it gets as long as a detached one.
+        self.unknown_peers.retain(|node, until| {
+            let is_heard = cx.membership.incompatible_peers(cx).contains(node);
+            let is_settled = cx.state_of(*node).is_some_and(|state| state.member || state.fenced);
+            !is_settled && (is_heard || (cx.options().fencing_enabled() && now < *until))
+        });
         for node in cx.membership.incompatible_peers(cx) {
             let beacon = &cx.net().rows[&node].beacon;
             let (advertised_incarnation, runs_nothing) = (beacon.incarnation, beacon.empty);
@@ -74,11 +82,22 @@ impl Controller {
             if beacon.speaks == UNREADABLE || state.is_some_and(|state| state.member || state.fenced) {
                 continue;
             }
-            if runs_nothing && state.is_none_or(|state| state.expected || state.detached) {
-                cx.sequence(Entry::Left { node, incarnation: advertised_incarnation });
-            } else if !runs_nothing && state.is_none_or(|state| !state.detached) {
-                let incarnation = state.map_or(0, |state| state.incarnation);
-                cx.sequence(Entry::Away { node, incarnation, detached: true });
+            let known = state.filter(|state| state.expected || state.detached);
+            if runs_nothing {
+                self.unknown_peers.remove(&node);
+                if known.is_some() || state.is_none() {
+                    cx.sequence(Entry::Left { node, incarnation: advertised_incarnation });
+                }
+            } else if let Some(state) = known {
+                if !state.detached {
+                    cx.sequence(Entry::Away { node, incarnation: state.incarnation, detached: true });
+                }
+            } else if self.unknown_peers.insert(node, now + ABSENCE_MS).is_none() {
+                let node = cx.name(node);
+                let text =
+                    format!("no service starts, because {node} is refused and may run any; upgrade {node}");
+                let fields = serde_json::json!({ "node": node });
+                cx.event(text, EventData::Other { code: "starts_wait".to_owned(), fields });
             }
             // The wait for the node's return starts only when its heartbeats end.
             self.absent.remove(&node);
@@ -90,7 +109,7 @@ impl Controller {
     pub(crate) fn leave_without_fencing(&mut self, cx: &mut Context) {
         let Some(peer) = cx.yields_to_peer().filter(|_| cx.lost_peer().is_some()) else { return };
         let me = cx.me();
-        let Some(runner) = self.phase.runner().filter(|runner| runner.aborted.is_none()) else { return };
+        let Some(runner) = self.phase.runner() else { return };
         let is_own_shutdown =
             |action: &Action| Task::of(action) == Task::Shutdown && cx.action_node(action) == Some(me);
         let is_shutdown_scheduled = runner.waiting().any(is_own_shutdown);

@@ -1,7 +1,8 @@
 //! Initiates the actions of the running transition.
 
 use super::in_flight::GRACE_MS;
-use super::{Context, Controller, Effect, InFlightOp, Phase, Reads};
+use super::owed::NOTIFY_DRAIN_MS;
+use super::{Context, Controller, Effect, InFlightOp, Reads};
 use crate::NodeId;
 use crate::bugs::planted;
 use crate::context::Emitted;
@@ -12,42 +13,57 @@ use crate::replica::entry::{Entry, Intent};
 use crate::resources::primitive;
 use crate::resources::settings::requires_fencing;
 use crate::transition::op_key;
-use crate::transition::runner::Runner;
+use crate::transition::runner::{Occupancy, Runner};
+use crate::transition::slots::Slot;
 use rhapsody_protocol::EventData;
-use rhapsody_transition::{Action, ActionKind};
+use rhapsody_transition::{Action, ActionId, ActionKind};
 
 /// How long a shutdown waits for other members' operations.
 const SHUTDOWN_WAIT_MS: u64 = 5_000;
 /// Each action is sent to each member. After this many messages the rest waits for the next step, which is due at once,
 /// so that a large transition does not starve other inputs.
 pub(super) const MESSAGES_PER_STEP: usize = 256;
-/// A safeguard for the loop in which each confirmed action may make others ready.
-const ROUNDS_MAX: usize = 100_000;
 
 impl Controller {
-    /// Initiates the ready actions, and those that become ready by that, until all have to wait.
+    /// Initiates the ready actions, and those that become ready by that, until all have to wait. An action that is held
+    /// back is set aside until the next call, so that it takes no slot.
     pub(super) fn fire_ready(&mut self, cx: &mut Context) {
-        self.with_runner(|runner| runner.resume(cx.now.mono_ms));
-        for _ in 0..ROUNDS_MAX {
-            if !cx.may_act() || cx.is_message_budget_spent() {
-                return;
-            }
-            let Some(runner) = self.phase.runner_mut() else { return };
-            let mut ready = runner.ready_ids();
-            // A shutdown ends the view and the transition, so it goes last.
-            ready.sort_by_cached_key(|id| {
-                runner.action(*id).is_some_and(|action| Task::of(action) == Task::Shutdown)
-            });
-            let mut has_fired = false;
-            for id in ready {
-                let action = self.phase.runner().and_then(|runner| runner.action(id));
-                let Some(action) = action.filter(|_| !cx.is_message_budget_spent()).cloned() else { return };
-                has_fired |= self.defer_for_name(cx, &action) || self.try_fire(cx, &action);
-            }
-            if !has_fired {
-                return;
+        let Some(runner) = self.phase.runner_mut().filter(|_| cx.may_act()) else { return };
+        runner.resume(cx.now.mono_ms);
+        if runner.next_ready(&Occupancy::default()).is_none() {
+            return;
+        }
+        let (mut occupancy, mut counted) = (self.occupancy(), self.term.in_flight.len());
+        while let Some(id) = self.phase.runner_mut().and_then(|runner| runner.next_ready(&occupancy))
+            && !cx.is_message_budget_spent()
+        {
+            let action = self.unless_held_back(cx, id).cloned();
+            let Some(action) = action.filter(|it| self.defer_for_peer(cx, it) || self.try_fire(cx, it))
+            else {
+                self.with_runner(|runner| runner.defer(id, 0));
+                continue;
+            };
+            if self.term.in_flight.len() > counted
+                && let Some(node) = cx.action_node(&action)
+                && let Some(op) = self.term.in_flight.get(&(node, op_key(&Task::of(&action), &action.key)))
+            {
+                op.occupy(node, &mut occupancy);
+                counted += 1;
             }
         }
+    }
+
+    fn unless_held_back(&self, cx: &Reads, id: ActionId) -> Option<&Action> {
+        let running = self.phase.running()?;
+        let (action, slot) = (running.runner.action(id)?, running.runner.slot(id));
+        let is_stale =
+            running.usable.as_ref().is_some_and(|it| !it.includes(cx, self.families(cx), action, slot));
+        let is_operation = action.kind == ActionKind::Resource
+            && !matches!(Task::of(action), Task::LrmDelete | Task::Delete);
+        let operation = cx.action_node(action).zip(action.resource.as_ref()).filter(|_| is_operation);
+        let waits =
+            is_stale || operation.is_some_and(|(node, it)| self.is_held_back(cx, action, node, &it.id));
+        (!waits).then_some(action)
     }
 
     fn with_runner(&mut self, update: impl FnOnce(&mut Runner)) {
@@ -71,7 +87,7 @@ impl Controller {
             (ActionKind::Cluster, Task::Shutdown) => return self.try_shutdown(cx, action),
             (_, Task::ClearFailcount) => self.clear_fail_count(cx, action),
             (_, Task::LrmDelete | Task::Delete) => self.erase_history(cx, action),
-            (ActionKind::Resource, _) => return self.try_operation(cx, action),
+            (ActionKind::Resource, _) => self.request_operation(cx, action),
             (_, task) => {
                 // An unknown cluster action must not be skipped silently.
                 let data = EventData::UnknownAction { key: action.key.to_string() };
@@ -113,22 +129,28 @@ impl Controller {
 
     /// Starts or continues a shutdown's wait for the other members' operations. Returns false when the wait is over.
     ///
-    /// It normally lasts at most [`SHUTDOWN_WAIT_MS`], and keeps notifications from being repeated or lost. It has no
-    /// limit if the shutdown would take quorum from the remaining members, whose watchdogs would fire during their
-    /// operations.
+    /// It keeps notifications from being repeated or lost. It has no limit if the shutdown would take quorum from the
+    /// remaining members, whose watchdogs would fire during their operations.
     fn keep_shutdown_waiting(&mut self, cx: &Reads) -> bool {
         let now = cx.now.mono_ms;
-        let is_transition_busy = self.phase.runner().is_some_and(|runner| runner.in_flight() > 0);
-        if (is_transition_busy || !self.term.in_flight.is_empty()) && cx.shutdown_starves_watchdogs() {
+        let is_busy = self.phase.runner().is_some_and(|runner| runner.in_flight() > 0)
+            || !self.term.in_flight.is_empty()
+            || !self.owed.is_empty();
+        if is_busy && cx.shutdown_starves_watchdogs() {
             return true;
         }
-        let until = *self.term.leave_at.get_or_insert(now + SHUTDOWN_WAIT_MS);
-        if is_transition_busy && now < until {
+        self.term.leaving_since.get_or_insert(now);
+        if is_busy && self.shutdown_waits_until().is_some_and(|until| now < until) {
             cover!(ShutdownAwaitsOthers);
             return true;
         }
-        self.term.leave_at = None;
+        self.term.leaving_since = None;
         false
+    }
+
+    pub(super) fn shutdown_waits_until(&self) -> Option<u64> {
+        let owed_ms = if self.owed.is_empty() { 0 } else { NOTIFY_DRAIN_MS };
+        Some(self.term.leaving_since? + SHUTDOWN_WAIT_MS + owed_ms)
     }
 
     fn clear_fail_count(&mut self, cx: &mut Context, action: &Action) {
@@ -155,14 +177,13 @@ impl Controller {
     }
 
     /// Requests an operation of a resource's agent, or defers it if a delay applies.
-    fn try_operation(&mut self, cx: &mut Context, action: &Action) -> bool {
+    fn request_operation(&mut self, cx: &mut Context, action: &Action) {
         let (Some(node), Some(resource)) = (cx.action_node(action), &action.resource) else {
             self.fail_action(action);
-            self.abort_transition(cx, &format!("no member can perform {}", action.key));
-            return true;
+            return self.abort_transition(cx, &format!("no member can perform {}", action.key));
         };
-        if self.is_held_back(cx, action, node, &resource.id) {
-            return false;
+        if self.term.announcements.is_delivered(node, action) {
+            return self.confirm_action(action);
         }
         // Without quorum, nothing may delay the end of a service (invariant S2 in protocol.md).
         let is_urgent = !cx.may_decide() && matches!(Task::of(action), Task::Stop | Task::Demote);
@@ -173,7 +194,6 @@ impl Controller {
             }
             _ => self.fire_operation(cx, action, node),
         }
-        true
     }
 
     fn fire_operation(&mut self, cx: &mut Context, action: &Action, node: NodeId) {
@@ -189,7 +209,7 @@ impl Controller {
             return self.abort_transition(cx, &format!("{} is not a member", cx.name(node)));
         };
         if matches!(intent.task, Task::Start | Task::Promote)
-            && matches!(&self.phase, Phase::Running { frozen, .. } if frozen.contains(&intent.resource.id))
+            && self.phase.running().is_some_and(|running| running.frozen.contains(&intent.resource.id))
         {
             cover!(FrozenStartRefused);
             return self.fail_action(action);
@@ -200,27 +220,32 @@ impl Controller {
             intent.timeout_ms =
                 intent.timeout_ms.max(cx.replica.deleted().stop_timeout_ms(&intent.resource.id));
         }
+        let slot = self.phase.runner().map_or(Slot::None, |runner| runner.slot(action.id));
         self.with_runner(|runner| runner.mark_in_flight(action.id));
-        self.sequence_intent(cx, intent);
+        self.sequence_intent(cx, intent, slot);
     }
 
     /// Sends the operation to its node, and records it as in flight. If an aborted transition or an earlier DC has
     /// started the same operation, its result is awaited instead.
-    fn sequence_intent(&mut self, cx: &mut Context, intent: Intent) {
+    pub(super) fn sequence_intent(&mut self, cx: &mut Context, intent: Intent, slot: Slot) {
         let key = (intent.node, op_key(&intent.task, &intent.key));
         if self.term.in_flight.contains_key(&key) {
-            if intent.task.is_reload() {
-                // The running reload may have older parameters, which the scheduler will then notice.
-                self.schedule_again(cx);
-            }
             return;
         }
+        self.term.announcements.on_intent(&intent);
+        // A notification may have to queue behind a start of its resource, and no stop must wait for that.
+        let is_queued =
+            || self.in_flight_on(intent.node).any(|op| op.resource == intent.resource.id && !op.is_release);
         let op = InFlightOp {
             transition_key: intent.transition_key.clone(),
             deadline: cx.now.mono_ms + intent.timeout_ms + intent.delay_ms() + GRACE_MS,
             resource: intent.resource.id.clone(),
             task: intent.task.clone(),
             adopted: false,
+            requested_at: cx.now.mono_ms,
+            is_release: matches!(intent.task, Task::Stop | Task::Demote)
+                || (slot == Slot::Release && !is_queued()),
+            drains_until: None,
         };
         self.term.in_flight.insert(key, op);
         cx.sequence(Entry::Intent(Box::new(intent)));
@@ -232,11 +257,14 @@ impl Controller {
         // A stop on the target of a migration waits for the source, because the resource could arrive after the stop.
         let awaits_migration = task == Task::Stop
             && cx.state_of(node).is_some_and(|state| cx.may_yet_arrive(state, resource) && cx.may_decide());
+        let awaits_other_values = self.term.announcements.differs(node, action)
+            && self.term.in_flight.contains_key(&(node, action.key.clone()));
         awaits_migration
+            || awaits_other_values
             || self.awaits_barrier(action)
             || cx.is_fenced_or_dismissed(node)
             || self.moves_to_fencing_target(cx, resource)
-            || self.awaits_related(action, node, resource)
+            || self.awaits_related(cx, action, node, resource)
             || self.awaits_unplanned(cx, action, resource)
             || self.awaits_state_change(cx, node, resource, &task, &action.key)
     }
@@ -271,13 +299,8 @@ impl Controller {
             return false;
         }
         let same_operation = (node, op_key(task, key));
-        let mut on_node = self
-            .term
-            .in_flight
-            .range((node, String::new())..)
-            .take_while(|((op_node, _), _)| *op_node == node);
         !self.term.in_flight.contains_key(&same_operation)
-            && on_node.any(|(_, op)| op.changes_state() && op.resource == resource)
+            && self.in_flight_on(node).any(|op| op.changes_state() && op.resource == resource)
     }
 }
 
@@ -298,7 +321,7 @@ impl Context<'_> {
 
 impl Reads<'_> {
     /// Whether an operation is confirmed without being run.
-    fn is_skipped_operation(&self, action: &Action, node: NodeId) -> bool {
+    pub(super) fn is_skipped_operation(&self, action: &Action, node: NodeId) -> bool {
         // Nothing runs on a detached node; the action can only be the cancellation of a monitor.
         if self.state_of(node).is_some_and(|state| state.detached) {
             return true;
@@ -312,7 +335,7 @@ impl Reads<'_> {
     }
 
     /// Whether a member is fenced or dismissed. It will not be in the next view, which gets a new transition.
-    fn is_fenced_or_dismissed(&self, node: NodeId) -> bool {
+    pub(super) fn is_fenced_or_dismissed(&self, node: NodeId) -> bool {
         let Some(incarnation) = self.view().and_then(|view| view.members.get(&node)) else { return false };
         let is_fenced = self.fencer.has_fenced(node, *incarnation);
         cover!(FencedMemberSkipped, is_fenced);

@@ -1,5 +1,6 @@
 //! The operations that the DC has requested, and whose results it awaits. They outlive their transition.
 
+use super::aborts::DRAIN_MS;
 use super::{Context, Controller, Reads};
 use crate::NodeId;
 use crate::membership::ViewInstalled;
@@ -7,6 +8,7 @@ use crate::ocf::Task;
 use crate::replica::entry::Outcome;
 use crate::replica::status::OpRecord;
 use crate::transition::op_key;
+use crate::transition::runner::Occupancy;
 use rhapsody_protocol::EventData;
 
 /// Added to an operation's timeout, for the network and the node's queue.
@@ -26,16 +28,43 @@ pub(super) struct InFlightOp {
     pub task: Task,
     /// It was started in an earlier view.
     pub adopted: bool,
+    /// 0 if it was adopted.
+    pub requested_at: u64,
+    /// It counts against the limit of the stops.
+    pub is_release: bool,
+    /// Until when its family waits for its result; `None` before the first change since its request.
+    pub drains_until: Option<u64>,
 }
 
 impl InFlightOp {
     /// Whether the operation changes the state of its resource.
     pub fn changes_state(&self) -> bool {
-        self.task.is_recorded() && self.task != Task::Monitor
+        self.task.changes_state()
+    }
+
+    /// Counts the operation against the limits of its node, and of the cluster.
+    pub fn occupy(&self, node: NodeId, occupancy: &mut Occupancy) {
+        for taken in [occupancy.nodes.entry(node).or_default(), &mut occupancy.cluster] {
+            taken.operations += 1;
+            taken.releases += u32::from(self.is_release);
+            taken.migrations += u32::from(self.task.is_migration());
+        }
     }
 }
 
 impl Controller {
+    pub(super) fn occupancy(&self) -> Occupancy {
+        let mut occupancy = Occupancy::default();
+        self.term.in_flight.iter().for_each(|((node, _), op)| op.occupy(*node, &mut occupancy));
+        occupancy
+    }
+
+    /// The operations in flight on a node.
+    pub(super) fn in_flight_on(&self, node: NodeId) -> impl Iterator<Item = &InFlightOp> {
+        let from_node = self.term.in_flight.range((node, String::new())..);
+        from_node.take_while(move |((op_node, _), _)| *op_node == node).map(|(_, op)| op)
+    }
+
     /// Takes over the operations that the status shows as pending on the members of a new view.
     pub(super) fn adopt_operations(&mut self, cx: &Reads, installed: &ViewInstalled) {
         for (id, state) in &cx.status().nodes {
@@ -56,6 +85,9 @@ impl Controller {
             resource: resource.to_owned(),
             task: op.task.clone(),
             adopted: true,
+            requested_at: 0,
+            is_release: matches!(op.task, Task::Stop | Task::Demote),
+            drains_until: Some(cx.now.mono_ms + DRAIN_MS),
         });
     }
 

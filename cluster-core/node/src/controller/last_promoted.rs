@@ -4,6 +4,7 @@ use super::{Context, Controller, Reads};
 use crate::coverage::cover;
 use crate::ocf::Task;
 use crate::replica::entry::Outcome;
+use crate::resources::attribute_readers::Concern;
 use crate::resources::base;
 use crate::transition::last_promoted::{AwaitedStart, LastPromoted};
 use rhapsody_protocol::EventData;
@@ -64,7 +65,7 @@ impl Controller {
     pub(super) fn promote_after_start(&mut self, cx: &mut Context, outcome: &Outcome) {
         let id = base(&outcome.resource.id);
         if outcome.record.task == Task::Start && self.promotion_waits.0.contains_key(id) {
-            self.abort_transition(cx, &format!("the start of {id} has ended"));
+            self.abort_for(cx, &Concern::of_state(id), &format!("the start of {id} has ended"));
         }
     }
 

@@ -3,6 +3,8 @@
 //! A `Controller` exists while the last installed view names this node as the DC. Operations that it leaves in flight
 //! are pending in the status, and its successor adopts them.
 
+mod aborts;
+mod announcements;
 mod backoff;
 mod barrier;
 mod changes;
@@ -18,6 +20,8 @@ mod last_promoted;
 mod no_quorum;
 mod node_list;
 mod outcome;
+mod outpaced;
+mod owed;
 mod primaries;
 mod receipts;
 mod records;
@@ -40,6 +44,8 @@ use crate::invariant::{Checked, ensure};
 use crate::membership::ViewInstalled;
 use crate::replica::config::{Configuration, Stamp};
 use crate::replica::entry::{Entry, Origin};
+use crate::resources::attribute_readers::{AttributeReaders, Concern};
+use crate::resources::families::Families;
 use crate::transition::runner::Runner;
 use crate::transport::Transport;
 use crate::{Incarnation, NodeId};
@@ -50,12 +56,16 @@ use related::Related;
 use removal::StopLeases;
 use rhapsody_protocol::{CoreError, Response};
 use rhapsody_transition::Action;
+use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use tickets::PendingTicket;
+use unplanned::Unplanned;
 
 #[derive(Default)]
 pub(crate) struct Controller {
     phase: Phase,
+    owed: owed::Owed,
+    outpaced: outpaced::Outpaced,
     term: Term,
     changes: Changes,
     turns: turns::Turns,
@@ -74,6 +84,8 @@ pub(crate) struct Controller {
     dampened: BTreeMap<String, u64>,
     /// Until when each detached node is awaited.
     absent: BTreeMap<NodeId, u64>,
+    /// The refused nodes that may run any resource, and until when each is awaited.
+    unknown_peers: BTreeMap<NodeId, u64>,
     tickets: Vec<PendingTicket>,
     waiters: Vec<Waiter>,
     /// Work that traverses the whole configuration was already done for the current input. More of it waits for the
@@ -95,27 +107,43 @@ enum Phase {
     Scheduling {
         request: u64,
         since: u64,
-        /// The scheduler's input has changed since, so its result will be dropped.
-        stale: bool,
+        /// What has changed in the scheduler's input since. Unless it is empty, the result is stale.
+        changed: Concern,
     },
-    Running {
-        runner: Box<Runner>,
-        /// Resources that must not start under `no-quorum-policy=freeze`.
-        frozen: BTreeSet<String>,
-        related: Related,
-        /// Operations in flight that this transition does not contain.
-        unplanned: Vec<InFlightOp>,
-    },
+    Running(Box<Running>),
+}
+
+/// A transition, and what holds its actions back besides their inputs.
+struct Running {
+    runner: Box<Runner>,
+    since: u64,
+    /// Resources that must not start under `no-quorum-policy=freeze`.
+    frozen: BTreeSet<String>,
+    related: Related,
+    unplanned: Unplanned,
+    /// For a stale result, the actions that still hold.
+    usable: Option<outpaced::Usable>,
 }
 
 impl Phase {
+    fn running(&self) -> Option<&Running> {
+        if let Phase::Running(running) = self { Some(running) } else { None }
+    }
+
     fn runner(&self) -> Option<&Runner> {
-        if let Phase::Running { runner, .. } = self { Some(runner) } else { None }
+        self.running().map(|running| &*running.runner)
     }
 
     fn runner_mut(&mut self) -> Option<&mut Runner> {
-        if let Phase::Running { runner, .. } = self { Some(runner) } else { None }
+        if let Phase::Running(running) = self { Some(&mut running.runner) } else { None }
     }
+}
+
+/// What the DC derives from the configuration in force, when it first needs it.
+#[derive(Default)]
+struct Derived {
+    families: OnceCell<Families>,
+    attribute_readers: OnceCell<AttributeReaders>,
 }
 
 /// State that belongs to one view.
@@ -125,10 +153,12 @@ struct Term {
     dirty_since: Option<u64>,
     in_flight: BTreeMap<OpKey, InFlightOp>,
     backoff: backoff::Backoff,
+    announcements: announcements::Announcements,
+    derived: Derived,
     /// The numbers of entries that the transition caused, and that therefore do not abort it.
     expected_entries: BTreeSet<u64>,
-    /// Until when a node that is ready to shut down waits for the other members' operations.
-    leave_at: Option<u64>,
+    /// Since when a node that is ready to shut down waits for the other members' operations.
+    leaving_since: Option<u64>,
     /// Nodes that have asked to detach.
     detaching: BTreeMap<NodeId, Incarnation>,
     /// The number of the first of the two entries of a [`standing`] change.
@@ -220,6 +250,14 @@ impl Controller {
         self.resume_change(cx, installed);
     }
 
+    fn families(&self, cx: &Reads) -> &Families {
+        self.term.derived.families.get_or_init(|| Families::new(cx.cib()))
+    }
+
+    fn concern_of_attribute(&self, cx: &Reads, name: &str) -> Concern {
+        self.term.derived.attribute_readers.get_or_init(|| AttributeReaders::new(cx.cib())).concern_of(name)
+    }
+
     /// Called before each input of the node.
     pub(crate) fn begin_step(&mut self) {
         self.worked_in_step = false;
@@ -276,6 +314,7 @@ impl Controller {
         matches!(self.phase, Phase::Idle)
             && self.term.dirty_since.is_none()
             && self.term.in_flight.is_empty()
+            && self.owed.is_empty()
             && self.term.unreported.is_empty()
             // No client's wait depends on the disks that agents have stopped waiting for.
             && (self.changes.is_idle() || (cx.replica.has_overdue_records() && !self.changes.has_clients()))
@@ -297,10 +336,13 @@ impl Controller {
             self.detached_deadlines(cx).map(|(_, at)| at).min(),
             self.term.in_flight.values().map(|op| op.deadline).min(),
             self.waiters.iter().map(|waiter| waiter.deadline).min(),
-            if_future(self.phase.runner().and_then(Runner::deadline)),
+            self.phase.runner().and_then(|runner| runner.deadline(now)),
+            self.term.in_flight.values().filter_map(|op| if_future(op.drains_until)).min(),
+            self.owed.deadline(now),
+            if_future(self.clients_wait_until()),
             self.recheck_at,
             self.dampened.values().copied().min(),
-            if_future(self.term.leave_at),
+            if_future(self.shutdown_waits_until()),
             self.stop_leases.deadline(),
             self.promotion_waits.deadline(cx),
             self.barrier_deadline(cx),
@@ -322,14 +364,12 @@ impl Controller {
             self.term.in_flight.keys().all(|(node, _)| view.members.contains_key(node)),
             "operations run on members only",
         )?;
-        let is_aborted = self.phase.runner().is_some_and(|runner| runner.aborted.is_some());
-        ensure(
-            !is_aborted || self.term.dirty_since.is_some(),
-            "an aborted transition is followed by another",
-        )?;
+        ensure(cx.is_dc() || self.owed.is_empty(), "no notification is owed between views")?;
         self.check_changes(cx)
     }
 }
 
+#[cfg(test)]
+mod neighbour_tests;
 #[cfg(test)]
 mod tests;

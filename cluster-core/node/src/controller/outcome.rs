@@ -1,6 +1,6 @@
 //! How applied entries advance or abort the transition.
 
-use super::{Context, Controller, InFlightOp, Phase, Reads};
+use super::{Context, Controller, Derived, InFlightOp, Reads};
 use crate::bugs::planted;
 use crate::coverage::cover;
 use crate::fencing::wire::FenceAction;
@@ -8,7 +8,8 @@ use crate::ocf::Task;
 use crate::replica::attributes::DAMPENED;
 use crate::replica::entry::{Entry, Outcome, digest_of};
 use crate::replica::migration::ARRIVING;
-use crate::resources::is_configured;
+use crate::resources::attribute_readers::Concern;
+use crate::resources::{base, is_configured};
 use crate::transition::op_key;
 use crate::{Incarnation, NodeId};
 use rhapsody_protocol::CRASHED;
@@ -51,7 +52,11 @@ impl Controller {
                 if slot.is_none() {
                     self.term.backoff.reset(*node, resource);
                 }
-                self.abort_transition(cx, &format!("the history of {resource} was changed"));
+                self.abort_for(
+                    cx,
+                    &Concern::of_state(resource),
+                    &format!("the history of {resource} was changed"),
+                );
             }
             Entry::Attribute { node, name, value: Some(_) } if name.starts_with(ARRIVING) => {
                 self.on_arrival(cx, *node, &name[ARRIVING.len()..]);
@@ -70,7 +75,10 @@ impl Controller {
             // The mark of a crash only informs.
             Entry::Attribute { name, .. } if name.starts_with(CRASHED) => {}
             Entry::Attribute { name, .. } => {
-                self.abort_transition(cx, &format!("attribute {name} was changed"));
+                let concern = self.concern_of_attribute(cx, name);
+                if !concern.is_empty() && !planted!(OverlooksAttributes) {
+                    self.abort_for(cx, &concern, &format!("attribute {name} was changed"));
+                }
             }
             Entry::Ticket { ticket, .. } | Entry::TicketRestricted { ticket, .. } => {
                 self.abort_transition(cx, &format!("ticket {ticket} was changed"));
@@ -81,6 +89,7 @@ impl Controller {
             Entry::Left { .. } => self.abort_transition(cx, "a node left"),
             Entry::Away { .. } => self.abort_transition(cx, "a node has detached, or has not returned"),
             Entry::Commit { .. } => {
+                self.term.derived = Derived::default();
                 self.abort_transition(cx, "the configuration was changed");
                 cx.probe_after_maintenance();
             }
@@ -125,10 +134,11 @@ impl Controller {
     /// Confirms or fails the operation's action, and aborts the transition if it did not expect this result.
     fn operation_ended(&mut self, cx: &mut Context, outcome: &Outcome) {
         self.primaries.on_outcome(outcome);
-        let record = &outcome.record;
+        let (record, concern) = (&outcome.record, Concern::of_state(&outcome.resource.id));
         let failed =
             outcome.blocks_dependents() || (outcome.failed && planted!(cx.config, RetriesNotifications));
-        let action_id = self.take_completed_action(cx, outcome);
+        self.term.announcements.on_outcome(outcome, failed);
+        let action_id = self.take_completed_action(cx, outcome, failed);
         // A migrated resource keeps its old parameters, and the following monitor would use the new ones.
         let has_old_params = matches!(record.task, Task::Start | Task::MigrateFrom)
             && action_id
@@ -143,14 +153,18 @@ impl Controller {
         }
         if failed {
             self.count_failure(cx, outcome);
-            self.abort_transition(cx, &format!("{} failed on {}", record.key, cx.name(outcome.node)));
+            self.abort_for(cx, &concern, &format!("{} failed on {}", record.key, cx.name(outcome.node)));
         } else if has_old_params {
             cover!(StaleParametersAbort);
-            self.abort_transition(cx, &format!("{} runs with earlier parameters", outcome.resource.id));
+            self.abort_for(cx, &concern, &format!("{} runs with earlier parameters", outcome.resource.id));
         } else if action_id.is_none() {
-            self.abort_transition(cx, &format!("{} ended on {}", record.key, cx.name(outcome.node)));
+            self.invalidate_for(&concern);
+            self.schedule_again(cx);
+            // A family that is still owed a notification would have to wait in the next transition too.
+            if !self.owed.resources().contains(base(&outcome.resource.id)) {
+                self.replace_transition(cx, &format!("{} ended on {}", record.key, cx.name(outcome.node)));
+            }
         } else {
-            self.invalidate_schedule();
             if cx.needs_follow_up(outcome) {
                 self.schedule_again(cx);
             }
@@ -158,7 +172,7 @@ impl Controller {
     }
 
     /// Ends the request whose result `outcome` is, if any, and returns its action if the running transition awaits it.
-    fn take_completed_action(&mut self, cx: &Reads, outcome: &Outcome) -> Option<ActionId> {
+    fn take_completed_action(&mut self, cx: &Reads, outcome: &Outcome, has_failed: bool) -> Option<ActionId> {
         if !outcome.answers {
             return None;
         }
@@ -166,30 +180,35 @@ impl Controller {
         if !self.remove_in_flight(outcome) {
             return None;
         }
-        self.phase.runner()?.find_in_flight(|action| {
+        let is_answered = |action: &Action| {
             action.key == outcome.record.key
                 && Task::of(action) == outcome.record.task
                 && cx.is_performed_on(action, outcome.node)
-        })
+        };
+        self.owed.on_result(cx.now.mono_ms, !has_failed, is_answered);
+        self.phase.runner()?.find_in_flight(is_answered)
     }
 
     /// Confirms the action that cancelled a recurring operation.
-    fn cancel_ended(&mut self, cx: &Reads, node: NodeId, transition_key: &str) {
+    fn cancel_ended(&mut self, cx: &mut Context, node: NodeId, transition_key: &str) {
         let mut in_flight = self.term.in_flight.iter();
         let cancel =
             in_flight.find(|((op_node, _), op)| *op_node == node && op.transition_key == transition_key);
         let Some(key) = cancel.map(|(key, _)| key.clone()) else { return };
-        self.term.in_flight.remove(&key);
+        let Some(op) = self.term.in_flight.remove(&key) else { return };
         let (_, operation) = key;
         let is_this_cancel = |action: &Action| {
             op_key(&Task::of(action), &action.key) == operation && cx.is_performed_on(action, node)
         };
+        self.owed.on_result(cx.now.mono_ms, true, is_this_cancel);
         if let Some(runner) = self.phase.runner_mut()
             && let Some(id) = runner.find_in_flight(is_this_cancel)
         {
             runner.confirm(id);
+        } else {
+            self.invalidate_for(&Concern::of_state(&op.resource));
+            self.replace_transition(cx, &format!("{operation} ended on {}", cx.name(node)));
         }
-        self.invalidate_schedule();
     }
 
     /// Confirms the transition's fencing of this node, or aborts a transition that did not expect it.
@@ -203,6 +222,7 @@ impl Controller {
         self.term.in_flight.retain(|(op_node, _), _| *op_node != node);
         let fences_node =
             |action: &Action| is_fencing_of(action, &name) && FenceAction::of(action).is_off_or_reboot();
+        self.owed.on_result(cx.now.mono_ms, true, fences_node);
         if let Some(runner) = self.phase.runner_mut()
             && let Some(id) = runner.find_in_flight(fences_node)
         {
@@ -218,7 +238,7 @@ impl Controller {
             self.abort_transition(cx, &format!("{name} was fenced"));
         }
         // The transition may be waiting for an unplanned operation, whose result never comes if it ran there.
-        if matches!(&self.phase, Phase::Running { unplanned, .. } if !unplanned.is_empty()) {
+        if self.phase.running().is_some_and(|running| !running.unplanned.is_empty()) {
             self.abort_transition(cx, &format!("{name} was fenced"));
         }
         // This node has won a fence race, so a waiting change can be committed.
@@ -243,12 +263,13 @@ impl Controller {
         action: FenceAction,
         ok: bool,
     ) {
+        let is_finished = |fencing: &Action| {
+            is_fencing_of(fencing, target)
+                && FenceAction::of(fencing).is_off_or_reboot() == action.is_off_or_reboot()
+        };
+        self.owed.on_result(cx.now.mono_ms, ok, is_finished);
         if let Some(runner) = self.phase.runner_mut() {
-            let id = runner.find_in_flight(|fencing| {
-                is_fencing_of(fencing, target)
-                    && FenceAction::of(fencing).is_off_or_reboot() == action.is_off_or_reboot()
-            });
-            match id {
+            match runner.find_in_flight(is_finished) {
                 Some(id) if ok => runner.confirm(id),
                 Some(id) => runner.fail(id),
                 None => return,
@@ -284,7 +305,8 @@ impl Reads<'_> {
             Task::Stop => {
                 self.has_migrated_from(outcome.node, resource) || !is_configured(self.cib(), resource)
             }
-            _ => false,
+            // A reload that this transition has taken over may have had older parameters.
+            ref task => task.is_reload(),
         }
     }
 }

@@ -2,32 +2,37 @@
 //!
 //! The scheduler orders new actions after a pending operation only in some cases. It does not for `Serialize`
 //! constraints, for ordered clones, or after a reload or migration. So the DC holds an action back while an earlier
-//! operation runs on any resource that is ordered with the action's resource, however indirectly.
+//! operation runs on a resource that is ordered before or after the action's resource, however indirectly.
 //!
 //! For an operation that was adopted from an earlier view, this applies only to the cases that the scheduler misses.
 //! Otherwise a slow start would delay the recovery from the loss of a node.
 
-use super::{Controller, InFlightOp, OpKey, Phase, Reads};
+use super::{Controller, InFlightOp, OpKey, Reads};
 use crate::NodeId;
+use crate::bugs::planted;
 use crate::ocf::Task;
-use crate::resources::base;
-use crate::resources::relations::{families, serialized};
+use crate::resources::families::{Ties, Vertex};
 use crate::transition::op_key;
 use rhapsody_transition::Action;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The operations that a transition has to wait for. A family is a set of resources that are ordered with each other.
+/// What was under way when a transition began, by the top-level resources that have to wait for it.
 #[derive(Default)]
 pub(super) struct Related {
-    /// The family of each resource id. Related resources have the same number.
-    families: BTreeMap<String, usize>,
-    /// The operations that were in flight when the transition began, by family.
-    earlier: BTreeMap<usize, Vec<EarlierOp>>,
+    /// The operations that are awaited until their end.
+    earlier: BTreeMap<Vertex, Vec<EarlierOp>>,
+    /// The operations that are awaited for a moment after an abort. Their results bring a new transition.
+    draining: BTreeMap<Vertex, Vec<EarlierOp>>,
     /// The operations on resources that are no longer configured. All probes wait for them: such a resource may have
     /// been renamed, and a probe of the new name would miss it while it starts.
     removed: Vec<EarlierOp>,
+    /// The primitives that are [owed](super::owed) a notification.
+    pub notified: BTreeSet<String>,
+    /// The resources that wait for those notifications.
+    behind_notified: BTreeSet<Vertex>,
 }
 
+#[derive(Clone)]
 struct EarlierOp {
     key: OpKey,
     /// Distinguishes it from a later operation with the same key.
@@ -35,53 +40,66 @@ struct EarlierOp {
 }
 
 impl Controller {
-    /// Groups the operations in flight by the family of their resources, for a transition that is about to begin.
+    /// Finds what a transition that is about to begin has to wait for.
     pub(super) fn related(&self, cx: &Reads) -> Related {
-        let in_flight = self.term.in_flight.iter();
-        let mut in_flight = in_flight.filter(|(_, op)| op.changes_state()).peekable();
-        let mut related = Related::default();
-        if in_flight.peek().is_none() {
-            return related;
+        let mut related = Related { notified: self.owed.resources(), ..Related::default() };
+        for vertex in related.notified.iter().filter_map(|id| self.families(cx).vertex_of(id)) {
+            related.behind_notified.extend(self.families(cx).line_of(vertex, Ties::Orders));
         }
-        related.families = families(cx.cib());
-        let serialized: BTreeSet<usize> =
-            serialized(cx.cib()).filter_map(|id| related.families.get(id).copied()).collect();
-        for (key, op) in in_flight {
-            let family = related.families.get(base(&op.resource)).copied();
-            let holds_up_family =
-                |family: usize| serialized.contains(&family) || cx.is_reload_or_viable_migration(key.0, op);
-            // Without quorum, no adopted operation is awaited. With it, one on a deleted resource always is.
-            let is_awaited = !op.adopted || (cx.may_decide() && family.is_none_or(holds_up_family));
-            if is_awaited {
-                let operations = match family {
-                    Some(family) => related.earlier.entry(family).or_default(),
-                    None => &mut related.removed,
-                };
-                operations.push(EarlierOp { key: key.clone(), transition_key: op.transition_key.clone() });
+        for (key, op) in self.term.in_flight.iter().filter(|_| !planted!(OverlooksEarlierOperations)) {
+            let families = self.families(cx);
+            let earlier = EarlierOp { key: key.clone(), transition_key: op.transition_key.clone() };
+            let Some(vertex) = families.vertex_of(&op.resource) else {
+                // Without quorum, no adopted operation is awaited.
+                related
+                    .removed
+                    .extend((op.changes_state() && (!op.adopted || cx.may_decide())).then_some(earlier));
+                continue;
+            };
+            let hold = |held: &mut BTreeMap<Vertex, Vec<EarlierOp>>, line: BTreeSet<Vertex>| {
+                line.into_iter().for_each(|vertex| held.entry(vertex).or_default().push(earlier.clone()));
+            };
+            if op.drains_until.is_some_and(|until| cx.now.mono_ms < until) {
+                hold(&mut related.draining, families.line_of(vertex, Ties::All));
+            }
+            if op.changes_state() {
+                let line = families.line_of(vertex, Ties::Orders);
+                let is_missed =
+                    || families.has_serialized(&line) || cx.is_reload_or_viable_migration(key.0, op);
+                if !op.adopted || (cx.may_decide() && is_missed()) {
+                    hold(&mut related.earlier, line);
+                }
             }
         }
         related
     }
 
     /// Whether the action must wait for an earlier transition's operation on a related resource.
-    pub(super) fn awaits_related(&self, action: &Action, node: NodeId, resource: &str) -> bool {
-        let Phase::Running { related, .. } = &self.phase else { return false };
+    pub(super) fn awaits_related(&self, cx: &Reads, action: &Action, node: NodeId, resource: &str) -> bool {
+        let Some(related) = self.phase.running().map(|running| &running.related) else { return false };
+        let in_flight = |earlier: &EarlierOp| {
+            self.term.in_flight.get(&earlier.key).filter(|op| op.transition_key == earlier.transition_key)
+        };
         let task = Task::of(action);
-        let awaited = match task {
-            Task::Monitor if action.interval_ms() == 0 => Some(&related.removed),
-            // These change no state, so their order does not matter.
-            Task::Monitor | Task::Cancel => None,
-            _ => related.families.get(base(resource)).and_then(|family| related.earlier.get(family)),
-        };
-        let is_in_flight = |earlier: &EarlierOp| {
-            self.term
-                .in_flight
-                .get(&earlier.key)
-                .is_some_and(|op| op.transition_key == earlier.transition_key)
-        };
         // An action that is in flight already must not wait for itself.
-        awaited.into_iter().flatten().any(is_in_flight)
-            && !self.term.in_flight.contains_key(&(node, op_key(&task, &action.key)))
+        let awaits = |awaited: Option<&Vec<EarlierOp>>| {
+            awaited.into_iter().flatten().any(|earlier| in_flight(earlier).is_some())
+                && !self.term.in_flight.contains_key(&(node, op_key(&task, &action.key)))
+        };
+        if action.is_probe() {
+            return awaits(Some(&related.removed));
+        }
+        if related.earlier.is_empty() && related.draining.is_empty() && related.notified.is_empty() {
+            return false;
+        }
+        let Some(vertex) = self.families(cx).vertex_of(resource) else {
+            return related.notified.contains(crate::resources::base(resource));
+        };
+        let mut draining = related.draining.get(&vertex).into_iter().flatten().filter_map(in_flight);
+        related.behind_notified.contains(&vertex)
+            || draining.any(|op| op.drains_until.is_some_and(|until| cx.now.mono_ms < until))
+            // Monitors and cancellations change no state, so their order does not matter.
+            || (!matches!(task, Task::Monitor | Task::Cancel) && awaits(related.earlier.get(&vertex)))
     }
 }
 

@@ -1,20 +1,23 @@
 //! Decides when the scheduler is called, and whether its result is still valid.
 
-use super::{Context, Controller, Effect, Phase, Reads};
+use super::outpaced::Usable;
+use super::{Context, Controller, Effect, Phase, Reads, Running};
 use crate::Output;
 use crate::coverage::cover;
 use crate::replica::render::Reader;
 use crate::replica::snapshot::CibSnapshot;
+use crate::resources::attribute_readers::Concern;
 use crate::transition::basis::Basis;
 use crate::transition::runner::Runner;
+use crate::transition::slots::Forfeited;
 use crate::wire::Message;
 use rhapsody_protocol::EventData;
 use rhapsody_transition::Transition;
 
-/// How long an aborted transition's operations are awaited before the scheduler is called anyway.
-const DRAIN_MS: u64 = 1000;
-/// Replaces [`DRAIN_MS`] if agents have received a pre-notification and still need the post-notification.
-const NOTIFY_DRAIN_MS: u64 = 20_000;
+/// After an abort, the scheduler waits until each operation has ended or is this old. A quick one so costs no run.
+const QUICK_OPERATION_MS: u64 = 50;
+/// A timer, or work that the running transition lacks, waits this long for the end of that transition.
+const FOLLOW_UP_MS: u64 = 1000;
 /// After this time without a result, the scheduler is called again.
 const SCHEDULER_TIMEOUT_MS: u64 = 120_000;
 /// Limits the calls of the scheduler while the CIB keeps changing.
@@ -32,25 +35,11 @@ enum Milestone {
 }
 
 impl Controller {
-    /// Called when the CIB has changed in a way that the transition does not expect.
-    pub(crate) fn abort_transition(&mut self, cx: &mut Context, why: &str) {
-        self.invalidate_schedule();
-        self.schedule_again(cx);
-        let Some(runner) = self.phase.runner_mut() else { return };
-        if runner.aborted.is_none() {
-            runner.abort(why);
-            let number = runner.number;
-            cx.event(
-                format!("transition {number} aborted: {why}"),
-                EventData::TransitionAborted { transition: number, reason: why.to_owned() },
-            );
-        }
-    }
-
     /// Advances the running transition, and calls the scheduler when the CIB has changed and no delay applies.
     pub(crate) fn tick_transition(&mut self, cx: &mut Context) {
         let now = cx.now.mono_ms;
         self.expire_operations(cx);
+        self.tick_owed(cx);
         self.fire_ready(cx);
         self.end_transition_if_over(cx);
         if self.recheck_at.is_some_and(|at| now >= at) {
@@ -61,30 +50,25 @@ impl Controller {
             self.phase = Phase::Idle;
             self.term.dirty_since.get_or_insert(now);
         }
-        if self.is_schedule_due(cx) {
+        // An entry that is sequenced already would make the result stale.
+        if cx.log.is_applied() && self.schedule_due_at(cx).is_some_and(|at| now >= at) {
+            self.replace_transition(cx, "the cluster is checked again");
             self.call_scheduler(cx);
         }
     }
 
-    /// Whether the CIB has changed, and neither a delay nor an operation is still awaited.
-    fn is_schedule_due(&self, cx: &Reads) -> bool {
-        let Some(since) = self.term.dirty_since else { return false };
-        let now = cx.now.mono_ms;
-        let has_waited = |wait_ms: u64| now >= since + wait_ms;
-        match &self.phase {
-            Phase::Scheduling { .. } => false,
+    /// When the scheduler is to be called, if the CIB has changed.
+    fn schedule_due_at(&self, cx: &Reads) -> Option<u64> {
+        let since = self.term.dirty_since?;
+        let waits_until = match &self.phase {
+            Phase::Scheduling { .. } => return None,
             Phase::Idle => {
-                now >= self.schedule_not_before()
-                    && has_waited(cx.transition_delay_ms())
-                    && (self.term.in_flight.is_empty() || has_waited(DRAIN_MS))
+                let youngest = self.term.in_flight.values().map(|op| op.requested_at).max();
+                youngest.map_or(0, |at| at.min(since) + QUICK_OPERATION_MS)
             }
-            Phase::Running { runner, .. } => {
-                let drain_ms = || if runner.awaits_post_notification() { NOTIFY_DRAIN_MS } else { DRAIN_MS };
-                runner.aborted.is_some()
-                    && has_waited(cx.transition_delay_ms())
-                    && (runner.in_flight() == 0 || has_waited(drain_ms()))
-            }
-        }
+            Phase::Running(running) => since.max(running.since) + FOLLOW_UP_MS,
+        };
+        Some(waits_until.max(self.schedule_not_before()).max(since + cx.transition_delay_ms()))
     }
 
     fn call_scheduler(&mut self, cx: &mut Context) {
@@ -92,62 +76,78 @@ impl Controller {
         self.recent_schedules.retain(|at| now < at + RATE_WINDOW_MS);
         self.recent_schedules.push(now);
         self.term.dirty_since = None;
-        self.end_phase(cx);
+        self.outpaced.on_call(now);
         let request = cx.next_schedule;
-        self.phase = Phase::Scheduling { request, since: now, stale: false };
+        self.phase = Phase::Scheduling { request, since: now, changed: Concern::default() };
         let snapshot = Box::new(cx.scheduler_input(Some(self)));
         let mut basis = Basis::new(cx, self.term.in_flight.keys().cloned().collect());
         basis.primaries = self.primaries.by_probe(cx);
         basis.last_promoted = self.promotion_waits.last_promoted(cx);
+        if cx.may_decide() {
+            basis.forfeited = Forfeited::by_tickets(cx.cib(), &cx.status().tickets);
+        }
         cx.output(Output::Schedule { request, picture: snapshot, basis, now: cx.wall_s() });
     }
 
-    /// The earliest call of the scheduler that [`SCHEDULES_PER_SECOND`] allows.
+    /// The earliest call of the scheduler that [`SCHEDULES_PER_SECOND`] allows. Beyond that number the calls are
+    /// spread evenly, so that none waits for the rest of the second.
     fn schedule_not_before(&self) -> u64 {
-        if self.recent_schedules.len() < SCHEDULES_PER_SECOND {
-            0
-        } else {
-            self.recent_schedules[0] + RATE_WINDOW_MS
+        match self.recent_schedules.last() {
+            Some(last) if self.recent_schedules.len() >= SCHEDULES_PER_SECOND => {
+                last + RATE_WINDOW_MS / SCHEDULES_PER_SECOND as u64
+            }
+            _ => 0,
         }
     }
 
     pub(super) fn schedule_deadline(&self, cx: &Reads) -> Option<u64> {
-        if cx.quorum_lost() {
-            return None;
+        match self.phase {
+            _ if cx.quorum_lost() => None,
+            Phase::Scheduling { since, .. } => Some(since + SCHEDULER_TIMEOUT_MS),
+            _ => self.schedule_due_at(cx),
         }
-        if let Phase::Scheduling { since, .. } = self.phase {
-            return Some(since + SCHEDULER_TIMEOUT_MS);
-        }
-        let since = self.term.dirty_since?;
-        let delayed = since + cx.transition_delay_ms();
-        if cx.now.mono_ms < delayed {
-            return Some(delayed);
-        }
-        if self.phase.runner().is_some() || !self.term.in_flight.is_empty() {
-            let until = [since + DRAIN_MS, since + NOTIFY_DRAIN_MS];
-            return until.into_iter().find(|at| *at > cx.now.mono_ms);
-        }
-        Some(self.schedule_not_before())
     }
 
     fn begin_transition(&mut self, cx: &mut Context, runner: Box<Runner>) {
         self.promotion_waits.on_transition(cx, &runner.awaited_starts);
+        self.owed.drop_overdue(cx);
         let transition = runner.transition();
         self.recheck_at = cx.next_recheck_at(transition);
         self.start_failure_is_fatal = Some(transition.start_failure_is_fatal);
         if transition.actions.is_empty() {
             return self.give_up_unprobed_primaries(cx);
         }
-        let (number, actions) = (runner.number, transition.actions.len());
-        let unplanned = self.unplanned_operations(cx, transition);
-        self.phase =
-            Phase::Running { runner, frozen: cx.frozen_resources(), related: self.related(cx), unplanned };
+        self.run_transition(cx, runner, None);
+        self.follow_probes_of_primaries(cx);
+        self.end_transition_if_over(cx);
+    }
+
+    /// Makes this the running transition, and begins its first actions.
+    pub(super) fn run_transition(
+        &mut self,
+        cx: &mut Context,
+        mut runner: Box<Runner>,
+        usable: Option<Usable>,
+    ) {
+        let (number, actions) = (runner.number, runner.transition().actions.len());
+        let announcements = &self.term.announcements;
+        if !announcements.is_empty() {
+            runner.waive_slots(|it| {
+                cx.action_node(it).is_some_and(|node| announcements.is_delivered(node, it))
+            });
+        }
+        self.phase = Phase::Running(Box::new(Running {
+            since: cx.now.mono_ms,
+            frozen: cx.frozen_resources(),
+            related: self.related(cx),
+            unplanned: self.unplanned_operations(cx, runner.transition()),
+            usable,
+            runner,
+        }));
         cx.emit(Effect::TransitionStarted);
         self.limit_actions(cx);
         self.announce_transition(cx, Milestone::Began, number, actions);
         self.fire_ready(cx);
-        self.follow_probes_of_primaries(cx);
-        self.end_transition_if_over(cx);
     }
 
     /// Ends the running transition if it has nothing left to do.
@@ -156,11 +156,11 @@ impl Controller {
         if !runner.is_over() {
             return;
         }
-        let (number, left_over, aborted) = (runner.number, runner.left_over(), runner.aborted.is_some());
-        self.end_phase(cx);
-        if !aborted {
-            self.announce_transition(cx, Milestone::Ended, number, left_over);
+        let (number, left_over) = (runner.number, runner.left_over());
+        if let Phase::Running(running) = std::mem::take(&mut self.phase) {
+            cx.output(Output::Spent(running.runner));
         }
+        self.announce_transition(cx, Milestone::Ended, number, left_over);
     }
 
     /// Handles the scheduler's result for this request.
@@ -170,21 +170,32 @@ impl Controller {
         request: u64,
         transition: Result<Box<Runner>, String>,
     ) {
-        let mut is_current = false;
-        if let Phase::Scheduling { request: awaited, stale, .. } = self.phase
-            && awaited == request
-        {
-            self.phase = Phase::Idle;
-            is_current = !stale;
-            if stale {
-                self.schedule_again(cx);
-                cx.emit(Effect::ScheduleWasStale);
+        let changed = match std::mem::take(&mut self.phase) {
+            Phase::Scheduling { request: awaited, changed, .. } if awaited == request => {
+                if let Ok(runner) = &transition {
+                    self.term.announcements.on_transition(cx, runner.transition());
+                }
+                if changed.is_empty() {
+                    self.outpaced.on_current_result();
+                } else {
+                    self.schedule_again(cx);
+                    cx.emit(Effect::ScheduleWasStale);
+                }
+                changed
             }
-        }
+            phase => {
+                self.phase = phase;
+                Concern::GENERAL
+            }
+        };
+        let is_outpaced = self.outpaced.is_so_at(cx.now.mono_ms) && cx.may_act();
         match transition {
-            Ok(runner) if is_current => self.begin_transition(cx, runner),
+            Ok(runner) if changed.is_empty() => self.begin_transition(cx, runner),
+            Ok(runner) if is_outpaced && !runner.transition().actions.is_empty() => {
+                self.use_stale_result(cx, runner, &changed);
+            }
             Ok(runner) => cx.output(Output::Spent(runner)),
-            Err(text) if is_current => {
+            Err(text) if changed.is_empty() => {
                 self.recheck_at = Some(cx.now.mono_ms + SCHEDULER_RETRY_MS);
                 cx.event(format!("no transition: {text}"), EventData::SchedulerFailed {});
             }
@@ -192,30 +203,19 @@ impl Controller {
         }
     }
 
-    /// Drops the running transition, or the request for one.
+    /// Drops all transitions, and the request for one, because their view has ended.
     pub(crate) fn end_phase(&mut self, cx: &mut Context) {
-        if let Phase::Running { runner, .. } = std::mem::take(&mut self.phase) {
-            cx.output(Output::Spent(runner));
+        if let Phase::Running(running) = std::mem::take(&mut self.phase) {
+            cx.output(Output::Spent(running.runner));
         }
-    }
-
-    /// Marks a transition that is being computed as stale. A running transition is not affected.
-    pub(super) fn invalidate_schedule(&mut self) {
-        if let Phase::Scheduling { stale, .. } = &mut self.phase {
-            *stale = true;
-        }
-    }
-
-    /// Has the scheduler run again after the current transition.
-    pub(super) fn schedule_again(&mut self, cx: &Reads) {
-        self.term.dirty_since.get_or_insert(cx.now.mono_ms);
+        self.owed.drop_all(cx);
     }
 
     /// Applies the nodes' current [capacities](crate::capacity) to the running transition.
     pub(crate) fn limit_actions(&mut self, cx: &Reads) {
         let Some(runner) = self.phase.runner_mut() else { return };
         let options = cx.options();
-        runner.set_node_limits(|node| cx.capacities.limit(&cx.config, node, &options));
+        runner.set_nodes(|node| (cx.id_of(node), Some(cx.capacities.limit(&cx.config, node, &options))));
     }
 
     /// `actions` is the number of actions that have not been carried out.

@@ -15,7 +15,7 @@ const ONE_DUMMY: &str =
     "<resources><primitive id='a' class='ocf' provider='heartbeat' type='Dummy'/></resources>";
 
 /// Orders an action after those with these ids.
-fn after(inputs: &[u32], action: Action) -> Action {
+pub(super) fn after(inputs: &[u32], action: Action) -> Action {
     Action { inputs: inputs.iter().copied().map(ActionId).collect(), ..action }
 }
 
@@ -27,8 +27,8 @@ fn is_dismissed(single: &SingleNode) -> bool {
     !single.cluster().status().nodes[&1].expected
 }
 
-/// Requests the change that `edit` makes to the configuration, and returns the response.
-fn change(single: &mut SingleNode, edit: impl Fn(&mut Cib)) -> Response {
+/// Requests the change that `edit` makes to the configuration, and returns the response if it comes at once.
+pub(super) fn change(single: &mut SingleNode, edit: impl Fn(&mut Cib)) -> Option<Response> {
     let old = single.node.configuration().clone();
     let mut new = old.clone();
     edit(&mut new);
@@ -38,7 +38,7 @@ fn change(single: &mut SingleNode, edit: impl Fn(&mut Cib)) -> Response {
     let request = Request::Apply { patch, base, force: false, user: None, groups: Vec::new() };
     single.handle(Input::Request { id: 77, request });
     single.advance(5);
-    single.replies.pop().expect("the request is answered")
+    single.replies.pop()
 }
 
 /// Deletes the element with this id from the configuration.
@@ -47,7 +47,7 @@ fn delete(single: &mut SingleNode, id: &str) {
         let element = cib.descendants(cib.root()).find(|e| cib.attr(*e, "id") == Some(id));
         cib.remove(element.unwrap());
     });
-    assert!(!matches!(response, Response::Error(_)), "{response:?}");
+    assert!(matches!(response, Some(Response::Applied { .. })), "{response:?}");
 }
 
 /// A node that has started a group of the resources `a`, `b` and `c`.
@@ -155,10 +155,10 @@ fn invalid_change_is_refused() {
     // A duplicate id, and an unknown element.
     for (id, name) in [("a", "primitive"), ("b", "primitiv")] {
         let response = change(&mut single, add(id, name));
-        assert!(matches!(response, Response::Error(CoreError::Invalid { .. })), "{response:?}");
+        assert!(matches!(response, Some(Response::Error(CoreError::Invalid { .. }))), "{response:?}");
     }
     let response = change(&mut single, add("b", "primitive"));
-    assert!(matches!(response, Response::Applied { .. }), "{response:?}");
+    assert!(matches!(response, Some(Response::Applied { .. })), "{response:?}");
 }
 
 #[test]
@@ -171,7 +171,7 @@ fn a_change_cannot_remove_a_member_from_the_node_list() {
             cib.remove(node);
         }
     });
-    assert!(matches!(response, Response::Applied { .. }), "{response:?}");
+    assert!(matches!(response, Some(Response::Applied { .. })), "{response:?}");
     let xml = single.node.configuration().to_xml();
     assert!(xml.contains("uname=\"n1\"") && !xml.contains("uname=\"n2\""), "{xml}");
 }
@@ -542,5 +542,18 @@ fn a_stop_behind_a_blocking_failure_is_not_run() {
         single.run_transition(vec![action(1, "stop", "c", "")]);
         assert_eq!(single.finish_last(ERROR).task, "monitor");
         assert_eq!(single.executing.len(), stops);
+    }
+}
+
+/// The order reaches a node that has just stopped the resource, for example for want of quorum.
+#[test]
+fn a_reload_that_crosses_a_local_stop_does_not_count_as_a_start() {
+    for task in ["reload-agent", "promote"] {
+        let mut single = with_group("");
+        single.run_transition(vec![action(1, "stop", "c", "")]);
+        single.finish_last(SUCCESS);
+        single.run_transition(vec![action(1, task, "c", "")]);
+        assert!(single.executing.is_empty(), "{task}");
+        assert_eq!(single.history("c_last_0").unwrap()["operation"], "stop", "{task}");
     }
 }

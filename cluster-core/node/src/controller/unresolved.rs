@@ -1,4 +1,5 @@
-//! Runs a transition whose fencing of an unseen peer waits for a name server, which may take hours.
+//! Runs a transition whose fencing of an unseen peer waits, which may take hours. Either the peer's name does not resolve,
+//! or the peer is [refused](super::departures) and may run any resource.
 //!
 //! The scheduler has ordered the starts after that fencing. It expects the fencing to end soon, so two things are
 //! corrected here: other nodes are fenced and shut down without waiting, and no service is stopped for a start that waits.
@@ -14,19 +15,25 @@ use rhapsody_transition::Action;
 const RECHECK_MS: u64 = 500;
 
 impl Controller {
-    /// Defers a ready action if it has to wait for a name. Returns whether it does.
-    pub(super) fn defer_for_name(&mut self, cx: &Reads, action: &Action) -> bool {
-        let Some(runner) = self.phase.runner_mut().filter(|_| cx.fencer.has_unresolved_peers()) else {
-            return false;
+    /// Defers a ready action if it has to wait for such a peer. Returns whether it does.
+    pub(super) fn defer_for_peer(&mut self, cx: &Reads, action: &Action) -> bool {
+        let unknown_peers = &self.unknown_peers;
+        let has_peers = cx.fencer.has_unresolved_peers() || !unknown_peers.is_empty();
+        let Some(runner) = self.phase.runner_mut().filter(|_| has_peers) else { return false };
+        let holds_starts = cx.fencer.holds_starts(cx) || !unknown_peers.is_empty();
+        let is_awaited = |node: &String| {
+            cx.fencer.awaits_name_of(cx, node) || unknown_peers.keys().any(|id| cx.name(*id) == *node)
         };
-        if is_awaiting_fence(cx, action) {
+        let is_awaiting_fence =
+            |action: &Action| Task::of(action) == Task::Fence && action.node.as_ref().is_some_and(is_awaited);
+        if is_awaiting_fence(action) {
             cover!(UnresolvedPeerAwaited);
             runner
                 .release_followers(action.id, |next| matches!(Task::of(next), Task::Fence | Task::Shutdown));
-        } else if activates_service(action) && cx.fencer.holds_starts(cx) {
+        } else if activates_service(action) && holds_starts {
             cover!(StartAwaitsUnresolvedPeer);
         } else if is_only_for_activation(runner, action)
-            && (cx.fencer.holds_starts(cx) || runner.waiting().any(|other| is_awaiting_fence(cx, other)))
+            && (holds_starts || runner.waiting().any(is_awaiting_fence))
         {
             cover!(MoveAwaitsUnresolvedPeer);
         } else {
@@ -35,11 +42,6 @@ impl Controller {
         runner.defer(action.id, cx.now.mono_ms + RECHECK_MS);
         true
     }
-}
-
-fn is_awaiting_fence(cx: &Reads, action: &Action) -> bool {
-    Task::of(action) == Task::Fence
-        && action.node.as_ref().is_some_and(|node| cx.fencer.awaits_name_of(cx, node))
 }
 
 fn activates_service(action: &Action) -> bool {

@@ -138,8 +138,8 @@ impl Driver {
         self.inputs.push_back(input);
     }
 
-    /// Announces that the [`Request::Apply`] with this id will come from a process of a running operation. If it only
-    /// sets attributes and the disks are slow, its response is [`Response::Done`]: it is in force, but not stored.
+    /// Announces that the change or attribute with this id will come from a process of a running operation. If a change
+    /// only sets attributes and the disks are slow, its response is [`Response::Done`]: it is in force, but not stored.
     /// The timeout of `operation`, if that is running, bounds the wait for a fence race.
     pub fn expect_from_operation(&mut self, id: u64, operation: crate::OperationId) {
         let began_at = self.agents.ordered_ms(operation);

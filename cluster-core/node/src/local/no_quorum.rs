@@ -10,14 +10,11 @@ use crate::replica::render::Reader;
 use crate::replica::snapshot::CibSnapshot;
 use crate::replica::status::NodeState;
 use crate::transition::basis::Basis;
-use crate::transition::runner::Runner;
+use crate::transition::runner::{Occupancy, Runner};
 use crate::{Cib, Output};
 use rhapsody_cib::nvpair;
 use rhapsody_transition::{Action, ActionId};
 use std::collections::{BTreeMap, BTreeSet};
-
-/// A safeguard for the loop in which each confirmed action may make others ready.
-const ROUNDS_MAX: usize = 1000;
 
 /// A transition that this node computes and runs by itself, to stop or demote its resources.
 #[derive(Default)]
@@ -96,15 +93,11 @@ impl LocalOperations {
     }
 
     fn advance_local_stop(&mut self, cx: &mut Context) {
-        for _ in 0..ROUNDS_MAX {
-            let Some(runner) = self.mode.local_runner() else { return };
-            let ready = runner.ready();
-            if ready.is_empty() {
-                return;
-            }
-            for action in ready {
-                self.fire_or_skip(cx, &action);
-            }
+        while let Some(runner) = self.mode.local_runner()
+            && let Some(action) =
+                runner.next_ready(&Occupancy::default()).and_then(|id| runner.action(id)).cloned()
+        {
+            self.fire_or_skip(cx, &action);
         }
     }
 
@@ -143,7 +136,7 @@ impl LocalOperations {
         let Some(stop) = self.mode.local_stop() else { return };
         let Some(runner) = &mut stop.runner else { return };
         let Some(intent) = Intent::of(cx, runner.number, action, cx.me(), cx.config.incarnation) else {
-            return;
+            return runner.fail(action.id);
         };
         if intent.task == Task::Cancel {
             runner.confirm(action.id);

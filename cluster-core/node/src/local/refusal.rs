@@ -35,7 +35,6 @@ impl LocalOperations {
         let is_stopped =
             || self.state.resources.get(&intent.resource.id).is_some_and(|it| it.ends_with_stop());
         if (intent.task.is_reload() || intent.task == Task::Promote) && is_stopped() {
-            cover!(OrderCrossedLocalStop);
             return Some("the resource was stopped meanwhile");
         }
         let activates =

@@ -178,6 +178,9 @@ impl Node {
             Effect::Request(origin, request, prepared) => {
                 self.controller(|c, cx| c.handle_request(cx, origin, request, prepared))
             }
+            Effect::AttributeOfClient(origin, request) => {
+                self.controller(|c, cx| c.handle_attribute_of_client(cx, origin, request))
+            }
             Effect::Records(origin, edits, race_wait_ends) => {
                 self.controller(|c, cx| c.handle_records(cx, origin, edits, race_wait_ends))
             }

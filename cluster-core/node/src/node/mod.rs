@@ -309,12 +309,14 @@ impl Node {
                 self.controller(|c, cx| c.handle_submitted(cx, entry))
             }
             Submission::Entry(_) => {}
-            Submission::Request { request, json, made: prepared } if is_from_member_to_dc => {
+            Submission::Request { request, json, made: prepared, may_wait } if is_from_member_to_dc => {
                 let origin = Origin { node: from, request };
-                if let Ok(parsed) = Request::from_json(&json) {
-                    self.controller(|c, cx| c.handle_request(cx, origin, parsed, prepared));
-                } else {
-                    self.counters.unreadable += 1;
+                match Request::from_json(&json) {
+                    Ok(parsed) if may_wait => {
+                        self.controller(|c, cx| c.handle_attribute_of_client(cx, origin, parsed))
+                    }
+                    Ok(parsed) => self.controller(|c, cx| c.handle_request(cx, origin, parsed, prepared)),
+                    Err(_) => self.counters.unreadable += 1,
                 }
             }
             Submission::Records { request, edits } if is_from_member_to_dc => {

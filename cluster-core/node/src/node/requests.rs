@@ -35,6 +35,7 @@ impl Node {
             Request::SetAttribute { node, name, value, dampen_ms }
                 if self.clients_reads().sets_locally(node.as_deref()) =>
             {
+                self.clients.forget_caller(id);
                 self.set_own_attribute(&name, value.as_deref(), dampen_ms.unwrap_or(0));
                 Response::Done
             }

@@ -120,6 +120,7 @@ impl Node {
         if !self.cluster().is_dc() || self.cluster().awaits_vote() {
             return;
         }
+        self.controller(Controller::release_clients);
         self.controller(Controller::tick_changes);
         self.controller(Controller::next_change);
         self.controller(Controller::tick_turns);

@@ -29,7 +29,10 @@ impl Replica {
         self.updates += 1;
         match entry {
             Entry::Intent(intent) => self.apply_intent(intent, position),
-            Entry::Outcome(outcome) => self.apply_outcome(outcome, position),
+            Entry::Outcome(outcome) => {
+                self.crash_loops.record(outcome, cx.now.mono_ms);
+                self.apply_outcome(outcome, position)
+            }
             Entry::Forget { node, resource, slot, .. } => {
                 if let Some(state) = self.status.nodes.get_mut(node) {
                     state.change(position, |state| state.forget(resource, slot.as_deref()));
@@ -203,6 +206,7 @@ impl Replica {
         let Some(staged) = self.staged.take_if(|staged| staged.stamp == *stamp) else { return };
         self.replace_committed(cx, staged);
         self.rebase_records(cx);
+        self.crash_loops.retain(|id| self.committed.cib.primitive(id).is_some());
         self.updates = 0;
         self.save_unstored(cx);
         cx.emit(Effect::Committed);

@@ -6,6 +6,7 @@ pub(crate) mod absent;
 pub mod apply;
 pub(crate) mod attributes;
 pub mod config;
+pub mod crash_loops;
 pub mod disk;
 mod disk_lag;
 pub mod entry;
@@ -71,6 +72,7 @@ pub(crate) struct Replica {
     formerly_unmanaged: Unmanaged,
     /// Detached nodes whose state is saved for the next process.
     detached: BTreeSet<NodeId>,
+    crash_loops: crash_loops::CrashLoops,
 }
 
 pub(crate) struct Reads<'a> {
@@ -117,7 +119,12 @@ impl Replica {
             deleted: Arc::default(),
             formerly_unmanaged: Unmanaged::default(),
             detached: BTreeSet::new(),
+            crash_loops: crash_loops::CrashLoops::default(),
         }
+    }
+
+    pub(crate) fn crash_loops(&self) -> &crash_loops::CrashLoops {
+        &self.crash_loops
     }
 
     /// Loads the state that earlier processes have left. Returns the highest view that they may have promised.

@@ -109,6 +109,14 @@ impl Tickets {
         })
     }
 
+    /// Whether the ticket is granted, and not in standby.
+    pub fn is_active(&self, ticket: &str) -> bool {
+        let is_set = |name: &str| {
+            self.states.get(ticket).and_then(|state| state.get(name)).is_some_and(|it| boolean::is_true(it))
+        };
+        is_set("granted") && !is_set("standby")
+    }
+
     /// Changes a ticket, or deletes it if `values` is `None`.
     pub fn set(
         &mut self,

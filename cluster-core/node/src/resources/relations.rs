@@ -6,42 +6,6 @@ use rhapsody_cib::constraints::{self, Action, Order, OrderKind};
 use rhapsody_cib::{Element, boolean, nvpair};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Numbers the families of related resources. All ids that one group, clone, tag or order constraint names are in one
-/// family.
-pub(crate) fn families(cib: &Cib) -> BTreeMap<String, usize> {
-    let tags = cib.configuration().and_then(|configuration| cib.child(configuration, "tags"));
-    let orders = constraints::orders(cib).map(|order| order.element());
-    let relations = top_level(cib).chain(tags.into_iter().flat_map(|tags| cib.children(tags))).chain(orders);
-    // A union-find over the numbers of the relations. Each links to a later one of its family, or to itself.
-    let mut links = Vec::new();
-    let mut numbers = BTreeMap::<String, usize>::new();
-    for (number, relation) in relations.enumerate() {
-        links.push(number);
-        for id in named_ids(cib, relation) {
-            // Link everything from the first relation with this id to the current one.
-            let mut index = *numbers.entry(id.to_owned()).or_insert(number);
-            while index != number {
-                index = std::mem::replace(&mut links[index], number);
-            }
-        }
-    }
-    // Links only lead forward, so one backward pass takes each to the last relation of its family.
-    for index in (0..links.len()).rev() {
-        links[index] = links[links[index]];
-    }
-    numbers.values_mut().for_each(|number| *number = links[*number]);
-    numbers
-}
-
-/// The ids of the resources and tags in a top-level resource, a tag or an order constraint.
-fn named_ids(cib: &Cib, relation: Element) -> impl Iterator<Item = &str> {
-    let in_order = Order::new(cib, relation).into_iter().flat_map(|order| order.resources());
-    let members = cib.descendants(relation).filter(move |element| {
-        matches!(cib.name(*element), "primitive" | "group" | "clone" | "master" | "tag" | "obj_ref")
-    });
-    in_order.chain(members.filter_map(move |element| cib.attr(element, "id")))
-}
-
 /// The resources whose operations exclude each other without depending on each other: by `Serialize`, or in an ordered
 /// clone.
 pub(crate) fn serialized(cib: &Cib) -> impl Iterator<Item = &str> {
@@ -126,7 +90,7 @@ fn steps(order: Order<'_>) -> Vec<(Step<'_>, Step<'_>)> {
 }
 
 /// The primitives that each id of a resource, template or tag stands for.
-fn primitives_by_id(cib: &Cib) -> BTreeMap<&str, Vec<&str>> {
+pub(crate) fn primitives_by_id(cib: &Cib) -> BTreeMap<&str, Vec<&str>> {
     let mut by_id = BTreeMap::<&str, Vec<&str>>::new();
     for (id, primitive) in primitives(cib) {
         let with_ancestors = std::iter::successors(Some(primitive), |e| cib.parent(*e));

@@ -3,6 +3,7 @@
 use super::last_promoted::{self, LastPromoted};
 use super::primaries::Primaries;
 use super::runner::Runner;
+use super::slots::Forfeited;
 use super::{deleted, instance_names, op_key, ordering};
 use crate::NodeId;
 use crate::ocf::{OcfCode, Task};
@@ -15,7 +16,7 @@ use rhapsody_transition::{Action, Transition};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// The state, other than the CIB, that a node had when it called the scheduler. The transition is dropped if any of it
+/// The state, other than the CIB, that a node had when it called the scheduler. The transition is stale if any of it
 /// has changed since.
 #[derive(Debug, Clone)]
 pub struct Basis {
@@ -28,6 +29,9 @@ pub struct Basis {
     pub(crate) primaries: Primaries,
     /// By primitive.
     pub(crate) last_promoted: BTreeMap<String, LastPromoted>,
+    pub(crate) forfeited: Forfeited,
+    /// When each primitive in a crash loop has failed last.
+    crash_loops: BTreeMap<String, u64>,
 }
 
 #[derive(Debug, Clone)]
@@ -54,6 +58,8 @@ impl Basis {
             deleted: cx.replica.deleted().clone(),
             primaries: Primaries::default(),
             last_promoted: BTreeMap::new(),
+            forfeited: Forfeited::All,
+            crash_loops: cx.replica.crash_loops().last_failures(cx.now.mono_ms),
         })
     }
 
@@ -83,7 +89,20 @@ impl Basis {
         };
         let has_only_probes = self.primaries.keep_only_probes(&mut transition, instance_of);
         self.primaries.drop_what_awaits_probes(&mut transition, instance_of);
-        let mut runner = Box::new(Runner::new(transition));
+        let mut runner = Box::new(Runner::new(transition, &self.forfeited));
+        if !self.crash_loops.is_empty() {
+            runner.assign_turns(|action| self.crash_loops.get(base(&action.resource.as_ref()?.id)).copied());
+        }
+        if !self.in_flight.is_empty() {
+            // Such an operation has its slot already.
+            runner.waive_slots(|action| self.is_under_way(action));
+        }
+        if has_only_probes {
+            // The role of a primary whose probe cannot begin is given up.
+            runner.waive_slots(|probe| {
+                instance_of(probe).is_some_and(|it| self.primaries.unprobed.contains(&it))
+            });
+        }
         runner.has_only_probes = has_only_probes;
         runner.awaited_starts = awaited_starts;
         runner

@@ -8,6 +8,7 @@ pub(crate) mod last_promoted;
 pub(crate) mod ordering;
 pub(crate) mod primaries;
 pub(crate) mod runner;
+pub(crate) mod slots;
 
 use crate::ocf::Task;
 

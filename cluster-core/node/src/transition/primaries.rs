@@ -39,8 +39,6 @@ impl Primaries {
         }
         cover!(PrimaryProbedFirst);
         actions.retain(is_ready_probe);
-        // A node's limit may not let all of them begin.
-        actions.iter_mut().for_each(|probe| probe.priority = i32::from(is_of_primary(probe)));
         true
     }
 

@@ -6,13 +6,14 @@
 mod owed;
 
 use super::last_promoted::AwaitedStart;
-use crate::ocf::Task;
+use super::slots::{self, Forfeited, Slot, Taken};
+use crate::NodeId;
 use rhapsody_transition::{Action, ActionId, ActionKind, Transition};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// As in Pacemaker, actions of this priority run despite an abort: a pre-notification needs its post-notification.
-const ABORT_PROOF_PRIORITY: i32 = 1_000_000;
+pub(super) const ABORT_PROOF_PRIORITY: i32 = 1_000_000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum State {
@@ -22,29 +23,13 @@ enum State {
     Failed,
 }
 
-/// The limits of its node that an action counts against. Each kind also counts against the limits of those before it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Load {
-    Nothing,
-    Operation,
-    Migration,
-}
-
-impl Load {
-    fn new(action: &Action) -> Load {
-        match (action.kind, Task::of(action)) {
-            (ActionKind::Resource, Task::MigrateTo | Task::MigrateFrom) => Load::Migration,
-            (ActionKind::Resource, _) => Load::Operation,
-            _ => Load::Nothing,
-        }
-    }
-}
-
 /// The progress of the action with the same index in the transition.
 #[derive(Debug, Clone)]
 struct Step {
     state: State,
-    load: Load,
+    slot: Slot,
+    /// For a service in a crash loop, the time of its last failure. Otherwise 0.
+    turn: u64,
     /// The index in [`Runner::lanes`].
     lane: usize,
     /// The number of inputs that are not confirmed yet.
@@ -53,39 +38,25 @@ struct Step {
     followers: Vec<usize>,
 }
 
-/// Sorts actions by descending priority, and then in synapse order.
-type Rank = (Reverse<i32>, usize);
+/// Sorts actions by their turn, by descending priority, and then in synapse order.
+type Rank = (u64, Reverse<i32>, usize);
 
 /// The actions of one node.
 #[derive(Debug, Clone, Default)]
 struct Lane {
-    node: String,
+    name: String,
+    node: Option<NodeId>,
     /// The maximum number of operations that run on the node at once.
     limit: Option<u32>,
-    /// The actions that wait only for the node's limits, by [`Load`].
-    unblocked: [BTreeSet<Rank>; 3],
-    /// The number of operations in flight, including migrations.
-    operations: u32,
-    /// The number of migrations in flight.
-    migrations: u32,
+    /// The actions that wait only for the limits, by [`Slot`].
+    unblocked: [BTreeSet<Rank>; Slot::ALL.len()],
 }
 
-impl Lane {
-    /// The unblocked actions of at least this priority that fit under the node's limits.
-    fn ready(&self, min_priority: i32, migration_limit: Option<u32>) -> impl Iterator<Item = Rank> {
-        let free_operations = free_slots(self.limit, self.operations);
-        let free_migrations = free_slots(migration_limit, self.migrations).min(free_operations);
-        let mut limited: Vec<Rank> =
-            self.candidates(Load::Operation, min_priority).take(free_operations).collect();
-        limited.extend(self.candidates(Load::Migration, min_priority).take(free_migrations));
-        limited.sort_unstable();
-        limited.into_iter().take(free_operations).chain(self.candidates(Load::Nothing, min_priority))
-    }
-
-    fn candidates(&self, load: Load, min_priority: i32) -> impl Iterator<Item = Rank> {
-        let ranks = self.unblocked[load as usize].iter().copied();
-        ranks.take_while(move |(Reverse(priority), _)| *priority >= min_priority)
-    }
+/// The operations in flight, of whichever transition.
+#[derive(Debug, Default)]
+pub(crate) struct Occupancy {
+    pub nodes: BTreeMap<NodeId, Taken>,
+    pub cluster: Taken,
 }
 
 /// A transition and its progress. [`Basis`](super::basis::Basis) builds it.
@@ -101,10 +72,9 @@ pub struct Runner {
     /// Pseudo actions whose inputs are confirmed.
     ready_pseudo: Vec<usize>,
     in_flight: BTreeSet<usize>,
-    /// Actions that wait only for a time, each after that time in milliseconds on the monotonic clock.
+    /// Actions that were set aside, each after the time of its return in milliseconds on the monotonic clock.
     deferred: BTreeSet<(u64, usize)>,
-    /// The reason of the abort, if there was one.
-    pub(crate) aborted: Option<String>,
+    is_aborted: bool,
     /// The scheduler's other actions were [dropped](super::primaries).
     pub(crate) has_only_probes: bool,
     /// The starts of the instances that were [promoted last](super::last_promoted), by primitive.
@@ -112,11 +82,11 @@ pub struct Runner {
 }
 
 impl Runner {
-    pub(crate) fn new(transition: Transition) -> Runner {
+    pub(crate) fn new(transition: Transition, forfeited: &Forfeited) -> Runner {
         let actions = &transition.actions;
         let index: BTreeMap<ActionId, usize> =
             actions.iter().enumerate().map(|(i, action)| (action.id, i)).collect();
-        let (mut steps, lanes) = steps_and_lanes(actions);
+        let (mut steps, lanes) = steps_and_lanes(actions, slots::assign(actions, &index, forfeited));
         link_steps(&mut steps, actions, &index);
         let mut runner = Runner {
             transition,
@@ -127,7 +97,7 @@ impl Runner {
             ready_pseudo: Vec::new(),
             in_flight: BTreeSet::new(),
             deferred: BTreeSet::new(),
-            aborted: None,
+            is_aborted: false,
             has_only_probes: false,
             awaited_starts: BTreeMap::new(),
         };
@@ -137,9 +107,44 @@ impl Runner {
         runner
     }
 
-    /// Sets the number of operations that may run at once, for each node name.
-    pub(crate) fn set_node_limits(&mut self, limit_of: impl Fn(&str) -> u32) {
-        self.lanes.iter_mut().for_each(|lane| lane.limit = Some(limit_of(&lane.node)));
+    /// Sets the id and the limit of each node, by its name.
+    pub(crate) fn set_nodes(&mut self, describe: impl Fn(&str) -> (Option<NodeId>, Option<u32>)) {
+        self.lanes.iter_mut().for_each(|lane| (lane.node, lane.limit) = describe(&lane.name));
+    }
+
+    /// Lets the matching actions begin without a slot.
+    pub(crate) fn waive_slots(&mut self, matches: impl Fn(&Action) -> bool) {
+        for i in 0..self.steps.len() {
+            if self.steps[i].slot > Slot::Urgent && matches(&self.transition.actions[i]) {
+                self.rerank(i, |runner| (runner.steps[i].slot, runner.steps[i].turn) = (Slot::None, 0));
+            }
+        }
+    }
+
+    /// Puts back the actions that have a turn, but no stop. The earliest turn goes first.
+    pub(crate) fn assign_turns(&mut self, turn_of: impl Fn(&Action) -> Option<u64>) {
+        for i in 0..self.steps.len() {
+            if matches!(self.steps[i].slot, Slot::Work | Slot::Migration)
+                && let Some(turn) = turn_of(&self.transition.actions[i])
+            {
+                self.rerank(i, |runner| runner.steps[i].turn = turn.max(1));
+            }
+        }
+    }
+
+    /// Changes the slot or the rank of an action, which may be unblocked already.
+    fn rerank(&mut self, i: usize, change: impl FnOnce(&mut Runner)) {
+        let was_unblocked = self.withdraw(i);
+        change(self);
+        if was_unblocked {
+            self.make_ready(i);
+        }
+    }
+
+    /// Takes the action out of its lane. Returns whether it was there.
+    fn withdraw(&mut self, i: usize) -> bool {
+        let (step, rank) = (&self.steps[i], self.rank(i));
+        self.lanes[step.lane].unblocked[step.slot as usize].remove(&rank)
     }
 
     /// The graph that is being run.
@@ -148,10 +153,10 @@ impl Runner {
     }
 
     fn rank(&self, i: usize) -> Rank {
-        (Reverse(self.transition.actions[i].priority), i)
+        (self.steps[i].turn, Reverse(self.transition.actions[i].priority), i)
     }
 
-    /// Makes the action available to [`ready`](Self::ready), if all its inputs are confirmed.
+    /// Offers the action to [`next_ready`](Self::next_ready), if all its inputs are confirmed.
     fn make_ready(&mut self, i: usize) {
         let (step, rank) = (&self.steps[i], self.rank(i));
         if step.missing_inputs > 0 || step.state != State::Waiting {
@@ -160,68 +165,68 @@ impl Runner {
         if self.transition.actions[i].kind == ActionKind::Pseudo {
             self.ready_pseudo.push(i);
         } else {
-            self.lanes[step.lane].unblocked[step.load as usize].insert(rank);
+            self.lanes[step.lane].unblocked[step.slot as usize].insert(rank);
         }
     }
 
-    /// Changes the action's state, updates its node's counters, and on confirmation unblocks its followers.
+    /// Changes the action's state, and on confirmation unblocks its followers.
     fn set_state(&mut self, id: ActionId, state: State) {
         let Some(&i) = self.index.get(&id) else { return };
-        let rank = self.rank(i);
-        let step = &mut self.steps[i];
-        let lane = &mut self.lanes[step.lane];
-        let (is_operation, is_migration) = (step.load >= Load::Operation, step.load == Load::Migration);
-        match step.state {
-            State::Waiting => {
-                lane.unblocked[step.load as usize].remove(&rank);
-            }
-            State::InFlight => {
-                self.in_flight.remove(&i);
-                lane.operations -= u32::from(is_operation);
-                lane.migrations -= u32::from(is_migration);
-            }
+        match self.steps[i].state {
+            State::Waiting => _ = self.withdraw(i),
+            State::InFlight => _ = self.in_flight.remove(&i),
             State::Confirmed | State::Failed => return,
         }
-        step.state = state;
+        self.steps[i].state = state;
         if state == State::InFlight {
             self.in_flight.insert(i);
-            lane.operations += u32::from(is_operation);
-            lane.migrations += u32::from(is_migration);
         } else if state == State::Confirmed {
-            for follower in std::mem::take(&mut step.followers) {
+            for follower in std::mem::take(&mut self.steps[i].followers) {
                 self.steps[follower].missing_inputs -= 1;
                 self.make_ready(follower);
             }
         }
     }
 
-    /// The actions to initiate, highest priority first. Ready pseudo actions are confirmed as a side effect. The caller
-    /// reports each action's progress with [`mark_in_flight`](Self::mark_in_flight) or [`confirm`](Self::confirm).
-    pub(crate) fn ready(&mut self) -> Vec<Action> {
-        self.ready_ids().into_iter().filter_map(|id| self.action(id).cloned()).collect()
-    }
-
     pub(crate) fn action(&self, id: ActionId) -> Option<&Action> {
         self.index.get(&id).map(|i| &self.transition.actions[*i])
     }
 
-    /// Like [`ready`](Self::ready), but returns only the ids, for a caller that may not initiate all actions.
-    pub(crate) fn ready_ids(&mut self) -> Vec<ActionId> {
-        let min_priority = if self.aborted.is_some() { ABORT_PROOF_PRIORITY } else { i32::MIN };
+    pub(crate) fn slot(&self, id: ActionId) -> Slot {
+        self.index.get(&id).map_or(Slot::None, |i| self.steps[*i].slot)
+    }
+
+    /// The first action that has its inputs and a slot. Ready pseudo actions are confirmed as a side effect. The caller
+    /// must change its state or [`defer`](Self::defer) it, or it is returned again.
+    ///
+    /// Stops go before other operations. Services in a crash loop could otherwise keep their queue full.
+    pub(crate) fn next_ready(&mut self, occupancy: &Occupancy) -> Option<ActionId> {
         while let Some(i) = self.ready_pseudo.pop() {
-            let action = &self.transition.actions[i];
-            if action.priority >= min_priority {
-                self.confirm(action.id);
+            if self.may_run(i) {
+                self.confirm(self.transition.actions[i].id);
             }
         }
-        let migration_limit = self.transition.migration_limit;
-        let mut ready: Vec<Rank> =
-            self.lanes.iter().flat_map(|lane| lane.ready(min_priority, migration_limit)).collect();
-        ready.sort_unstable();
-        if self.transition.batch_limit > 0 {
-            ready.truncate((self.transition.batch_limit as usize).saturating_sub(self.in_flight()));
-        }
-        ready.into_iter().map(|(_, i)| self.transition.actions[i].id).collect()
+        let Transition { batch_limit, migration_limit, .. } = self.transition;
+        let batch_limit = (batch_limit > 0).then_some(batch_limit);
+        let heads = self.lanes.iter().flat_map(|lane| {
+            let heads = Slot::ALL
+                .into_iter()
+                .filter_map(|slot| Some((slot, *lane.unblocked[slot as usize].first()?)));
+            heads.filter(|(slot, (.., i))| {
+                let taken =
+                    lane.node.and_then(|node| occupancy.nodes.get(&node)).copied().unwrap_or_default();
+                self.may_run(*i)
+                    && taken.has_room(*slot, lane.limit, migration_limit)
+                    && occupancy.cluster.has_room(*slot, batch_limit, None)
+            })
+        });
+        let in_order =
+            heads.map(|(slot, rank)| (if slot == Slot::Migration { Slot::Work } else { slot }, rank));
+        in_order.min().map(|(_, (.., i))| self.transition.actions[i].id)
+    }
+
+    fn may_run(&self, i: usize) -> bool {
+        !self.is_aborted || self.is_abort_proof(i)
     }
 
     pub(crate) fn mark_in_flight(&mut self, id: ActionId) {
@@ -236,11 +241,10 @@ impl Runner {
         self.set_state(id, State::Failed);
     }
 
-    /// Sets a ready action aside, so that it does not count against its node's limit meanwhile.
+    /// Sets a ready action aside until a [`resume`](Self::resume) at that time, so that it hides no later one.
     pub(crate) fn defer(&mut self, id: ActionId, until: u64) {
         let Some(&i) = self.index.get(&id) else { return };
-        let (step, rank) = (&self.steps[i], self.rank(i));
-        self.lanes[step.lane].unblocked[step.load as usize].remove(&rank);
+        self.withdraw(i);
         self.deferred.insert((until, i));
     }
 
@@ -256,9 +260,9 @@ impl Runner {
         }
     }
 
-    /// When the next deferred action is due.
-    pub(crate) fn deadline(&self) -> Option<u64> {
-        self.deferred.first().map(|(at, _)| *at)
+    /// When the next deferred action is due, of those that wait for a later time than `now`.
+    pub(crate) fn deadline(&self, now: u64) -> Option<u64> {
+        self.deferred.range((now + 1, 0)..).next().map(|(at, _)| *at)
     }
 
     /// Makes the deferred actions that are due ready again.
@@ -269,13 +273,11 @@ impl Runner {
         }
     }
 
-    /// Starts no further action, except those of [`ABORT_PROOF_PRIORITY`]. The first reason is kept.
-    pub(crate) fn abort(&mut self, why: &str) {
+    /// Starts no further action, except those of [`ABORT_PROOF_PRIORITY`].
+    pub(crate) fn abort(&mut self) {
         self.resume(u64::MAX);
-        if self.aborted.is_none() {
-            self.aborted = Some(why.to_owned());
-            self.keep_notifications_of_fencing();
-        }
+        self.is_aborted = true;
+        self.keep_notifications_of_fencing();
     }
 
     pub(crate) fn in_flight(&self) -> usize {
@@ -287,44 +289,14 @@ impl Runner {
         actions.find(|action| matches(action)).map(|action| action.id)
     }
 
-    /// Whether an action of [`ABORT_PROOF_PRIORITY`] is unblocked or in flight, or will follow one that is in flight.
-    pub(crate) fn awaits_post_notification(&self) -> bool {
-        // Each set is sorted by priority, so only its first action has to be checked.
-        let mut unblocked = self.lanes.iter().flat_map(|lane| &lane.unblocked).filter_map(BTreeSet::first);
-        unblocked.any(|(_, i)| self.is_abort_proof(*i))
-            || self.in_flight.iter().any(|i| self.is_abort_proof(*i))
-            || self.will_unblock_abort_proof_action()
-    }
-
     fn is_abort_proof(&self, i: usize) -> bool {
         self.transition.actions[i].priority >= ABORT_PROOF_PRIORITY
-    }
-
-    /// Whether an abort-proof action, other than a pseudo action, gets all its inputs if those in flight succeed.
-    fn will_unblock_abort_proof_action(&self) -> bool {
-        let mut succeeding: Vec<usize> = self.in_flight.iter().copied().collect();
-        succeeding.extend(self.ready_pseudo.iter().filter(|i| self.is_abort_proof(**i)));
-        let mut missing_inputs = BTreeMap::new();
-        while let Some(i) = succeeding.pop() {
-            for follower in self.steps[i].followers.iter().copied().filter(|i| self.is_abort_proof(*i)) {
-                let missing = missing_inputs.entry(follower).or_insert(self.steps[follower].missing_inputs);
-                *missing -= 1;
-                if *missing > 0 {
-                    continue;
-                }
-                if self.transition.actions[follower].kind != ActionKind::Pseudo {
-                    return true;
-                }
-                succeeding.push(follower);
-            }
-        }
-        false
     }
 
     /// Whether no action is in flight, deferred or ready. To find that out, it confirms the pseudo actions that are
     /// ready.
     pub(crate) fn is_over(&mut self) -> bool {
-        self.in_flight() == 0 && self.deferred.is_empty() && self.ready_ids().is_empty()
+        self.in_flight() == 0 && self.deferred.is_empty() && self.next_ready(&Occupancy::default()).is_none()
     }
 
     /// The number of actions that were never carried out.
@@ -340,18 +312,24 @@ impl Runner {
 }
 
 /// A waiting step for each action, and an empty lane for each node.
-fn steps_and_lanes(actions: &[Action]) -> (Vec<Step>, Vec<Lane>) {
+fn steps_and_lanes(actions: &[Action], slots: Vec<Slot>) -> (Vec<Step>, Vec<Lane>) {
     let mut steps = Vec::with_capacity(actions.len());
     let mut lanes = Vec::new();
     let mut lane_by_node = BTreeMap::new();
-    for action in actions {
-        let node = action.node.as_deref();
+    for (action, slot) in actions.iter().zip(slots) {
+        let node = action.router_node.as_deref().or(action.node.as_deref());
         let lane = *lane_by_node.entry(node).or_insert_with(|| {
-            lanes.push(Lane { node: node.unwrap_or_default().to_owned(), ..Lane::default() });
+            lanes.push(Lane { name: node.unwrap_or_default().to_owned(), ..Lane::default() });
             lanes.len() - 1
         });
-        let load = Load::new(action);
-        steps.push(Step { state: State::Waiting, load, lane, missing_inputs: 0, followers: Vec::new() });
+        steps.push(Step {
+            state: State::Waiting,
+            slot,
+            turn: 0,
+            lane,
+            missing_inputs: 0,
+            followers: Vec::new(),
+        });
     }
     (steps, lanes)
 }
@@ -364,11 +342,6 @@ fn link_steps(steps: &mut [Step], actions: &[Action], index: &BTreeMap<ActionId,
             steps[i].missing_inputs += 1;
         }
     }
-}
-
-/// How many more actions fit under a limit.
-fn free_slots(limit: Option<u32>, in_flight: u32) -> usize {
-    limit.map_or(usize::MAX, |limit| limit.saturating_sub(in_flight) as usize)
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ pub(crate) mod traps;
 
 use crate::plan::{FIRST_MS, Plan, SETUP_MS};
 use crate::rng::Rng;
-use crate::topics::{slowness, watchdogs};
+use crate::topics::{neighbours, slowness, watchdogs};
 
 pub use themes::topic_named;
 pub use traps::EVENTS;
@@ -41,6 +41,7 @@ pub fn plan(seed: u64, forced: Option<&str>) -> Plan {
     if !plan.is_scripted() {
         add_latency(&mut plan, rng);
         traps::add(&mut plan, rng, theme);
+        (neighbours::TOPIC.draw)(&mut plan, rng);
     }
     plan
 }

@@ -140,7 +140,8 @@ pub fn topic_named(name: &str) -> Result<&'static str, String> {
 pub(super) fn add_topics(plan: &mut Plan, rng: &mut Rng, theme: &Theme, forced: Option<&str>) -> bool {
     let mut chosen: Vec<&str> = theme.topics[1..].iter().copied().filter(|_| rng.percent(55)).collect();
     chosen.push(theme.topics[0]);
-    let (any, _) = rng.pick(topics::ALL);
+    // The neighbours come last, and have a draw of their own.
+    let (any, _) = rng.pick(&topics::ALL[..topics::COUNT - 1]);
     for name in [
         rng.percent(50).then_some(*any),
         rng.percent(theme.collections_percent).then_some(COLLECTIONS),

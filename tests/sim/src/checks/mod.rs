@@ -122,6 +122,8 @@ pub struct Checks {
     /// The times of the latest failures of each action on each machine.
     failed_at: BTreeMap<String, Vec<u64>>,
     waits: waits::Waits,
+    /// L7 is checked. It would find a planted bug before a check with longer times can.
+    pub times_actions: bool,
     pub(crate) notifications: arrangements::Notifications,
     /// Since when the cluster has been settled without interruption.
     pub settled_since: Option<u64>,
@@ -195,6 +197,7 @@ impl Checks {
             undisturbed: 0,
             failed_at: BTreeMap::new(),
             waits: waits::Waits::default(),
+            times_actions: true,
             notifications: arrangements::Notifications::default(),
             settled_since: None,
         }

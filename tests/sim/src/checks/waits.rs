@@ -29,6 +29,8 @@ const RUNS_MAX: usize = 3;
 const BACKOFF_MS: u64 = 5000;
 /// A fault that lasts longer leaves a cluster that has to make progress without its victim.
 const DISTURBS_MS: u64 = 15_000;
+/// The default of `dc-deadtime`.
+const DEADTIME_MS: u64 = 20_000;
 /// The default of `node-action-limit`, for the processors of a simulated machine.
 const DEFAULT_SLOTS: usize = 16;
 
@@ -42,14 +44,28 @@ pub(super) struct Waits {
     failed_at: BTreeMap<String, u64>,
     /// The nodes whose fencing a DC has begun, or has to repeat.
     fencings: BTreeSet<String>,
+    /// Those of them that a device may be switching off.
+    doomed: BTreeSet<String>,
 }
 
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Default)]
 struct Wait {
     since: u64,
     unexplained_ms: u64,
     /// The most actions that it has had to follow.
     inputs: usize,
+    /// The longest time that the scheduler has taken meanwhile.
+    scheduler_ms: u64,
+    /// How often a slot has become free meanwhile. The scheduler may have to run before the next waiter takes it.
+    handovers: u64,
+    awaits_slot: bool,
+}
+
+impl Wait {
+    fn bound_ms(self) -> u64 {
+        let steps = SPARE_STEPS + 1 + self.inputs as u64;
+        steps * STEP_MS + (steps + SPARE_STEPS * self.handovers) * SCHEDULER_RUNS * self.scheduler_ms
+    }
 }
 
 /// One graph of a DC, and the settings that limit its actions.
@@ -82,10 +98,17 @@ impl Checks {
 
     /// The duration of a fencing is the fencer's matter, and falls under L1 and L5.
     pub(crate) fn follow_fencing(&mut self, event: &Event) {
+        let Waits { fencings, doomed, .. } = &mut self.waits;
         match event.data() {
-            EventData::FenceStarted { node, .. } => _ = self.waits.fencings.insert(node),
+            EventData::FenceStarted { node, action, .. } => {
+                doomed.extend((action != "on").then(|| node.clone()));
+                fencings.insert(node);
+            }
+            EventData::FenceFailed { node, .. } => _ = doomed.remove(&node),
+            EventData::FenceSucceeded { node, action, .. } if action == "on" => _ = fencings.remove(&node),
             EventData::Fenced { node } | EventData::FenceCancelled { node, .. } => {
-                self.waits.fencings.remove(&node);
+                fencings.remove(&node);
+                doomed.remove(&node);
             }
             _ => {}
         }
@@ -93,6 +116,9 @@ impl Checks {
 
     /// L7 for the DC on machine `m`.
     pub(super) fn no_action_starves(world: &mut World, m: usize) {
+        if !world.checks.times_actions {
+            return;
+        }
         let belief = world.machines[m].node().map(|node| node.belief()).filter(|belief| !belief.idle);
         let view = belief.and_then(|belief| belief.view).filter(|view| view.dc == world.machines[m].id);
         let earlier = world.checks.waits.wanted.remove(&m);
@@ -128,17 +154,19 @@ fn advance(
         batch_limit: transition.batch_limit as usize,
         is_pressed: !view.quorum.quorate && !world.checks.ignores_quorum || lacks_ticket(&cib),
     };
-    let step_ms = STEP_MS + SCHEDULER_RUNS * world.scheduler_ms;
     for action in transition.actions.iter().filter(|action| is_timed(world, view, action)) {
         let key = (action.key.clone(), action.node.clone().unwrap_or_default());
-        let fresh = Wait { since: world.now, unexplained_ms: 0, inputs: 0 };
+        let fresh = Wait { since: world.now, ..Wait::default() };
         let mut wait = earlier.get(&key).copied().unwrap_or(fresh);
         let inputs = sample.inputs_of(action);
         wait.inputs = wait.inputs.max(inputs.len());
-        if !sample.explains(action, &inputs, wait.since) {
+        wait.scheduler_ms = wait.scheduler_ms.max(world.scheduler_ms);
+        let awaits_slot = sample.awaits_slot(action, &inputs, wait.since);
+        wait.handovers += u64::from(std::mem::replace(&mut wait.awaits_slot, awaits_slot) && !awaits_slot);
+        if !awaits_slot && !sample.awaits_input(action, &inputs, wait.since) {
             wait.unexplained_ms += SAMPLE_MS;
         }
-        if wait.unexplained_ms > (SPARE_STEPS + 1 + wait.inputs as u64) * step_ms {
+        if wait.unexplained_ms > wait.bound_ms() {
             let (key, node, seconds) = (&key.0, &key.1, (world.now - wait.since) / 1000);
             late.get_or_insert(format!(
                 "L7: {key} on {node} has waited {seconds} s, of which {} s for none of its {} inputs and no slot",
@@ -164,35 +192,55 @@ impl Sample<'_> {
         inputs.filter(|input| input.kind != ActionKind::Pseudo || input.task == "stonith").collect()
     }
 
-    /// Whether something that the action may wait for is happening now. It has been wanted `since` that time.
-    fn explains(&self, action: &Action, inputs: &[&Action], since: u64) -> bool {
+    /// Whether an operation runs that the action needs, or has to be repeated. It has been wanted `since` that time.
+    fn awaits_input(&self, action: &Action, inputs: &[&Action], since: u64) -> bool {
         let (world, waits) = (self.world, &self.world.checks.waits);
         let chain = || inputs.iter().copied().chain([action]);
         let resources = || chain().filter_map(|action| Some(action.resource.as_ref()?.id.as_str()));
         let is_needed = |id: &str| resources().any(|needed| are_tied(world, needed, id));
-        let awaits_fencing = chain().any(|action| {
-            action.task == "stonith" && action.node.as_ref().is_some_and(|node| waits.fencings.contains(node))
-        });
         let backs_off =
             resources().any(|id| waits.failed_at.get(id).is_some_and(|at| world.now <= at + BACKOFF_MS));
-        let awaits_input = (0..world.plan.nodes)
+        let runs_input = (0..world.plan.nodes)
             .any(|m| self.running(m, since).any(|operation| is_needed(&operation.resource.id)));
-        awaits_fencing || backs_off || awaits_input || self.awaits_slot(action, inputs, since)
+        self.awaits_fencing(action, inputs, since) || backs_off || runs_input
+    }
+
+    /// Whether a fencing has begun that the action needs. The stop of a move waits for the unfencing that its start needs.
+    /// A resource that needs no fencing waits until the node's silence is certain.
+    fn awaits_fencing(&self, action: &Action, inputs: &[&Action], since: u64) -> bool {
+        let (world, fencings) = (self.world, &self.world.checks.waits.fencings);
+        let has_begun = |it: &&Action| {
+            it.task == "stonith" && it.node.as_ref().is_some_and(|node| fencings.contains(node))
+        };
+        let is_unfencing = |it: &&Action| has_begun(it) && it.meta("stonith_action") == Some("on");
+        let waits_for_start = |start: &&Action| {
+            let inputs = self.inputs_of(start);
+            inputs.iter().any(|input| input.id == action.id) && inputs.iter().any(is_unfencing)
+        };
+        !fencings.is_empty()
+            && (inputs.iter().chain([&action]).any(has_begun)
+                || self.actions.values().filter(|it| activates(&it.task)).any(waits_for_start)
+                || (activates(&action.task)
+                    && world.now <= since + world.plan.tolerated_ms(world.plan.token_ms)))
     }
 
     /// Whether the node of the action or of one of its inputs has no free slot, or the cluster has none.
     fn awaits_slot(&self, action: &Action, inputs: &[&Action], since: u64) -> bool {
         let chain = || inputs.iter().copied().chain([action]).filter(|action| action.resource.is_some());
         let only_releases = !chain().any(|action| activates(&action.task));
-        if only_releases && self.is_pressed && action.resource.as_ref().is_none_or(|it| !is_neighbour(&it.id)) {
+        if only_releases && self.is_pressed && action.resource.as_ref().is_none_or(|it| !is_neighbour(&it.id))
+        {
             return false;
         }
         let taken =
             |m: usize| self.running(m, since).filter(|it| !only_releases || !activates(&it.task)).count();
-        let is_involved = |m: &usize| chain().any(|it| it.node.as_ref() == Some(&self.world.machines[*m].name));
+        let is_involved =
+            |m: &usize| chain().any(|it| it.node.as_ref() == Some(&self.world.machines[*m].name));
         let machines = || 0..self.world.plan.nodes;
         machines().filter(is_involved).any(|m| taken(m) >= self.slots)
-            || (self.batch_limit > 0 && chain().next().is_some() && machines().map(taken).sum::<usize>() >= self.batch_limit)
+            || (self.batch_limit > 0
+                && chain().next().is_some()
+                && machines().map(taken).sum::<usize>() >= self.batch_limit)
     }
 
     /// The operations on a machine that have not been repeated too often `since` that time.
@@ -277,13 +325,29 @@ fn is_disturbed(world: &World, view: &View) -> bool {
             && now > machine.resumes_at()
             && machine.step_ms == 0
             && !machine.executor_stalls
+            && !world.checks.waits.doomed.contains(&machine.name)
             && now > machine.spawns_from
     };
-    let lasts = |fault: &std::ops::Range<u64>| (fault.start..=fault.end.min(fault.start + DISTURBS_MS)).contains(&now);
+    let lasts = |fault: &std::ops::Range<u64>| {
+        (fault.start..=fault.end.min(fault.start + DISTURBS_MS)).contains(&now)
+    };
     world.slow_schedules
+        || awaits_peer(world, view)
         || !world.network.uplinks.is_empty()
         || world.checks.faults.iter().any(lasts)
         || !view.members.keys().all(|id| is_healthy(&world.machines[machine_index(*id)]))
+}
+
+/// Whether the DC may wait for the witness, for the name of a peer, or for the upgrade of a refused peer.
+fn awaits_peer(world: &World, view: &View) -> bool {
+    let dc = &world.machines[machine_index(view.dc)];
+    let is_refused = |peer: &Machine| peer.speaks.common(dc.speaks).is_none();
+    let names = &world.names;
+    let lacks_name =
+        !names.failing.is_empty() || names.restored_at.is_some_and(|at| world.now <= at + DEADTIME_MS);
+    (!dc.is_quorate() && (view.quorum.quorate || world.plan.quorum.device.is_some()))
+        || (lacks_name && view.members.len() < world.plan.nodes)
+        || world.machines.iter().any(is_refused)
 }
 
 /// The task and the resource. Notifications differ by what they are about.

@@ -16,7 +16,7 @@ pub(crate) const LABEL: &str = "neighbours keep the cluster busy";
 pub const TOPIC: Topic = Topic { injections: &[LABEL], draw, repair: |_| {} };
 
 /// The neighbours behave well from this time on.
-pub(crate) const END_MS: u64 = LAST_MS + 60_000;
+pub(crate) const END_MS: u64 = LAST_MS + 35_000;
 /// The `node-action-limit` of a cluster with neighbours.
 pub(crate) const SLOTS: usize = 4;
 /// Each id of a neighbour begins with this.

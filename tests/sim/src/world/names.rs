@@ -10,6 +10,8 @@ pub(crate) struct NameOutage {
     pub failing: BTreeSet<usize>,
     /// A machine whose stored address is missing or outdated, so that the failing ones have no contact with it.
     pub unreachable: Option<usize>,
+    /// When the last outage has ended.
+    pub restored_at: Option<u64>,
 }
 
 impl NameOutage {
@@ -25,14 +27,16 @@ impl World {
         machines: impl IntoIterator<Item = usize>,
         unreachable: Option<usize>,
     ) {
-        self.names = NameOutage { failing: machines.into_iter().collect(), unreachable };
+        self.names = NameOutage { failing: machines.into_iter().collect(), unreachable, ..self.names };
         for m in self.names.failing.clone() {
             self.report_lookups(m);
         }
     }
 
     pub fn restore_name_server(&mut self) {
-        for m in std::mem::take(&mut self.names).failing {
+        self.names.unreachable = None;
+        for m in std::mem::take(&mut self.names.failing) {
+            self.names.restored_at = Some(self.now);
             self.report_lookups(m);
         }
     }

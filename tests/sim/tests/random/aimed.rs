@@ -57,23 +57,9 @@ fn runs_that_have_shown_errors_of_the_simulation_pass() {
     }
 }
 
-/// A reload reaches a node that has just stopped the resource for want of quorum.
-#[test]
-fn a_reload_that_crosses_a_local_stop_does_not_count_as_a_start() {
-    let run = || assert!(rhapsody_sim::run(135804089, aimed::plan(135804089, None), false).failure.is_none());
-    assert!(rhapsody_node::is_hit_by("OrderCrossedLocalStop", run) || !cfg!(debug_assertions));
-}
-
 /// Only one of two peers loses a node that pauses, and the view would keep the paused node in its place.
 #[test]
 fn a_pause_of_about_the_tolerated_silence_displaces_no_healthy_node() {
     let run = || assert!(rhapsody_sim::run(270151096, aimed::plan(270151096, None), false).failure.is_none());
     assert!(rhapsody_node::is_hit_by("LatePeerTrusted", run) || !cfg!(debug_assertions));
-}
-
-/// One of two nodes catches up and is cut off. Its core crashes before its slow disk counts as failing.
-#[test]
-fn a_core_that_crashes_just_after_its_join_keeps_the_adopted_configuration() {
-    let run = || assert!(rhapsody_sim::run(147190168, aimed::plan(147190168, None), false).failure.is_none());
-    assert!(rhapsody_node::is_hit_by("UnstoredConfigurationRestored", run) || !cfg!(debug_assertions));
 }

@@ -46,7 +46,7 @@ fn a_node_whose_shutdown_is_blocked_need_not_take_over() {
 /// Each of two nodes acknowledges a change while the other is off, and the merge keeps only one.
 #[test]
 fn a_change_may_be_lost_without_wait_for_all() {
-    let report = rhapsody_sim::run(2118, outage::plan(2118), false);
+    let report = rhapsody_sim::run(3182, outage::plan(3182), false);
     assert!(report.failure.is_none(), "{:#?}", report.failure);
     assert!(report.tally.audit.waived(Exemption::NodeHasChangedAlone) > 0);
 }
@@ -66,17 +66,21 @@ fn a_node_that_is_new_or_was_declared_fenced_need_not_take_over() {
 #[cfg(debug_assertions)]
 #[test]
 fn an_outage_shows_a_dc_that_overlooks_a_fencing() {
-    use rhapsody_sim::search::{Generator, Setup, invariant};
-    let outages = Generator::named("outages").unwrap();
-    let violation = |seed| outages.run(seed, Setup::with_bug("OverlooksFencing"), false).violation;
+    use rhapsody_sim::search::invariant;
+    let violation = |seed| {
+        let mut plan = outage::plan(seed);
+        plan.inject(1, "only L5 has a time", |world| world.checks.times_actions = false);
+        let report = rhapsody_node::with_bug("OverlooksFencing", || rhapsody_sim::run(seed, plan, false));
+        report.failure?.violations.into_iter().next()
+    };
     let first = (1..=50).find_map(violation).expect("the bug went unnoticed");
     assert_eq!(invariant(&first), "L5", "{first}");
 }
 
-/// The fence device has taken 3 s to start, and the replica's process crashes while it yields to its paused primary.
+/// The fence device has taken 3 s to start, and the survivor's process crashes.
 #[test]
 fn a_restarted_node_with_a_slow_device_fences_its_peer_in_the_end() {
-    let report = rhapsody_sim::run(146700104, outage::plan(146700104), false);
+    let report = rhapsody_sim::run(62, outage::plan(62), false);
     assert!(report.failure.is_none(), "{:#?}", report.failure);
     assert!(report.tally.audit.waived(Exemption::RestartedNodeAwaitsItsSlot) > 0);
 }

@@ -195,8 +195,12 @@ fn a_file_that_is_rolled_back_does_not_reach_a_node_outside_the_cluster() {
         plan.inject(10_000, "n1 is stopped", |world| _ = world.request(0, Request::Stop));
         plan.inject(13_000 + 13 * seed, "it starts with a file that has n5 again", |world| {
             world.machines[0].corosync = CorosyncConf { version: 3, ..world.plan.corosync() };
+            // n1 hears n5 first.
+            (1..4).for_each(|m| world.network.link(m, 0).cut = true);
+            world.later(300, |world| world.network.heal());
             start_again(world, 0);
         });
+        plan.inject(1, "no slow starts", |world| world.prompt_starts = true);
         plan.inject(20_000, "n5 is added", |world| reload(world, 1, 4));
         let report = run(seed, plan, true);
         must(&report, seen(&report, "version 3 is applied").is_empty(), "no node takes that file")

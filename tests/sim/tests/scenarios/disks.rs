@@ -117,3 +117,32 @@ fn a_withdrawn_change_does_not_replace_the_next_one() {
     };
     check(scenario, "WithdrawnEpochSkipped");
 }
+
+/// One of two nodes catches up and is cut off. Its core crashes before its slow disk counts as failing.
+#[test]
+fn a_core_that_crashes_just_after_its_join_keeps_the_adopted_configuration() {
+    fn crash_after_join(world: &mut World) {
+        let belief = world.machines[1].process.as_ref().map(|process| process.node().belief());
+        if belief.and_then(|belief| belief.view).is_some_and(|view| view.members.len() == 2) {
+            world.isolate(1);
+            world.checks.mark_disturbed(None, 25_000);
+            restart(world, 1);
+            world.later(5000, |world| world.network.heal());
+        } else if !world.faults_have_ended {
+            world.later(1, crash_after_join);
+        }
+    }
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = quiet(seed, 2, Rack::default());
+        plan.inject(6000, "n2 is stopped", |world| _ = world.request(1, Request::Stop));
+        plan.clients.clear();
+        plan.inject(12_000, "change", |world| drop(world.change(0, |_| {})));
+        plan.inject(15_000, "n2 joins with a slow disk", |world| {
+            world.machines[1].disk.slow_until = 20_000;
+            rhapsody_sim::faults::start_again(world, 1);
+            crash_after_join(world);
+        });
+        no_violation(&run(seed, plan, true))
+    }
+    check(scenario, "UnstoredConfigurationRestored");
+}

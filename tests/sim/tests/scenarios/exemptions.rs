@@ -2,7 +2,10 @@
 //! the setting does not explain.
 
 use super::*;
-use rhapsody_sim::topics::attribute;
+use rhapsody_cib::{Cib, nvpair};
+use rhapsody_sim::busy::{Incident, Scene, Writer};
+use rhapsody_sim::checks::Exemption;
+use rhapsody_sim::topics::{arrangements, attribute, neighbours};
 use rhapsody_sim::world::witness;
 use rhapsody_witness::Algorithm;
 
@@ -144,4 +147,86 @@ fn a_record_that_is_lost_is_logged() {
         }
     });
     notices(plan, "LosesRecordsInSilence", "its log does not say so");
+}
+
+#[test]
+fn a_stop_that_the_dc_has_ordered_is_no_fault_of_the_view() {
+    fn set_role(world: &mut World, role: &'static str) {
+        world.change(0, |cib: &mut Cib| {
+            let r3 = cib.primitive("r3").unwrap();
+            let meta = nvpair::block_mut(cib, r3, "meta_attributes");
+            nvpair::set(cib, meta, "target-role", role);
+        });
+    }
+    let mut plan = without_fencing(3);
+    arrangements::add(&mut plan);
+    plan.constraints += arrangements::AFTER_ANOTHER;
+    plan.inject(12_000, "disable", |world| {
+        neighbours::slow_down(world, "r3", "stop", 4000);
+        set_role(world, "Stopped");
+    });
+    plan.inject(13_000, "enable", |world| set_role(world, "Started"));
+    notices(plan, "OverlooksEarlierOperations", "after the stop of r3");
+}
+
+#[test]
+fn an_unknown_role_in_maintenance_excuses_only_the_promotion() {
+    let mut plan = without_fencing(3);
+    arrangements::add(&mut plan);
+    plan.properties.push(("cluster-recheck-interval", "15min".to_owned()));
+    for (at, is_on) in [(10_000, true), (25_000, false)] {
+        plan.inject(at, "maintenance", move |world| {
+            _ = world.change(0, |cib| attribute(cib, 0, "maintenance", is_on))
+        });
+        plan.inject(at + 4000, "standby", move |world| {
+            let (name, value) = ("standby".to_owned(), is_on.then(|| "on".to_owned()));
+            world.request(1, Request::SetAttribute { node: None, name, value, dampen_ms: None });
+        });
+    }
+    plan.inject(11_000, "the probe of the primary fails", |world| {
+        world.agent_faults.push((0, Fault::AgentFailed));
+        let (resource, node) = (Some("database".to_owned()), Some("n1".to_owned()));
+        world.request(0, Request::Refresh { resource, node, strict: false });
+    });
+    assert!(run(1, plan.clone(), false).tally.audit.waived(Exemption::RoleInMaintenanceIsUnknown) > 0);
+    notices(plan, "OverlooksAttributes", "L2: ");
+}
+
+#[test]
+fn a_change_that_an_earlier_split_has_lost_excuses_no_record() {
+    let mut plan = Plan { witness_is_stateless: true, ..without_fencing(2) };
+    plan.quorum = QuorumConfig {
+        device: Some(witness::device(Algorithm::FiftyFiftySplit, 2)),
+        ..QuorumConfig::default()
+    };
+    plan.inject(1, "a change counts as unrecorded", |world| {
+        world.checks.unrecorded.insert("x".into());
+        world.checks.unrecorded_in_split.insert("x".into());
+    });
+    power_cut(&mut plan, 1..2);
+    plan.inject(12_000, "the disk fails", |world| world.machines[0].disk.refuses_until = 25_000);
+    plan.inject(15_000, "record", |world| drop(world.record(0)));
+    notices(plan, "DropsRecordsInMerge", "S15: view");
+}
+
+#[test]
+fn a_promotion_without_its_notifications_is_noticed() {
+    let crowd = neighbours::Crowd { machine: 1, ..Default::default() };
+    let scene = Scene { incident: Incident::PowerCut, crowd, writers: vec![Writer::Score], ..Scene::draw(1) };
+    let scene = Scene { notice_ms: 600, scheduler_ms: 0, ..scene };
+    notices(scene.plan(1), "DropsOwedNotifications", "has had no post-promote");
+
+    // The candidate changes while the agents are notified.
+    let mut plan = without_fencing(3);
+    arrangements::add(&mut plan);
+    plan.inject(10_000, "the primary leaves", |world| {
+        neighbours::slow_down(world, "database", "notify", 1500);
+        world.checks.mark_disturbed(Some(0), 30_000);
+        world.power_off(0, "power cut");
+    });
+    plan.inject(12_000, "a higher score", |world| {
+        let (name, value) = ("master-database".to_owned(), Some("100".to_owned()));
+        world.request(2, Request::SetAttribute { node: None, name, value, dampen_ms: None });
+    });
+    notices(plan, "RemembersAnyAnnouncement", "after a pre-promote of");
 }

@@ -11,7 +11,15 @@ const CRASH_LOOPS: Crowd = Crowd { machine: 1, crash_loops: 12, loop_ms: 2000, .
 
 fn scene(incident: Incident, crowd: Crowd, writers: &[Writer]) -> Scene {
     let writers = writers.to_vec();
-    Scene { incident, crowd, writers, interval_ms: 250, notice_ms: 600, scheduler_ms: 0, has_batch_limit: false }
+    Scene {
+        incident,
+        crowd,
+        writers,
+        interval_ms: 250,
+        notice_ms: 600,
+        scheduler_ms: 0,
+        has_batch_limit: false,
+    }
 }
 
 /// The scene must pass, and an agent must log `what` long before the neighbours behave.
@@ -19,7 +27,7 @@ fn holds(scene: Scene, what: &str) {
     // Each of these runs is as long as ten others.
     for seed in seeds().step_by(5) {
         let report = run(seed, scene.plan(seed), true);
-        let is_in_time = seen(&report, what).iter().any(|(at, _)| (18.0..60.0).contains(at));
+        let is_in_time = seen(&report, what).iter().any(|(at, _)| (18.0..55.0).contains(at));
         must(&report, is_in_time, what).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
     }
 }

@@ -1,19 +1,65 @@
-//! Keeps an abort from dropping the notifications about a fenced node's instances.
+//! The notifications that an aborted transition still owes: those after its actions, and those about a fenced node.
 //!
-//! A fencing erases the node's history, so no later transition knows that they were demoted or stopped. Agents rely on
-//! hearing of that: MariaDB's applies its relay log then, and would otherwise be promoted without those rows.
+//! A fencing erases the node's history, so no later transition knows that its instances were demoted or stopped. Agents
+//! rely on hearing of that: MariaDB's applies its relay log then, and would otherwise be promoted without those rows.
 
 use super::{ABORT_PROOF_PRIORITY, Runner, State};
 use crate::ocf::Task;
+use crate::resources::base;
+use crate::transition::slots::Slot;
 use rhapsody_transition::ActionKind;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 impl Runner {
+    /// The primitives with an abort-proof notification that is ready or in flight, or gets all its inputs if those
+    /// succeed.
+    pub(crate) fn owed_resources(&self) -> BTreeSet<String> {
+        let unblocked =
+            self.lanes.iter().flat_map(|lane| &lane.unblocked[Slot::None as usize]).map(|(.., i)| i);
+        let ready = unblocked.chain(&self.ready_pseudo).chain(self.deferred.iter().map(|(_, i)| i));
+        let mut succeeding: Vec<usize> =
+            ready.filter(|i| self.is_abort_proof(**i)).chain(&self.in_flight).copied().collect();
+        let (mut owed, mut missing_inputs) = (BTreeSet::new(), BTreeMap::new());
+        while let Some(i) = succeeding.pop() {
+            let action = &self.transition.actions[i];
+            if self.is_abort_proof(i) && action.kind == ActionKind::Resource {
+                owed.extend(action.resource.as_ref().map(|resource| base(&resource.id).to_owned()));
+            }
+            for &follower in self.steps[i].followers.iter().filter(|i| self.is_abort_proof(**i)) {
+                let missing = missing_inputs.entry(follower).or_insert(self.steps[follower].missing_inputs);
+                *missing -= 1;
+                if *missing == 0 && self.steps[follower].state == State::Waiting {
+                    succeeding.push(follower);
+                }
+            }
+        }
+        owed
+    }
+
+    /// The keys of the fencings that have begun, and have not failed.
+    pub(crate) fn begun_fencings(&self) -> impl Iterator<Item = &str> {
+        let has_begun = |i: &usize| matches!(self.steps[*i].state, State::InFlight | State::Confirmed);
+        let begun = (0..self.steps.len()).filter(has_begun).map(|i| &self.transition.actions[i]);
+        begun
+            .filter(|action| action.kind == ActionKind::Cluster && Task::of(action) == Task::Fence)
+            .map(|it| &*it.key)
+    }
+
+    /// Gives up the notifications of these primitives that have not begun.
+    pub(crate) fn drop_notifications(&mut self, primitives: &BTreeSet<String>) {
+        let dropped = self.waiting().filter(|action| {
+            Task::of(action) == Task::Notify
+                && action.resource.as_ref().is_some_and(|resource| primitives.contains(base(&resource.id)))
+        });
+        for id in dropped.map(|action| action.id).collect::<Vec<_>>() {
+            self.fail(id);
+        }
+    }
+
     /// Once a fencing has begun, makes the way to each post-notification abort-proof, unless it would begin an
     /// operation that changes a resource.
     pub(super) fn keep_notifications_of_fencing(&mut self) {
-        let has_begun = |i: usize| matches!(self.steps[i].state, State::InFlight | State::Confirmed);
-        if !(0..self.steps.len()).any(|i| has_begun(i) && self.task(i) == Task::Fence) {
+        if self.begun_fencings().next().is_none() {
             return;
         }
         let mut reachable = self.reachable_without_changes();
@@ -55,11 +101,9 @@ impl Runner {
     }
 
     fn make_abort_proof(&mut self, i: usize) {
-        let (step, rank) = (&self.steps[i], self.rank(i));
-        let was_unblocked = self.lanes[step.lane].unblocked[step.load as usize].remove(&rank);
-        self.transition.actions[i].priority = ABORT_PROOF_PRIORITY;
-        if was_unblocked {
-            self.make_ready(i);
-        }
+        self.rerank(i, |runner| {
+            runner.transition.actions[i].priority = ABORT_PROOF_PRIORITY;
+            (runner.steps[i].slot, runner.steps[i].turn) = (Slot::None, 0);
+        });
     }
 }

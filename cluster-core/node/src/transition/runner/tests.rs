@@ -3,11 +3,21 @@
 use super::*;
 
 /// Parses a graph. `1 2<1 3<1,2` is action 1, action 2 after 1, and action 3 after both. After an action's number, `p`
-/// makes it a pseudo action, `m` a migration, `f` a fencing and `n` a notification. `!` raises its priority, and `*`
+/// makes it a pseudo action, `m` a migration, `f` a fencing, `s` a stop and `n` a notification. `!` raises its priority, and `*`
 /// makes it abort-proof.
 fn graph(text: &str) -> Runner {
     let actions = text.split_whitespace().map(parse_action).collect();
-    Runner::new(Transition { actions, ..Transition::default() })
+    runner_of(Transition { actions, ..Transition::default() })
+}
+
+fn runner_of(transition: Transition) -> Runner {
+    let mut runner = Runner::new(transition, &Forfeited::Only(BTreeSet::new()));
+    limit(&mut runner, None);
+    runner
+}
+
+fn limit(runner: &mut Runner, limit: Option<u32>) {
+    runner.set_nodes(|name| (name[1..].parse().ok(), limit));
 }
 
 fn parse_action(word: &str) -> Action {
@@ -20,10 +30,14 @@ fn parse_action(word: &str) -> Action {
     } else {
         0
     };
-    let tasks = [('m', "migrate_to"), ('f', "stonith"), ('n', "notify")];
+    let tasks = [('m', "migrate_to"), ('f', "stonith"), ('n', "notify"), ('s', "stop")];
     Action {
         id: ActionId(id),
-        kind: if head.contains('p') { ActionKind::Pseudo } else { ActionKind::Resource },
+        kind: match head {
+            _ if head.contains('p') => ActionKind::Pseudo,
+            _ if head.contains('f') => ActionKind::Cluster,
+            _ => ActionKind::Resource,
+        },
         task: tasks
             .iter()
             .find(|(letter, _)| head.contains(*letter))
@@ -34,7 +48,7 @@ fn parse_action(word: &str) -> Action {
         node: Some("n1".into()),
         node_id: None,
         router_node: None,
-        resource: None,
+        resource: crate::testing::action(id, "start", "a", "").resource,
         params: BTreeMap::new(),
         reason: None,
         failed_resource: None,
@@ -46,11 +60,25 @@ fn parse_action(word: &str) -> Action {
 
 /// Initiates all ready actions, and returns their numbers in that order.
 fn fire(runner: &mut Runner) -> String {
-    let ready = runner.ready();
-    for action in &ready {
-        runner.mark_in_flight(action.id);
+    let mut fired = Vec::new();
+    while let Some(id) = runner.next_ready(&occupancy(runner)) {
+        runner.mark_in_flight(id);
+        fired.push(id.0.to_string());
     }
-    ready.iter().map(|action| action.id.0.to_string()).collect::<Vec<_>>().join(" ")
+    fired.join(" ")
+}
+
+fn occupancy(runner: &Runner) -> Occupancy {
+    let mut occupancy = Occupancy::default();
+    for step in runner.in_flight.iter().map(|i| &runner.steps[*i]) {
+        let node = runner.lanes[step.lane].node.unwrap();
+        for taken in [occupancy.nodes.entry(node).or_default(), &mut occupancy.cluster] {
+            taken.operations += 1;
+            taken.releases += u32::from(step.slot == Slot::Release);
+            taken.migrations += u32::from(step.slot == Slot::Migration);
+        }
+    }
+    occupancy
 }
 
 #[test]
@@ -83,18 +111,49 @@ fn actions_fire_by_priority_within_the_limits() {
     // Each node runs one operation at a time, and action 2 is on another node.
     let mut transition = graph("1 2 3 4!").transition;
     transition.actions[1].node = Some("n2".into());
-    let mut runner = Runner::new(transition);
-    runner.set_node_limits(|_| 1);
+    let mut runner = runner_of(transition);
+    limit(&mut runner, Some(1));
     assert_eq!(fire(&mut runner), "4 2");
     runner.confirm(ActionId(4));
     assert_eq!(fire(&mut runner), "1");
 }
 
 #[test]
+fn stops_have_a_limit_of_their_own_and_fencing_has_none() {
+    for is_batch_limit in [false, true] {
+        let mut runner = graph("1 2 3p<1 4n<3 5s<4 6s<3 7f<3 8n<3");
+        runner.transition.batch_limit = is_batch_limit.into();
+        limit(&mut runner, (!is_batch_limit).then_some(1));
+        assert_eq!(fire(&mut runner), "1");
+        runner.mark_in_flight(ActionId(2));
+        runner.confirm(ActionId(1));
+        assert_eq!(fire(&mut runner), "7 4");
+        runner.confirm(ActionId(4));
+        assert_eq!(fire(&mut runner), "5");
+    }
+}
+
+#[test]
+fn what_a_lost_quorum_requires_has_no_limit() {
+    let mut runner = Runner::new(graph("1 2n 3s<2 4s 5s").transition, &Forfeited::All);
+    limit(&mut runner, Some(1));
+    assert_eq!(fire(&mut runner), "2 4 5");
+}
+
+#[test]
+fn a_crash_loop_goes_last_and_by_its_turn_but_its_stop_does_not() {
+    let mut runner = graph("1! 2 3 4s 5s");
+    runner.assign_turns(|action| {
+        [(1, 20), (2, 10), (4, 30)].iter().find(|it| it.0 == action.id.0).map(|it| it.1)
+    });
+    assert_eq!(fire(&mut runner), "4 5 3 2 1");
+}
+
+#[test]
 fn an_abort_lets_the_running_finish_and_drops_the_rest() {
     let mut runner = graph("1 2<1");
     fire(&mut runner);
-    runner.abort("test");
+    runner.abort();
     assert!(!runner.is_over());
     runner.confirm(ActionId(1));
     assert_eq!(fire(&mut runner), "");
@@ -106,7 +165,7 @@ fn an_abort_lets_the_running_finish_and_drops_the_rest() {
 fn abort_still_runs_post_notifications() {
     let mut runner = graph("1 2*<1 3*<2 4<1");
     fire(&mut runner);
-    runner.abort("the promotion changed an attribute");
+    runner.abort();
     runner.confirm(ActionId(1));
     assert_eq!(fire(&mut runner), "2");
     runner.confirm(ActionId(2));
@@ -121,10 +180,10 @@ fn post_notification_is_owed_while_reachable() {
     let mut runner = graph("1 2p*<1 3*<2 4 5*<6 6");
     runner.mark_in_flight(ActionId(1));
     runner.mark_in_flight(ActionId(4));
-    runner.abort("test");
-    assert!(runner.awaits_post_notification(), "3 follows 1 by way of 2");
+    runner.abort();
+    assert!(!runner.owed_resources().is_empty(), "3 follows 1 by way of 2");
     runner.fail(ActionId(1));
-    assert!(!runner.awaits_post_notification(), "nothing follows 4, and 6 will never be done");
+    assert!(runner.owed_resources().is_empty(), "nothing follows 4, and 6 will never be done");
 }
 
 #[test]
@@ -146,10 +205,10 @@ fn an_abort_keeps_the_notifications_about_a_fenced_node() {
         if is_fenced {
             runner.confirm(ActionId(1));
         }
-        runner.abort("the configuration was changed");
+        runner.abort();
         assert_eq!(fire(&mut runner), "2");
         runner.confirm(ActionId(2));
-        assert!(runner.awaits_post_notification());
+        assert!(!runner.owed_resources().is_empty());
         if !is_fenced {
             assert_eq!(fire(&mut runner), "");
             runner.confirm(ActionId(1));
@@ -163,13 +222,13 @@ fn an_abort_keeps_the_notifications_about_a_fenced_node() {
 #[test]
 fn no_demotion_is_announced_without_its_fencing() {
     let mut runner = graph(FAILOVER);
-    runner.abort("test");
+    runner.abort();
     assert!(runner.is_over());
 
     let mut runner = graph(FAILOVER);
     assert_eq!(fire(&mut runner), "1 2");
-    runner.abort("test");
+    runner.abort();
     runner.fail(ActionId(1));
     runner.confirm(ActionId(2));
-    assert!(!runner.awaits_post_notification() && runner.is_over());
+    assert!(runner.owed_resources().is_empty() && runner.is_over());
 }

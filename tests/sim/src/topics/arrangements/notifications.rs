@@ -20,7 +20,7 @@ pub(crate) struct Notifications {
 
 /// Called for each operation that the node hands to its executor, also if the agent cannot be spawned.
 pub(crate) fn on_request(world: &mut World, m: usize, operation: &Operation) {
-    if operation.resource.id != PROMOTABLE || operation.task == "monitor" {
+    if !is_notified(operation) || operation.task == "monitor" {
         return;
     }
     let meta = |field| notify_meta(operation, field).map_or("", String::as_str);
@@ -34,7 +34,9 @@ pub(crate) fn on_request(world: &mut World, m: usize, operation: &Operation) {
         (task, ..) => {
             let announced = notifications.announced.remove(&m);
             let name = &world.machines[m].name;
-            if task == "promote" && !announced.as_ref().is_some_and(|it| it.split(' ').any(|node| node == name)) {
+            if task == "promote"
+                && !announced.as_ref().is_some_and(|it| it.split(' ').any(|node| node == name))
+            {
                 Checks::fail(world, format!("S10: {name} is promoted after a pre-promote of {announced:?}"));
             }
             nothing_is_owed(world, m);
@@ -45,7 +47,9 @@ pub(crate) fn on_request(world: &mut World, m: usize, operation: &Operation) {
 /// Called when a promotion has succeeded.
 pub(super) fn on_promoted(world: &mut World, m: usize, operation: &Operation) {
     let view = world.machines[m].node().and_then(|node| node.view_id());
-    let Some(view) = view.filter(|view| view.counter == operation.view) else { return };
+    let Some(view) = view.filter(|view| view.counter == operation.view && is_notified(operation)) else {
+        return;
+    };
     let owed = (view, world.now);
     world.checks.notifications.owed.insert(m, owed);
     world.later(OWED_MS, move |world| {
@@ -63,4 +67,9 @@ fn nothing_is_owed(world: &mut World, m: usize) {
     if has_view && world.now > machine.resumes_at() && !machine.executor_stalls {
         Checks::fail(world, format!("S10: n{} has had no post-promote", m + 1));
     }
+}
+
+fn is_notified(operation: &Operation) -> bool {
+    operation.resource.id == PROMOTABLE
+        && operation.params.get("CRM_meta_notify").is_some_and(|it| it == "true")
 }

@@ -56,7 +56,8 @@ pub(super) fn keeps_order_across_machines(world: &mut World, m: usize, operation
             let belief = world.machines[m].node().map(|node| node.belief());
             let is_ordered =
                 belief.is_some_and(|it| it.view.is_some_and(|view| view.quorum.quorate == it.quorate));
-            let stop = LastStop { machine: m, boot: world.machines[m].boot, view: operation.view, is_ordered };
+            let stop =
+                LastStop { machine: m, boot: world.machines[m].boot, view: operation.view, is_ordered };
             world.checks.last_stops.insert(first, stop);
         } else if begins(operation, then) && world.plan.constraints.contains(id) {
             check_start(world, m, operation, first);

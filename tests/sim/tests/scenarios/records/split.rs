@@ -178,8 +178,10 @@ fn the_primary_wins_an_attribute_that_both_nodes_have_written() {
         let mut plan = split(seed);
         add_database(&mut plan, primary);
         for m in 0..2 {
+            // The replica's monitors are cancelled for a promotion that waits for the fencing.
+            let resource = if m == primary { "database" } else { "everywhere" };
             plan.inject(14_000, "records", move |world| {
-                during_operation(world, m, "database", name_the_primary)
+                during_operation(world, m, resource, name_the_primary)
             });
         }
         force_ban(&mut plan, RACE_ENDS, 1 - primary);
