@@ -7,17 +7,20 @@ pub(super) mod undo;
 pub(super) use completion::complete;
 #[cfg(test)]
 pub(super) use completion::{is_under_way, progress};
-pub(super) use prediction::{check, describe_start};
+pub(super) use prediction::{check, describe_start, unsteady_elsewhere};
 
 use crate::admission::{self, Claims, Objection};
 use crate::consent::Consent;
 use crate::follow::Pace;
 use crate::gate::{self, Change, Kind, Known, Refusal, Step};
 use crate::records::{self, DRAIN, Drain, Reason, SET_BY_DRAIN, STANDBY_REASON};
-use crate::{Claim, Ctx, Done, Stop, View, preferences, timeout, validate_reason, validate_watch};
+use crate::{
+    Awaited, Claim, Ctx, Done, Settling, Stop, View, preferences, timeout, validate_reason, validate_watch,
+};
 use rhapsody_cib::Cib;
 use rhapsody_reports::{Report, messages};
 use rhapsody_requests::rolling::NodeDrain;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// A drain, by `node drain` or by a rolling reboot.
@@ -109,14 +112,14 @@ pub async fn preview(ctx: &Ctx, params: NodeDrain) -> Done<Cib> {
         ctx.warning(messages::node_drain_waits(node, reason));
         return Ok(view.cib.clone());
     }
-    let record = prepare_record(ctx, &view, &request).await?;
+    let record = prepare_record(ctx, &view, &request, BTreeSet::new()).await?;
     gate::preview(ctx, &request.step(), &view).await?;
     let mut cib = view.cib.clone();
     begin(&mut cib, node, &record);
     Ok(cib)
 }
 
-/// Drains the node once no other node is out of service and the cluster is idle. `obstacle` returns a reason to stop
+/// Drains the node once no other node is out of service and its services are at rest. `obstacle` returns a reason to stop
 /// waiting for that.
 pub(super) async fn run(
     ctx: &Ctx,
@@ -125,7 +128,7 @@ pub(super) async fn run(
     obstacle: impl Fn(&View) -> Option<String>,
 ) -> Done {
     let node = request.node.as_str();
-    let mut has_probed = false;
+    let (mut has_probed, mut settling) = (false, Settling::new(Awaited::On(node.to_owned())));
     let fail = |reason: String| ctx.stop(messages::node_drain_failed(node, reason));
     loop {
         let view = ctx.view().await?;
@@ -145,14 +148,15 @@ pub(super) async fn run(
             return confirm(ctx, request, &record, obstacle)
                 .await?
                 .map_err(|refusal| refuse(ctx, node, refusal));
-        } else if view.is_idle(ctx, pace.poll).await {
+        } else if settling.is_over(ctx, &view, pace.poll).await? {
             if !has_probed {
                 has_probed = true;
                 ctx.probe().await;
                 // Probing takes time, so read the CIB again.
                 continue;
             }
-            let (record, asked_at) = (prepare_record(ctx, &view, request).await?, ctx.instant());
+            let (record, asked_at) =
+                (prepare_record(ctx, &view, request, settling.looping.clone()).await?, ctx.instant());
             gate::pass(ctx, &request.step(), None, &obstacle)
                 .await?
                 .map_err(|refusal| refuse(ctx, node, refusal))?;
@@ -196,11 +200,18 @@ pub(super) fn active_drain(cib: &Cib, node: &str) -> Option<Drain> {
 }
 
 /// Runs [`check`] and [`describe_start`] on a blocking thread. Returns the drain's record, or reports the refusal.
-async fn prepare_record(ctx: &Ctx, view: &Arc<View>, request: &Request) -> Done<Drain> {
+/// The `looping` services count as down.
+async fn prepare_record(
+    ctx: &Ctx,
+    view: &Arc<View>,
+    request: &Request,
+    looping: BTreeSet<String>,
+) -> Done<Drain> {
     let site = ctx.site().await;
     let (view, drain) = (view.clone(), request.clone());
     let prepare = move || {
-        let record = check(&view, &site, &drain.node, drain.force)?;
+        let mut record = check(&view, &site, &drain.node, drain.force)?;
+        record.down.extend(looping.into_iter().chain(unsteady_elsewhere(&view, &drain.node)));
         let start = Some(describe_start(&view, &site, &drain, &record));
         Ok(Drain {
             reason: Reason { since: view.now, ..drain.reason },

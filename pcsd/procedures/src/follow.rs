@@ -1,7 +1,8 @@
 //! Polls the cluster until it reaches a state, fails or times out.
 
 use super::view::View;
-use crate::{Ctx, Done};
+use crate::{Awaited, Ctx, Done, Settling};
+use std::collections::BTreeSet;
 use std::mem::{Discriminant, discriminant};
 use std::time::Duration;
 use std::time::Instant;
@@ -63,7 +64,19 @@ struct Sighting {
 }
 
 /// Evaluates each new view of the cluster until its [`Progress`] is final or the deadline has passed.
-pub async fn follow(ctx: &Ctx, pace: Pace, mut evaluate: impl FnMut(&View) -> Progress) -> Done<Outcome> {
+/// A cluster in which only crash loops are left counts as idle.
+pub async fn follow(ctx: &Ctx, pace: Pace, evaluate: impl FnMut(&View) -> Progress) -> Done<Outcome> {
+    follow_beside(ctx, pace, BTreeSet::new(), evaluate).await
+}
+
+/// Like [`follow`], and it does not wait for the `unrelated` primitives.
+pub(crate) async fn follow_beside(
+    ctx: &Ctx,
+    pace: Pace,
+    unrelated: BTreeSet<String>,
+    mut evaluate: impl FnMut(&View) -> Progress,
+) -> Done<Outcome> {
+    let mut settling = Settling::new(Awaited::AllBut(unrelated));
     let mut first_seen: Option<Sighting> = None;
     loop {
         let read_began = ctx.instant();
@@ -90,7 +103,7 @@ pub async fn follow(ctx: &Ctx, pace: Pace, mut evaluate: impl FnMut(&View) -> Pr
         // It may be busy in between.
         if let Some(hold) = hold
             && first_seen.is_none_or(|sighting| ctx.since(sighting.at) >= hold)
-            && view.is_idle(ctx, pace.poll).await
+            && settling.is_over(ctx, &view, pace.poll).await?
         {
             let sighting = first_seen.get_or_insert(Sighting { kind, at: ctx.instant() });
             if ctx.since(sighting.at) >= hold {

@@ -30,6 +30,7 @@ pub mod retry;
 mod returning;
 mod roles;
 pub mod runner;
+mod settling;
 #[cfg(test)]
 mod tests;
 mod timers;
@@ -53,6 +54,7 @@ pub use returning::store_consent as store_consent_to_return;
 pub use returning::{START_STATE, command as return_node};
 pub use rhapsody_ops::{Claim, Stop};
 pub use runner::{Ctx, Done, Runner};
+pub use settling::{Awaited, Settling, Work};
 pub use view::Failure;
 pub use view::{Instance, View};
 pub use watch::{TICK, Watch};

@@ -5,6 +5,7 @@ mod failures;
 mod gaps;
 mod gate;
 mod ownership;
+mod settling;
 
 use super::consent::Consent;
 use super::follow::Progress;

@@ -7,7 +7,7 @@ pub use clock::Clock;
 use super::comma_list;
 use super::records::{self, DRAIN, MAINTENANCE_REASON, Mode, Reason};
 use super::view::View;
-use crate::{Ctx, Done};
+use crate::{Awaited, Ctx, Done, Settling};
 use rhapsody_cib::Cib;
 use rhapsody_cib::time::format_local;
 use rhapsody_scheduler::{Options, schedule};
@@ -104,7 +104,7 @@ impl Timer {
         late: Duration,
     ) -> Done<Option<Result<(), String>>> {
         let is_late = late > OWN_NODE_TIMEOUT;
-        if !view.is_idle(ctx, IDLE_TIMEOUT).await {
+        if !Settling::new(Awaited::On(self.node.clone())).is_over(ctx, view, IDLE_TIMEOUT).await? {
             return Ok(is_late.then(|| Err("the cluster was not idle".to_owned())));
         }
         let (timer, before) = (self.clone(), view.clone());
@@ -115,8 +115,12 @@ impl Timer {
         // No monitor has run during the maintenance, so the CIB does not know what was stopped or started manually.
         if self.node == here {
             let result = ctx.confirm_states(after, here.to_owned()).await?;
-            // The prediction no longer holds if a node has left meanwhile.
-            Ok((result.is_err() || view.is_idle(ctx, IDLE_TIMEOUT).await).then_some(result))
+            // The prediction no longer holds if a node has left meanwhile, or if the cluster has other work.
+            let (timer, current) = (self.clone(), ctx.view().await?);
+            let is_alike = current.loss_since(&view.online_members()).is_none()
+                && current.cib.version().epoch == view.cib.version().epoch;
+            let still_holds = is_alike && ctx.compute(move || timer.predict_end(&current).is_ok()).await?;
+            Ok((result.is_err() || still_holds).then_some(result))
         } else {
             Ok(is_late.then(|| Err(format!("no rhapsody-pcsd on {} has checked its services", self.node))))
         }

@@ -84,10 +84,9 @@ impl View {
         self.text.len()
     }
 
-    /// Whether the cluster is idle and still in exactly this state. It waits up to `timeout` for a busy cluster.
-    pub(crate) async fn is_idle(&self, ctx: &Ctx, timeout: Duration) -> bool {
-        ctx.await_idle(timeout).await
-            && ctx.background().snapshot().await.is_ok_and(|(text, _)| text == self.text)
+    /// Whether the cluster is still in exactly this state.
+    pub(crate) async fn is_current(&self, ctx: &Ctx) -> bool {
+        ctx.background().snapshot().await.is_ok_and(|(text, _)| text == self.text)
     }
 
     /// Applies an edit of this view's CIB. Returns false if the configuration has changed since.

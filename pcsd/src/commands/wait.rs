@@ -1,13 +1,16 @@
-//! `--wait`: waits for nodes to be online, or for the cluster to be idle.
+//! `--wait`: waits for nodes to be online, for the cluster to be idle, or for some of its resources.
 
 use super::cluster::node;
 use crate::peers::{self, PeerRequest};
 use crate::run::{Ctx, Done};
 use rhapsody_engine::EngineError;
+use rhapsody_procedures::runner::Cluster;
+use rhapsody_procedures::{Awaited, Settling, Work};
 use rhapsody_reports::core::CoreError;
 use rhapsody_reports::{Report, messages};
 use rhapsody_requests::wait::{Idle, Wait};
 use serde_json::Value;
+use std::collections::BTreeSet;
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -21,6 +24,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const POLL_TIMEOUT: Duration = Duration::from_secs(5);
 /// The longest single wait that is requested from the core.
 const SINGLE_WAIT_MAX: Duration = Duration::from_secs(10);
+/// How often a busy cluster is asked whose work it is doing.
+const LOOK_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The timeout for a step that must wait even without `--wait`.
 pub fn at_most(wait: Wait) -> Duration {
@@ -86,12 +91,16 @@ pub async fn local_node_online(ctx: &Ctx, wait: Wait) -> Done {
 
 /// Waits until the cluster is idle, and reports that it is waiting.
 pub async fn idle(ctx: &Ctx, wait: Wait) -> Done {
-    if wait == Wait::No {
-        return Ok(());
-    }
-    let limit = if let Wait::For(timeout) = wait { Some(timeout.as_secs()) } else { None };
-    ctx.info(messages::wait_for_idle_started(limit));
+    announce(ctx, wait);
     idle_quietly(ctx, wait).await
+}
+
+/// Reports that the command is waiting for the cluster.
+pub fn announce(ctx: &Ctx, wait: Wait) {
+    if wait != Wait::No {
+        let limit = if let Wait::For(timeout) = wait { Some(timeout.as_secs()) } else { None };
+        ctx.info(messages::wait_for_idle_started(limit));
+    }
 }
 
 /// Like [`idle`] without the report, for a step in the middle of a command.
@@ -102,16 +111,42 @@ pub async fn idle_quietly(ctx: &Ctx, wait: Wait) -> Done {
     loop {
         // Wait in short requests, so that the core soon drops the wait of a cancelled command.
         let remaining = deadline.saturating_duration_since(Instant::now());
-        match ctx.app.engine().wait_idle(remaining.min(SINGLE_WAIT_MAX)).await {
-            Ok(_) => return Ok(()),
-            // `EngineError::Timeout` means that the request was lost with a DC.
-            Err(EngineError::Core(CoreError::Timeout) | EngineError::Timeout(_)) => {
-                if remaining <= SINGLE_WAIT_MAX {
-                    return Err(ctx.stop(messages::wait_for_idle_timed_out(timeout.as_secs())));
-                }
-            }
-            Err(error) => return Err(ctx.stop(messages::wait_for_idle_error(error))),
+        if becomes_idle(ctx, remaining.min(SINGLE_WAIT_MAX)).await? {
+            return Ok(());
         }
+        if remaining <= SINGLE_WAIT_MAX {
+            return Err(ctx.stop(messages::wait_for_idle_timed_out(timeout.as_secs())));
+        }
+    }
+}
+
+/// Waits until the cluster has nothing left to do for these primitives. Returns those that it has given up, because
+/// they keep failing.
+pub async fn settled(ctx: &Ctx, primitives: BTreeSet<String>, wait: Wait) -> Done<BTreeSet<String>> {
+    let Some(timeout) = wait.time(IDLE_TIMEOUT) else { return Ok(BTreeSet::new()) };
+    let deadline = Instant::now() + timeout;
+    super::resource::replaced::await_clearings(deadline).await;
+    let (mut settling, mut interval) = (Settling::new(Awaited::Only(primitives)), LOOK_INTERVAL);
+    while !becomes_idle(ctx, interval.min(deadline.saturating_duration_since(Instant::now()))).await? {
+        let began = Instant::now();
+        if settling.look(ctx, &ctx.view().await?).await? == Work::OnlyOthers {
+            return Ok(settling.looping);
+        }
+        if Instant::now() >= deadline {
+            return Err(ctx.stop(messages::wait_for_idle_timed_out(timeout.as_secs())));
+        }
+        // A large CIB is examined less often, so that its scheduler leaves the processors to the cluster's.
+        interval = (4 * began.elapsed()).clamp(LOOK_INTERVAL, SINGLE_WAIT_MAX);
+    }
+    Ok(BTreeSet::new())
+}
+
+async fn becomes_idle(ctx: &Ctx, timeout: Duration) -> Done<bool> {
+    match ctx.app.engine().wait_idle(timeout).await {
+        Ok(()) => Ok(true),
+        // `EngineError::Timeout` means that the request was lost with a DC.
+        Err(EngineError::Core(CoreError::Timeout) | EngineError::Timeout(_)) => Ok(false),
+        Err(error) => Err(ctx.stop(messages::wait_for_idle_error(error))),
     }
 }
 

@@ -19,6 +19,7 @@ mod killed_daemons;
 mod long;
 mod manual;
 mod moving_resources;
+mod neighbours;
 mod operating;
 mod other_programs;
 mod outcomes;

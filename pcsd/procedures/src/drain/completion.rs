@@ -1,7 +1,7 @@
 //! Follows a drain whose standby is set, until it has ended or is undone. Any pcsd can do that from the record.
 
 use super::{active_drain, undo};
-use crate::follow::{Outcome, Pace, Progress, follow};
+use crate::follow::{Outcome, Pace, Progress, follow_beside};
 use crate::gate::{self, Kind, Refusal, Step};
 use crate::records::{self, DRAIN, Drain, DrainStart, SET_BY_DRAIN, STANDBY_REASON};
 use crate::returning::{self, Hold};
@@ -147,7 +147,7 @@ fn is_standing_in(pace: Pace) -> bool {
 
 /// Waits for the services, and watches them. The first failure starts the watch again, unless a role has moved.
 async fn watch(ctx: &Ctx, node: &str, record: &mut Drain, pace: Pace) -> Done<Result<(), Failure>> {
-    if let Err(failure) = await_services(ctx, node, pace).await? {
+    if let Err(failure) = await_services(ctx, node, record, pace).await? {
         return Ok(Err(failure));
     }
     let watched_since = ctx.instant();
@@ -162,7 +162,7 @@ async fn watch(ctx: &Ctx, node: &str, record: &mut Drain, pace: Pace) -> Done<Re
 
     // All that fails until the services are back counts as the first failure. Every pcsd must find that moment soon.
     let recovery = Pace { deadline: pace.deadline + ctx.since(watched_since), delay: Duration::ZERO, ..pace };
-    if let Err(failure) = await_services(ctx, node, recovery).await? {
+    if let Err(failure) = await_services(ctx, node, record, recovery).await? {
         return Ok(Err(failure));
     }
     record.start = update_cib(ctx, |cib| Ok(restart_watch(cib, node, record, ctx.now()))).await?;
@@ -170,8 +170,11 @@ async fn watch(ctx: &Ctx, node: &str, record: &mut Drain, pace: Pace) -> Done<Re
     Ok(pass_gate(ctx, node, record, pace).await?.map_err(Failure::Refused))
 }
 
-async fn await_services(ctx: &Ctx, node: &str, pace: Pace) -> Done<Result<(), Failure>> {
-    Ok(match follow(ctx, pace, |view| progress(view, node)).await? {
+async fn await_services(ctx: &Ctx, node: &str, record: &Drain, pace: Pace) -> Done<Result<(), Failure>> {
+    // A service that is down anyway must still stop on the node.
+    let view = ctx.view().await?;
+    let unrelated = record.down.iter().filter(|id| !view.is_active_on(id, node)).cloned().collect();
+    Ok(match follow_beside(ctx, pace, unrelated, |view| progress(view, node)).await? {
         Outcome::Reached => Ok(()),
         Outcome::TimedOut(reason) => Err(Failure::TimedOut(reason)),
         Outcome::Failed(reason) => Err(Failure::Refused(Refusal { reason, kind: Kind::ServiceFailed })),

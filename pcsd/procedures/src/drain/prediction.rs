@@ -5,9 +5,11 @@ use crate::comma_list;
 use crate::gate::{self, Known, Refusal, Watch};
 use crate::records::{self, DRAIN, Drain, DrainStart, Instances};
 use crate::roles::Roles;
+use crate::settling::recently_failed;
 use crate::view::{Instance, View};
 use rhapsody_readiness::{Site, leaders, outlook, text};
 use rhapsody_scheduler::Cluster;
+use rhapsody_status::effects;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Checks that the cluster survives without the node, and returns the drain's record, without its reason and start.
@@ -57,6 +59,25 @@ pub fn check(view: &View, site: &Site, node: &str, force: bool) -> Result<Drain,
         clones,
         ..Drain::default()
     })
+}
+
+/// The services that have failed recently, and that a standby of the node does not touch. Their next failure is not the
+/// drain's.
+pub(crate) fn unsteady_elsewhere(view: &View, node: &str) -> BTreeSet<String> {
+    let mut unsteady = recently_failed(view);
+    if !unsteady.is_empty() {
+        let mut drained = view.cib.clone();
+        records::set(&mut drained, node, "standby", "on");
+        let [before, after] = [&view.cib, &drained].map(|cib| effects::of(cib, view.now).ok());
+        let is_untouched = |id: &String| {
+            before
+                .as_ref()
+                .zip(after.as_ref())
+                .is_some_and(|(before, after)| before.touched.get(id) == after.touched.get(id))
+        };
+        unsteady.retain(|id| !view.is_active_on(id, node) && is_untouched(id));
+    }
+    unsteady
 }
 
 /// The remote nodes whose connections the node holds, and which its standby would take offline.

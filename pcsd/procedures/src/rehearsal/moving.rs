@@ -203,15 +203,16 @@ async fn begin(
     }
 }
 
-/// Returns a view of the cluster once it is idle. Fails if other planned work is under way.
+/// Returns a view of the cluster once it is idle, or has only crash loops left. Fails if other planned work is under way.
 async fn await_idle_cluster(ctx: &Ctx, pace: Pace, force: bool) -> Done<Arc<View>> {
+    let mut settling = crate::Settling::new(crate::Awaited::AllBut(BTreeSet::new()));
     loop {
         let view = ctx.view().await?;
         admit(ctx, &view, force)?;
         if ctx.instant() >= pace.deadline || ctx.is_abandoned() {
             return Err(refuse(ctx, "the cluster is not idle"));
         }
-        if view.is_idle(ctx, pace.poll).await {
+        if settling.is_over(ctx, &view, pace.poll).await? {
             return Ok(view);
         }
         ctx.show_wait(view.describe_activity());

@@ -173,6 +173,14 @@ fn primitives_of(cib: &Cib, ids: &[String]) -> BTreeSet<String> {
     primitives
 }
 
+/// Why a command has failed, if one of the resource's primitives is among the `looping` ones. It may be running just now.
+fn describe_crash_loop(cib: &Cib, id: &str, looping: &BTreeSet<String>) -> Option<String> {
+    let member = (&primitives_of(cib, &[id.to_owned()]) & looping).pop_first()?;
+    Some(format!(
+        "'{member}' or a resource that it needs keeps failing; see 'rhapsody resource why {member}'"
+    ))
+}
+
 /// Returns the nodes where a resource is active, in any role.
 pub(super) fn active_nodes(cib: &Cib, id: &str) -> BTreeSet<String> {
     nodes_in_roles(cib, id, Roles::Any)

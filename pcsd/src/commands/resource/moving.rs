@@ -6,8 +6,8 @@ mod switchover;
 
 use super::undo_log::UndoEntry;
 use super::{
-    Consequences, Roles, Step, Trial, budget, constraint_ids, effects_of, nodes_in_roles, primitives_of,
-    retry, simulate,
+    Consequences, Roles, Step, Trial, budget, constraint_ids, describe_crash_loop, effects_of,
+    nodes_in_roles, primitives_of, retry, simulate,
 };
 use crate::commands::cib::current;
 use crate::commands::cluster::respell;
@@ -44,13 +44,15 @@ pub async fn autoclean(ctx: &Ctx, mut params: Move) -> Done {
     let cib = Box::pin(super::planned_start::cib_after(ctx, id, wait)).await?;
     let expectation = Expectation::of_resource(id, wish, &cib);
     // A repetition is still judged by the result, because the first move may have left a member stopped.
+    let (mut moved, mut looping) = (primitives_of(&cib, std::slice::from_ref(id)), BTreeSet::new());
     if !(ctx.reports.may_be_repeated && is_on_target(&cib, &params)) {
         let prepared = Box::pin(prepare_switchover(ctx, &cib, params.clone())).await?;
-        move_with_constraint(ctx, &prepared, wait).await?;
+        (moved, looping) = move_with_constraint(ctx, &prepared, wait).await?;
     }
 
-    wait::idle(ctx, wait).await?;
-    let failure = expectation.first_failure(ctx, wait).await?;
+    wait::announce(ctx, wait);
+    looping.extend(wait::settled(ctx, &moved - &looping, wait).await?);
+    let failure = expectation.first_failure(ctx, wait).await?.or(describe_crash_loop(&cib, id, &looping));
     let nodes = nodes_of_moved_role(&current(ctx).await?, &params);
     if let Some(reason) = failure {
         let message = messages::resource_move_did_not_succeed(id, &nodes);
@@ -81,14 +83,19 @@ async fn prepare_switchover(ctx: &Ctx, cib: &Cib, mut params: Move) -> Done<Move
     Ok(params)
 }
 
-async fn move_with_constraint(ctx: &Ctx, params: &Move, wait: Wait) -> Done {
+/// Returns the primitives that have moved, and those that keep failing.
+async fn move_with_constraint(
+    ctx: &Ctx,
+    params: &Move,
+    wait: Wait,
+) -> Done<(BTreeSet<String>, BTreeSet<String>)> {
     advice::warn_of_copies(ctx, &move_step(params)).await;
     let id = &params.resource_id;
-    let (undo, old, Checked { constraint_id, switched, .. }) = add_constraint(ctx, params).await?;
+    let (undo, old, Checked { constraint_id, switched, moved, .. }) = add_constraint(ctx, params).await?;
     ctx.info(messages::resource_move_constraint_created_for_now(id));
     let deadline = Instant::now() + wait::at_most(wait);
     let arrived = tokio::select! {
-        arrived = arrive(ctx, params, &old, wait) => arrived,
+        arrived = arrive(ctx, params, &old, moved.clone(), wait) => arrived,
         failure = promotion::failure(ctx, params, &old, &switched) => {
             let stop = failure.map_or_else(|stop| stop, |message| ctx.stop(message));
             undo.roll_back_rest(ctx).await?;
@@ -106,18 +113,26 @@ async fn move_with_constraint(ctx: &Ctx, params: &Move, wait: Wait) -> Done {
         None => undo.roll_back_rest(ctx).await?,
     }
     ctx.info(messages::resource_move_constraint_removed(id));
-    arrived
+    Ok((moved, arrived?))
 }
 
-/// An administrator's move overrides what the resource's checks have found so far.
-async fn arrive(ctx: &Ctx, params: &Move, old: &Cib, wait: Wait) -> Done {
+/// An administrator's move overrides what the resource's checks have found so far. Returns the primitives that keep
+/// failing.
+async fn arrive(
+    ctx: &Ctx,
+    params: &Move,
+    old: &Cib,
+    moved: BTreeSet<String>,
+    wait: Wait,
+) -> Done<BTreeSet<String>> {
     if !budget::checks_of(old, &params.resource_id).is_empty() {
         budget::refill(ctx, Some(&params.resource_id)).await;
     }
     if let Some(node) = &params.node {
         retry::lift_bans(ctx, old, &params.resource_id, node).await?;
     }
-    wait::idle(ctx, wait).await
+    wait::announce(ctx, wait);
+    wait::settled(ctx, moved, wait).await
 }
 
 /// The trial of a move, as it is after [`arrive`] has lifted the bans.
@@ -193,6 +208,8 @@ struct Checked {
     constraint_id: String,
     /// The primitives that the move promotes on another node.
     switched: BTreeSet<String>,
+    /// The resource's primitives, and all others that the move affects.
+    moved: BTreeSet<String>,
     /// A node that the moved role reaches.
     arrival: Option<String>,
 }
@@ -211,7 +228,7 @@ async fn check(ctx: &Ctx, params: &Move, trial: &Trial) -> Done<Checked> {
         return Err(ctx.stop(messages::resource_move_not_affecting_resource_again(id)));
     };
     let requested = primitives_of(&trial.old, std::slice::from_ref(id));
-    let mut after_move = simulate_move(ctx, params, trial, &current_nodes, &requested).await?;
+    let (mut after_move, others) = simulate_move(ctx, params, trial, &current_nodes, &requested).await?;
     let arrival = (&nodes_of_moved_role(&after_move, params) - &current_nodes).pop_first();
 
     if let Some(constraint) = rhapsody_ops::ids::find(&after_move, &constraint_id) {
@@ -230,7 +247,7 @@ async fn check(ctx: &Ctx, params: &Move, trial: &Trial) -> Done<Checked> {
     if affected_by_removal.keys().any(|primitive| params.strict || requested.contains(primitive)) {
         return Err(ctx.stop(refusal));
     }
-    Ok(Checked { constraint_id, switched, arrival })
+    Ok(Checked { constraint_id, switched, moved: &requested | &others, arrival })
 }
 
 /// The refusal of a move that would not last. It advises a lasting constraint only if that promotes no unfit replica.
@@ -242,15 +259,15 @@ fn why_it_returns(id: &str, before: &View, after: &View) -> Message {
     unfit.unwrap_or(general)
 }
 
-/// Returns the predicted CIB after the move. Refuses if the resource would not move, or with `strict` if other
-/// primitives than the `requested` ones would be affected.
+/// Returns the predicted CIB after the move, and the primitives that it affects besides the `requested` ones. Refuses if
+/// the resource would not move, or with `strict` if there are such primitives.
 async fn simulate_move(
     ctx: &Ctx,
     params: &Move,
     trial: &Trial,
     current_nodes: &BTreeSet<String>,
     requested: &BTreeSet<String>,
-) -> Done<Cib> {
+) -> Done<(Cib, BTreeSet<String>)> {
     let id = &params.resource_id;
     let Consequences { affected, effects } = trial.simulate(ctx).await?;
     let after_move =
@@ -264,7 +281,7 @@ async fn simulate_move(
     if params.strict && !others.is_empty() {
         return Err(ctx.stop(messages::resource_move_affects_other_resources(id, &others)));
     }
-    Ok(after_move)
+    Ok((after_move, others))
 }
 
 fn has_moved(after: &Cib, params: &Move, current_nodes: &BTreeSet<String>) -> bool {

@@ -15,9 +15,10 @@ pub(super) async fn cib_after(ctx: &Ctx, id: &str, wait: Wait) -> Done<Cib> {
     }
     let touched = effects_of(ctx, &cib).await?.touched;
     let is_started = |id: &String| touched.get(id).is_some_and(|touch| touch.starts > 0);
-    if !primitives_of(&cib, &[id.to_owned()]).iter().any(is_started) {
+    let primitives = primitives_of(&cib, &[id.to_owned()]);
+    if !primitives.iter().any(is_started) {
         return Ok(cib);
     }
-    wait::idle_quietly(ctx, Wait::seconds(wait::at_most(wait).as_secs())).await?;
+    wait::settled(ctx, primitives, Wait::seconds(wait::at_most(wait).as_secs())).await?;
     current(ctx).await
 }

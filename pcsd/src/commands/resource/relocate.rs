@@ -1,7 +1,7 @@
 //! `resource relocate run`: moves resources to the nodes where they would run without stickiness.
 
 use super::undo_log::UndoEntry;
-use super::{Step, apply_step, constraint_ids, simulate};
+use super::{Step, apply_step, constraint_ids, primitives_of, simulate};
 use crate::commands::cib::current;
 use crate::commands::rolling::stale;
 use crate::commands::{live, wait};
@@ -54,13 +54,13 @@ pub async fn run(ctx: &Ctx, params: Relocate) -> Done {
         undo_entries.push(UndoEntry::add_constraint(ctx, step, id).await?);
     }
     ctx.info(messages::wait_for_idle_started(None));
-    let arrived = wait::idle_quietly(ctx, Wait::AsLongAsUsual).await;
+    let moved = primitives_of(&old, &Vec::from_iter(relocations.iter().map(|it| it.resource.clone())));
+    let arrived = wait::settled(ctx, moved.clone(), Wait::AsLongAsUsual).await;
     // The constraints are temporary, so they are removed after a failure too.
     for undo in undo_entries {
         undo.roll_back(ctx).await?;
     }
-    arrived?;
-    wait::idle_quietly(ctx, Wait::AsLongAsUsual).await
+    wait::settled(ctx, &moved - &arrived?, Wait::AsLongAsUsual).await.map(drop)
 }
 
 /// The id of a temporary constraint that moves the resource to the node, and the step that adds it.

@@ -3,7 +3,9 @@
 use super::awaited::recorded_failures;
 use super::stopping::StopLease;
 use super::undo_log::UndoEntry;
-use super::{Step, Trial, active_nodes, budget, retry, rolling_restart, simulate};
+use super::{
+    Step, Trial, active_nodes, budget, describe_crash_loop, primitives_of, retry, rolling_restart, simulate,
+};
 use crate::commands::cib::{self, current};
 use crate::commands::cluster::respell;
 use crate::commands::preview::Scenario;
@@ -32,15 +34,16 @@ pub async fn run(ctx: &Ctx, mut params: Restart) -> Done {
 
     let still_active = match &params.node {
         None => stop_everywhere(ctx, &cib, &id, wait).await?,
-        Some(node) => stop_on(ctx, &id, node, wait).await?,
+        Some(node) => stop_on(ctx, &cib, &id, node, wait).await?,
     };
     if concerns_any(&params, &still_active) {
         return Err(ctx.stop(messages::resource_restart_error_not_stopped(&id, &still_active)));
     }
 
-    wait::idle_quietly(ctx, wait).await?;
+    let looping = wait::settled(ctx, primitives_of(&cib, std::slice::from_ref(&id)), wait).await?;
     let wish = params.node.map_or(Wish::Any, |node| Wish::Moved { to: Some(node), promoted: false });
-    if let Some(reason) = Expectation::of_restart(&id, wish, &cib).first_failure(ctx, wait).await? {
+    let failure = Expectation::of_restart(&id, wish, &cib).first_failure(ctx, wait).await?;
+    if let Some(reason) = failure.or(describe_crash_loop(&cib, &id, &looping)) {
         let message = messages::resource_restart_error_not_started(&id);
         return Err(ctx.stop(messages::with_reason(message, &reason)));
     }
@@ -162,9 +165,9 @@ async fn stop_everywhere(ctx: &Ctx, cib: &Cib, id: &str, wait: Wait) -> Done<BTr
 
 /// Stops one instance by a ban, which is always rolled back. Returns the nodes where the resource was active during the
 /// ban.
-async fn stop_on(ctx: &Ctx, id: &str, node: &str, wait: Wait) -> Done<BTreeSet<String>> {
+async fn stop_on(ctx: &Ctx, cib: &Cib, id: &str, node: &str, wait: Wait) -> Done<BTreeSet<String>> {
     let undo = UndoEntry::add_constraint(ctx, &ban(id, node), &format!("cli-ban-{id}-on-{node}")).await?;
-    let stopped = wait::idle_quietly(ctx, wait).await;
+    let stopped = wait::settled(ctx, primitives_of(cib, &[id.to_owned()]), wait).await;
     let still_active = current(ctx).await.map(|cib| active_nodes(&cib, id));
     undo.roll_back(ctx).await?;
     stopped?;

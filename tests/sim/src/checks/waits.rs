@@ -34,10 +34,13 @@ const DEADTIME_MS: u64 = 20_000;
 /// The default of `node-action-limit`, for the processors of a simulated machine.
 const DEFAULT_SLOTS: usize = 16;
 
+/// The wanted actions, by key and node.
+type Wanted = BTreeMap<(String, String), Wait>;
+
 #[derive(Default)]
 pub(super) struct Waits {
-    /// The wanted actions of each DC, by key and node.
-    wanted: BTreeMap<usize, (ViewId, BTreeMap<(String, String), Wait>)>,
+    /// Those of each DC, in its view.
+    wanted: BTreeMap<usize, (ViewId, Wanted)>,
     /// When each operation has begun, by machine and [`label`].
     runs: BTreeMap<(usize, String), Vec<u64>>,
     /// When an operation of each resource last failed.
@@ -138,12 +141,7 @@ impl Checks {
 }
 
 /// Samples the graph. Returns the wanted actions, and a violation if one is late.
-fn advance(
-    world: &World,
-    dc: usize,
-    view: &View,
-    earlier: &BTreeMap<(String, String), Wait>,
-) -> (BTreeMap<(String, String), Wait>, Option<String>) {
+fn advance(world: &World, dc: usize, view: &View, earlier: &Wanted) -> (Wanted, Option<String>) {
     let (mut wanted, mut late) = (BTreeMap::new(), None);
     let Some((cib, mut transition)) = idle::due_transition(world, dc) else { return (wanted, late) };
     idle::drop_blocked_promotion(&cib, &mut transition);

@@ -12,9 +12,9 @@ const PAUSE_MS_MAX: u64 = 12_000;
 /// The number of bisection steps in the search for the longest pause, which gives a resolution of 188 ms.
 const BISECTIONS: usize = 6;
 const RESOLUTION_MS: u64 = PAUSE_MS_MAX.div_ceil(1 << BISECTIONS);
-const POLL_INTERVAL: Duration = Duration::from_millis(200);
+pub const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// The time that the cluster gets to become idle before a fault, and to react after a pause.
-const GRACE_PERIOD: Duration = Duration::from_secs(3);
+pub const GRACE_PERIOD: Duration = Duration::from_secs(3);
 
 /// The failover times of one engine.
 #[derive(Default)]
@@ -45,7 +45,7 @@ pub fn measure_pauses(table: &mut Table, runs: usize) {
 }
 
 /// Returns the results of the embedded engine and of Pacemaker. The latter is the default if it is not installed.
-fn on_both_engines<T: Default>(measure: impl Fn(&Lab) -> T) -> (T, T) {
+pub fn on_both_engines<T: Default>(measure: impl Fn(&Lab) -> T) -> (T, T) {
     let ours = measure(&Lab::start("embedded", ""));
     (
         ours,
@@ -54,8 +54,8 @@ fn on_both_engines<T: Default>(measure: impl Fn(&Lab) -> T) -> (T, T) {
 }
 
 /// Three nodes. The service runs on n3, which gets the faults, and fails over to n2.
-struct Lab {
-    cluster: Cluster,
+pub struct Lab {
+    pub cluster: Cluster,
 }
 
 impl Lab {
@@ -76,7 +76,7 @@ impl Lab {
     }
 
     /// Boots n3 if necessary, and waits until the service runs there again.
-    fn restore(&self) {
+    pub fn restore(&self) {
         if !has_power(&self.cluster, "n3") {
             self.cluster.must(&["boot", "n3"]);
         }
@@ -86,7 +86,7 @@ impl Lab {
     }
 
     /// Measures `runs` failovers from n3 to n2. `fault` is a subcommand of `rhapsody lab`.
-    fn failovers_ms(&self, fault: &str, runs: usize) -> Vec<f64> {
+    pub fn failovers_ms(&self, fault: &str, runs: usize) -> Vec<f64> {
         let failover = Failover { fault: &[fault, "n3"], victim: "n3", survivor: "n2" };
         let mut times = Vec::new();
         for _ in 0..runs {

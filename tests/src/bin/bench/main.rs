@@ -32,6 +32,7 @@ mod live;
 mod loss;
 mod machines;
 mod most_nodes;
+mod neighbours;
 mod older;
 mod options;
 mod probed;
@@ -175,6 +176,9 @@ fn measure_live(table: &mut Table, options: &Options) {
     }
     if options.selects(Part::Detection) {
         detection::measure_failovers(table, runs);
+    }
+    if options.selects(Part::Neighbours) {
+        neighbours::measure(table, runs);
     }
     if options.selects(Part::Pauses) {
         detection::measure_pauses(table, runs);

@@ -23,6 +23,7 @@ pub enum Part {
     Watchdog,
     Recovery,
     Detection,
+    Neighbours,
     Pauses,
     Loss,
     Start,
@@ -39,7 +40,7 @@ pub enum Part {
     Reboots,
 }
 
-const PART_NAMES: [(&str, Part); 28] = [
+const PART_NAMES: [(&str, Part); 29] = [
     ("files", Part::Files),
     ("probed", Part::Probed),
     ("input", Part::Input),
@@ -54,6 +55,7 @@ const PART_NAMES: [(&str, Part); 28] = [
     ("watchdog", Part::Watchdog),
     ("recovery", Part::Recovery),
     ("detection", Part::Detection),
+    ("neighbours", Part::Neighbours),
     ("pauses", Part::Pauses),
     ("loss", Part::Loss),
     ("start", Part::Start),
