@@ -27,12 +27,12 @@ fn commands_end_beside(c: &Cluster, neighbours: &[&str]) {
     c.see("n1", "the neighbour has failed", 60, |view| view.failed_actions > 0);
     let constraints = c.ok("n1", "rhapsody constraint --full");
 
+    for command in ["resource restart web-clone n1", "resource restart shop"] {
+        c.ok("n1", &format!("{LIMIT} {command}"));
+        c.ok("n1", "test -e /run/neighbour.shop && test -e /run/neighbour.web");
+    }
     c.ok("n1", &format!("{LIMIT} resource move shop"));
     c.ok("n2", "test -e /run/neighbour.shop && test -e /run/neighbour.cache");
-    for command in ["resource restart web-clone n2", "resource restart shop"] {
-        c.ok("n1", &format!("{LIMIT} {command}"));
-        c.ok("n2", "test -e /run/neighbour.shop && test -e /run/neighbour.web");
-    }
     assert_eq!(c.ok("n1", "rhapsody constraint --full"), constraints);
 
     c.ok("n1", &format!("{LIMIT} node drain n2 --watch 2s"));

@@ -11,6 +11,7 @@ use super::{Controller, InFlightOp, OpKey, Reads};
 use crate::NodeId;
 use crate::bugs::planted;
 use crate::ocf::Task;
+use crate::resources::base;
 use crate::resources::families::{Ties, Vertex};
 use crate::transition::op_key;
 use rhapsody_transition::Action;
@@ -23,9 +24,9 @@ pub(super) struct Related {
     earlier: BTreeMap<Vertex, Vec<EarlierOp>>,
     /// The operations that are awaited for a moment after an abort. Their results bring a new transition.
     draining: BTreeMap<Vertex, Vec<EarlierOp>>,
-    /// The operations on resources that are no longer configured. All probes wait for them: such a resource may have
-    /// been renamed, and a probe of the new name would miss it while it starts.
-    removed: Vec<EarlierOp>,
+    /// The operations on resources that are no longer configured, by the nodes that they concern. The probes there wait
+    /// for them: such a resource may have been renamed, and a probe of the new name would miss it while it starts.
+    removed: BTreeMap<NodeId, Vec<EarlierOp>>,
     /// The primitives that are [owed](super::owed) a notification.
     pub notified: BTreeSet<String>,
     /// The resources that wait for those notifications.
@@ -51,9 +52,11 @@ impl Controller {
             let earlier = EarlierOp { key: key.clone(), transition_key: op.transition_key.clone() };
             let Some(vertex) = families.vertex_of(&op.resource) else {
                 // Without quorum, no adopted operation is awaited.
-                related
-                    .removed
-                    .extend((op.changes_state() && (!op.adopted || cx.may_decide())).then_some(earlier));
+                let is_awaited = op.changes_state() && (!op.adopted || cx.may_decide());
+                let nodes = cx.status().nodes.keys().filter(|node| **node == key.0 || op.task.is_migration());
+                for node in nodes.filter(|_| is_awaited) {
+                    related.removed.entry(*node).or_default().push(earlier.clone());
+                }
                 continue;
             };
             let hold = |held: &mut BTreeMap<Vertex, Vec<EarlierOp>>, line: BTreeSet<Vertex>| {
@@ -87,13 +90,13 @@ impl Controller {
                 && !self.term.in_flight.contains_key(&(node, op_key(&task, &action.key)))
         };
         if action.is_probe() {
-            return awaits(Some(&related.removed));
+            return awaits(related.removed.get(&node));
         }
         if related.earlier.is_empty() && related.draining.is_empty() && related.notified.is_empty() {
             return false;
         }
         let Some(vertex) = self.families(cx).vertex_of(resource) else {
-            return related.notified.contains(crate::resources::base(resource));
+            return related.notified.contains(base(resource));
         };
         let mut draining = related.draining.get(&vertex).into_iter().flatten().filter_map(in_flight);
         related.behind_notified.contains(&vertex)

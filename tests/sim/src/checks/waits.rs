@@ -13,7 +13,7 @@ use rhapsody_cib::{Cib, ClusterOptions};
 use rhapsody_node::Operation;
 use rhapsody_node::membership::view::{View, ViewId};
 use rhapsody_protocol::{Event, EventData};
-use rhapsody_transition::{Action, ActionId, ActionKind};
+use rhapsody_transition::{Action, ActionId, ActionKind, Transition};
 use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) const SAMPLE_MS: u64 = 500;
@@ -41,6 +41,8 @@ type Wanted = BTreeMap<(String, String), Wait>;
 pub(super) struct Waits {
     /// Those of each DC, in its view.
     wanted: BTreeMap<usize, (ViewId, Wanted)>,
+    /// The last graph that each DC has asked for, until it is aborted.
+    planned: BTreeMap<usize, Planned>,
     /// When each operation has begun, by machine and [`label`].
     runs: BTreeMap<(usize, String), Vec<u64>>,
     /// When an operation of each resource last failed.
@@ -49,6 +51,14 @@ pub(super) struct Waits {
     fencings: BTreeSet<String>,
     /// Those of them that a device may be switching off.
     doomed: BTreeSet<String>,
+}
+
+/// A graph that is computed while operations are pending may balance the resources in another way. So while nothing has
+/// changed, only the actions of the DC's own graph are wanted.
+struct Planned {
+    keys: BTreeSet<String>,
+    /// The time of a rule or a `failure-timeout`, in seconds since 1970.
+    recheck_at: Option<i64>,
 }
 
 #[derive(Clone, Copy, Default)]
@@ -74,6 +84,7 @@ impl Wait {
 /// One graph of a DC, and the settings that limit its actions.
 struct Sample<'a> {
     world: &'a World,
+    cib: &'a Cib,
     actions: BTreeMap<ActionId, &'a Action>,
     slots: usize,
     batch_limit: usize,
@@ -99,10 +110,16 @@ impl Checks {
         self.waits.failed_at.insert(operation.resource.id.clone(), now);
     }
 
+    pub(crate) fn follow_schedule(&mut self, m: usize, transition: &Transition) {
+        let keys = transition.actions.iter().map(|action| action.key.clone()).collect();
+        self.waits.planned.insert(m, Planned { keys, recheck_at: transition.recheck_at });
+    }
+
     /// The duration of a fencing is the fencer's matter, and falls under L1 and L5.
-    pub(crate) fn follow_fencing(&mut self, event: &Event) {
-        let Waits { fencings, doomed, .. } = &mut self.waits;
+    pub(crate) fn follow_event(&mut self, m: usize, event: &Event) {
+        let Waits { fencings, doomed, planned, .. } = &mut self.waits;
         match event.data() {
+            EventData::TransitionAborted { .. } | EventData::ViewInstalled { .. } => _ = planned.remove(&m),
             EventData::FenceStarted { node, action, .. } => {
                 doomed.extend((action != "on").then(|| node.clone()));
                 fencings.insert(node);
@@ -147,12 +164,17 @@ fn advance(world: &World, dc: usize, view: &View, earlier: &Wanted) -> (Wanted, 
     idle::drop_blocked_promotion(&cib, &mut transition);
     let sample = Sample {
         world,
+        cib: &cib,
         actions: transition.actions.iter().map(|action| (action.id, action)).collect(),
         slots: slots(&cib),
         batch_limit: transition.batch_limit as usize,
         is_pressed: !view.quorum.quorate && !world.checks.ignores_quorum || lacks_ticket(&cib),
     };
-    for action in transition.actions.iter().filter(|action| is_timed(world, view, action)) {
+    let now_s = (world.clock(dc).wall_ms / 1000) as i64;
+    let planned = world.checks.waits.planned.get(&dc).filter(|it| it.recheck_at.is_none_or(|at| now_s < at));
+    let is_planned = |action: &&Action| planned.is_none_or(|planned| planned.keys.contains(&action.key));
+    for action in transition.actions.iter().filter(|action| is_timed(world, view, action)).filter(is_planned)
+    {
         let key = (action.key.clone(), action.node.clone().unwrap_or_default());
         let fresh = Wait { since: world.now, ..Wait::default() };
         let mut wait = earlier.get(&key).copied().unwrap_or(fresh);
@@ -195,7 +217,10 @@ impl Sample<'_> {
         let (world, waits) = (self.world, &self.world.checks.waits);
         let chain = || inputs.iter().copied().chain([action]);
         let resources = || chain().filter_map(|action| Some(action.resource.as_ref()?.id.as_str()));
-        let is_needed = |id: &str| resources().any(|needed| are_tied(world, needed, id));
+        // A deleted resource may be the same service under its former name, which a probe must not miss.
+        let may_be_renamed = |id: &str| self.cib.primitive(id).is_none() && chain().any(Action::is_probe);
+        let is_needed =
+            |id: &str| resources().any(|needed| are_tied(world, needed, id)) || may_be_renamed(id);
         let backs_off =
             resources().any(|id| waits.failed_at.get(id).is_some_and(|at| world.now <= at + BACKOFF_MS));
         let runs_input = (0..world.plan.nodes)

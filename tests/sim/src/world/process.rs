@@ -64,7 +64,7 @@ impl World {
             Effect::Event(event) | Effect::Warning(event) => {
                 self.log_line(m, || format!("{}: {}", event.code, event.text));
                 self.checks.records.on_event(m, &event);
-                self.checks.follow_fencing(&event);
+                self.checks.follow_event(m, &event);
                 Checks::fenced_only_once(self, m, &event);
                 Checks::note_fenced_peer(self, m, &event);
                 Checks::unresolved_peer_is_spared(self, m, &event);
@@ -97,6 +97,7 @@ impl World {
         let transition = self.on_other_thread(move || {
             basis.prepare(rhapsody_scheduler::schedule(&snapshot.write(), &options).transition)
         });
+        self.checks.follow_schedule(m, transition.transition());
         let delay_ms = if self.slow_schedules {
             self.tally.count(Fault::SlowSchedule);
             self.draws(Stream::Scheduler(m)).between(300, 2500)
