@@ -37,7 +37,7 @@ fn commands_end_beside(c: &Cluster, neighbours: &[&str]) {
 
     c.ok("n1", &format!("{LIMIT} node drain n2 --watch 2s"));
     c.ok("n1", "test -e /run/neighbour.shop && test -e /run/neighbour.cache");
-    c.refused("n1", "rhapsody status wait 2", &["timed out"]);
+    c.refused("n1", "rhapsody status wait 2", &["did not settle"]);
 }
 
 #[test]
