@@ -153,8 +153,10 @@ pub const PROPERTIES: &[Setting] = &[
         "integer",
         "0",
         "Maximum concurrent actions per node; 0 is twice its cores",
-    ),
-    Setting::new("batch-limit", "integer", "0", "Maximum concurrent actions in the cluster; 0 is unlimited"),
+    )
+    .note("Stops have as many slots again, and need none after a loss of quorum or of a ticket."),
+    Setting::new("batch-limit", "integer", "0", "Maximum concurrent actions in the cluster; 0 is unlimited")
+        .note("Stops have as many slots again, and fencing needs none."),
     Setting::new(
         "migration-limit",
         "integer",

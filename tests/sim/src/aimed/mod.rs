@@ -1,7 +1,5 @@
 //! The second generator. A run has a few topics and a few kinds of faults, and uses them heavily. Its faults come in
 //! bursts, and some [wait for an event](traps). Its links have a latency, so that a view change takes time.
-//!
-//! No test names one of its seeds, so its draws may change.
 
 mod bursts;
 mod themes;

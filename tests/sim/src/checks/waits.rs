@@ -49,8 +49,8 @@ pub(super) struct Waits {
     failed_at: BTreeMap<String, u64>,
     /// The nodes whose fencing a DC has begun, or has to repeat.
     fencings: BTreeSet<String>,
-    /// Those of them that a device may be switching off.
-    doomed: BTreeSet<String>,
+    /// Those of them that a device may be switching off, once for each attempt that runs.
+    doomed: Vec<String>,
 }
 
 /// A graph that is computed while operations are pending may balance the resources in another way. So while nothing has
@@ -124,11 +124,15 @@ impl Checks {
                 doomed.extend((action != "on").then(|| node.clone()));
                 fencings.insert(node);
             }
-            EventData::FenceFailed { node, .. } => _ = doomed.remove(&node),
+            EventData::FenceFailed { node, .. } => {
+                if let Some(attempt) = doomed.iter().position(|it| *it == node) {
+                    doomed.remove(attempt);
+                }
+            }
             EventData::FenceSucceeded { node, action, .. } if action == "on" => _ = fencings.remove(&node),
             EventData::Fenced { node } | EventData::FenceCancelled { node, .. } => {
                 fencings.remove(&node);
-                doomed.remove(&node);
+                doomed.retain(|it| *it != node);
             }
             _ => {}
         }

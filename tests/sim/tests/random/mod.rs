@@ -7,6 +7,7 @@ mod aimed;
 mod brief;
 #[cfg(debug_assertions)]
 mod bugs;
+mod busy;
 mod copies;
 mod joins;
 mod load;
