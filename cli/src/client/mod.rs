@@ -166,7 +166,9 @@ impl Live {
                 let task: TaskResult = serde_json::from_slice(&response.body).map_err(|error| {
                     LiveError::BadResponse { text: format!("not a task result: {error}") }
                 })?;
-                if error_of(&task.reports).is_some_and(|error| error.code == "COMMAND_UNKNOWN") {
+                let is_misunderstood =
+                    |code: &str| ["COMMAND_UNKNOWN", "COMMAND_INVALID_PAYLOAD"].contains(&code);
+                if error_of(&task.reports).is_some_and(|error| is_misunderstood(&error.code)) {
                     self.refuse_old_release(timeout)?;
                 }
                 Ok(task)

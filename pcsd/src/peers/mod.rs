@@ -10,6 +10,7 @@ mod single;
 
 pub use client::Peers;
 pub use error::PeerError;
+pub use release::old_releases;
 pub use request::{COMMAND_REQUEST_TIMEOUT, PeerRequest, REQUEST_TIMEOUT, STATUS_TIMEOUT};
 pub use single::{Grant, fingerprint, log_in, post_pinned, post_unverified, send, send_seeing_certificate};
 

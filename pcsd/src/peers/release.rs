@@ -36,17 +36,23 @@ pub(super) async fn name_old_releases<T>(
         .filter(|(_, response)| response.as_ref().is_err_and(|error| error.is_unknown_command(command)))
         .map(|(host, _)| host.clone())
         .collect();
-    if lacking.is_empty() {
-        return;
-    }
-    let request = PeerRequest::get("remote/get_sw_versions", user).with_timeout(timeout.min(STATUS_TIMEOUT));
-    for (host, versions) in send_all(app, &lacking, &request).await {
-        if let Some(refusal) = versions.ok().and_then(|text| refusal(&text))
-            && let Some((_, response)) = responses.iter_mut().find(|(name, _)| *name == host)
-        {
+    for (host, refusal) in old_releases(app, &lacking, user, timeout).await {
+        if let Some((_, response)) = responses.iter_mut().find(|(name, _)| *name == host) {
             *response = Err(refusal);
         }
     }
+}
+
+/// Those of `hosts` that report a release that is too old, each with the refusal.
+pub async fn old_releases(
+    app: &Arc<App>,
+    hosts: &[String],
+    user: &User,
+    timeout: Duration,
+) -> Vec<(String, PeerError)> {
+    let request = PeerRequest::get("remote/get_sw_versions", user).with_timeout(timeout.min(STATUS_TIMEOUT));
+    let responses = send_all(app, hosts, &request).await;
+    responses.into_iter().filter_map(|(host, versions)| Some((host, refusal(&versions.ok()?)?))).collect()
 }
 
 fn refusal(versions: &str) -> Option<PeerError> {

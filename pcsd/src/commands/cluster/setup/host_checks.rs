@@ -33,7 +33,14 @@ pub async fn check_hosts(
     let mut all_ok = true;
     let mut any_in_cluster = false;
     let mut cluster_files = BTreeMap::new();
-    for (node, response) in peers::send_all(&ctx.app, nodes, &request).await {
+    let (responses, too_old) = tokio::join!(
+        peers::send_all(&ctx.app, nodes, &request),
+        peers::old_releases(&ctx.app, nodes, &ctx.user, ctx.request_timeout(CHECK_TIMEOUT)),
+    );
+    let mut too_old = BTreeMap::from_iter(too_old);
+    for (node, response) in responses {
+        // The core of such a host could not join, but its vote would count against the quorum.
+        let response = too_old.remove(&node).map_or(response, Err);
         let Some(host) = json_or_report(ctx, &node, &request.path, response) else {
             all_ok = false;
             continue;
