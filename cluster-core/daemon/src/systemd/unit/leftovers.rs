@@ -21,8 +21,8 @@ use std::time::{Duration, Instant};
 pub const KILL_VARIABLE: &str = "RHAPSODY_KILL_LEFTOVERS";
 /// systemd's hierarchy with cgroups v1, and with v2.
 const HIERARCHIES: [&str; 2] = ["/sys/fs/cgroup/systemd", "/sys/fs/cgroup"];
-/// The wait after each of the two signals, unless the stop's timeout is near.
-const SIGNAL_TIME: Duration = Duration::from_secs(5);
+/// The wait after SIGKILL, unless the stop's timeout is near.
+const KILL_TIME: Duration = Duration::from_secs(5);
 /// The most processes that are named in the log and in the status.
 const NAMED_MAX: usize = 5;
 
@@ -64,13 +64,16 @@ impl Systemd {
 impl Cgroup {
     /// Takes less than `time`. Returns a remark for the log if there were processes.
     pub(super) fn empty(&self, unit: &str, time: Duration) -> Option<String> {
-        let wait = SIGNAL_TIME.min(time / 3);
-        self.end_processes(unit, wait).unwrap_or_else(|error| {
+        self.end_processes(unit, waits(time)).unwrap_or_else(|error| {
             Some(format!("cannot read the processes in {}: {error}", self.0.display()))
         })
     }
 
-    fn end_processes(&self, unit: &str, wait: Duration) -> io::Result<Option<String>> {
+    fn end_processes(
+        &self,
+        unit: &str,
+        [after_term, after_kill]: [Duration; 2],
+    ) -> io::Result<Option<String>> {
         let found = processes_in(&self.0)?;
         if found.is_empty() {
             return Ok(None);
@@ -80,8 +83,8 @@ impl Cgroup {
             process.signal(Signal::TERM);
             process.signal(Signal::CONT);
         }
-        self.await_empty(wait, None)?;
-        let mut survivors = self.await_empty(wait, Some(Signal::KILL))?;
+        self.await_empty(after_term, None)?;
+        let mut survivors = self.await_empty(after_kill, Some(Signal::KILL))?;
         if survivors.is_empty() {
             return Ok(Some(format!(
                 "{unit} had left processes behind, and the cluster has ended them: {named}"
@@ -107,6 +110,13 @@ impl Cgroup {
             first.wait_dead(POLL_MAX);
         }
     }
+}
+
+/// The waits after SIGTERM and after SIGKILL, if this much of the stop's timeout is left. A daemon that systemd does not
+/// track may still be saving its data, so the first gets all that leaves the stop a safe margin.
+fn waits(time: Duration) -> [Duration; 2] {
+    let after_kill = KILL_TIME.min(time / 3);
+    [time - (2 * after_kill).max(time / 5), after_kill]
 }
 
 /// Includes the cgroups below, which a unit with `Delegate=yes` has. systemd removes a cgroup as soon as it is empty.
@@ -165,6 +175,12 @@ mod tests {
         assert!(remark.contains(&format!("has ended them: {} (", child.id())), "{remark}");
         assert_eq!(child.wait().unwrap().signal(), Some(libc::SIGTERM));
         assert_eq!(cgroup.empty("web.service", Duration::ZERO), None);
+    }
+
+    #[test]
+    fn leftovers_get_most_of_the_time_and_the_stop_keeps_a_margin() {
+        let seconds = |time| waits(Duration::from_secs(time)).map(|wait| wait.as_secs());
+        assert_eq!([100, 20, 9, 0].map(seconds), [[80, 5], [10, 5], [3, 3], [0, 0]]);
     }
 
     #[test]
