@@ -54,10 +54,11 @@ impl Parser {
     }
 
     fn parse_line(&mut self, line: usize, raw: &str) -> Result<(), String> {
-        if let Some(control) = raw.trim().chars().find(|c| c.is_control() && *c != '\t') {
+        // A comment in an older encoding decodes to any characters.
+        let content = &raw[..comment_at(raw).unwrap_or(raw.len())];
+        if let Some(control) = content.trim().chars().find(|c| c.is_control() && *c != '\t') {
             return Err(format!("the control character {control:?}"));
         }
-        let content = &raw[..comment_at(raw).unwrap_or(raw.len())];
         if content.trim().is_empty() {
             self.push(Item::Other(raw.to_owned()));
             return Ok(());

@@ -329,3 +329,9 @@ fn the_largest_file_is_read_in_a_moment() {
     assert!(conf.check().len() > count);
     assert!(started.elapsed().as_secs() < 20, "{:?}", started.elapsed());
 }
+
+#[test]
+fn a_comment_may_have_control_characters() {
+    let text = "# \u{90}\ntotem { # \u{81}\n    version: 2\n}\n";
+    assert!(Conf::parse(text).is_ok());
+}

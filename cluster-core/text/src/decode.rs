@@ -1,7 +1,7 @@
 //! Decodes the bytes of an input file to UTF-8.
 //!
 //! The encoding comes from a byte order mark or else an XML declaration; the default is UTF-8. An undeclared legacy
-//! encoding is ambiguous, so it is accepted only in `#` comments, where a wrong guess changes no value.
+//! encoding is ambiguous, so it is accepted only in comments, where a wrong guess changes no value.
 
 use crate::input::Kind;
 use encoding_rs::{Encoding, UTF_8, WINDOWS_1252};
@@ -136,7 +136,7 @@ fn convert(encoding: &'static Encoding, bytes: &[u8]) -> Result<String, String> 
     Ok(text.into_owned())
 }
 
-/// Decodes bytes that are not valid UTF-8. Invalid bytes are read as Windows-1252 in a `#` comment, and refused
+/// Decodes bytes that are not valid UTF-8. Invalid bytes are read as Windows-1252 in a comment, and refused
 /// elsewhere.
 fn decode_with_legacy_comments(bytes: &[u8], kind: Kind) -> Result<String, String> {
     let is_xml = is_xml(bytes);
@@ -146,7 +146,7 @@ fn decode_with_legacy_comments(bytes: &[u8], kind: Kind) -> Result<String, Strin
         let Some(first) = line.utf8_chunks().next() else { continue };
         // In a settings file, a single quotation mark is an ordinary character of its line.
         open_quote = open_quote.filter(|_| matches!(kind, Kind::Commands));
-        let is_comment = ends_in_comment(first.valid(), &mut open_quote);
+        let is_comment = ends_in_comment(first.valid(), kind, &mut open_quote);
         text.push_str(first.valid());
         let Some(byte) = first.invalid().first() else { continue };
         if is_xml || !is_comment {
@@ -162,13 +162,14 @@ fn decode_with_legacy_comments(bytes: &[u8], kind: Kind) -> Result<String, Strin
     Ok(text)
 }
 
-/// Whether the end of `line` is within a comment. A comment starts at an unquoted `#` that begins a word.
-fn ends_in_comment(line: &str, open_quote: &mut Option<char>) -> bool {
+/// Whether the end of `line` is within a comment. A comment usually starts at an unquoted `#` that begins a word.
+fn ends_in_comment(line: &str, kind: Kind, open_quote: &mut Option<char>) -> bool {
     let mut begins_word = true;
     let mut chars = line.chars();
     while let Some(c) = chars.next() {
         match (*open_quote, c) {
             (None, '#') if begins_word => return true,
+            (None, '#' | '!') if kind == Kind::Keepalived => return true,
             (None | Some('"'), '\\') => _ = chars.next(),
             (None, '"' | '\'') => *open_quote = Some(c),
             (Some(quote), _) if quote == c => *open_quote = None,
@@ -209,6 +210,13 @@ mod tests {
             "it is not UTF-8: byte 0xFC at line 2, column 7; save it as UTF-8"
         );
         assert!(read(b"<a> #\xfc</a>").ends_with("or declare its encoding"));
+    }
+
+    #[test]
+    fn keepalived_has_two_signs_for_a_comment() {
+        assert_eq!(text(b"! \xfc\na#\xfc".to_vec(), Kind::Keepalived).unwrap(), "! ü\na#ü");
+        assert!(text(b"a '!\xfc'".to_vec(), Kind::Keepalived).is_err());
+        assert!(text(b"! \xfc".to_vec(), Kind::Settings).is_err());
     }
 
     #[test]

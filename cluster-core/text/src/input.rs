@@ -24,6 +24,8 @@ pub enum Kind {
     Commands,
     /// corosync.conf, pcsd.toml, a certificate, a token. CRLF is preserved.
     Settings,
+    /// keepalived.conf, in which `#` and `!` begin a comment also within a word.
+    Keepalived,
 }
 
 impl Kind {
@@ -32,7 +34,7 @@ impl Kind {
         match self {
             Kind::Cib => CIB_BYTES_MAX,
             Kind::Commands => COMMANDS_BYTES_MAX,
-            Kind::Settings => SETTINGS_BYTES_MAX,
+            Kind::Settings | Kind::Keepalived => SETTINGS_BYTES_MAX,
         }
     }
 }

@@ -87,7 +87,7 @@ impl Files {
 }
 
 fn read_source(path: PathBuf) -> Result<Source, String> {
-    match input::file(&path, Kind::Settings) {
+    match input::file(&path, Kind::Keepalived) {
         Ok(text) => Ok(Source { path, text }),
         Err(error) => Err(format!("cannot read {}: {error}", path.display())),
     }
