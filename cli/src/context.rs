@@ -54,6 +54,8 @@ pub struct Context {
     pub has_shown_plan: bool,
     /// Whether the command has added anything to stdout.
     pub(crate) has_output: bool,
+    /// Whether `CIB_shadow` keeps the command from changing the live CIB.
+    pub(crate) heeds_shadow: bool,
     /// The text for stdout, which [`Context::flush`] writes.
     out: String,
 }
@@ -71,6 +73,7 @@ impl Context {
             has_made_change: false,
             has_shown_plan: false,
             has_output: false,
+            heeds_shadow: false,
             out: String::new(),
         }
     }
@@ -190,6 +193,9 @@ impl Context {
 
     /// Runs an operation by name. It is not generic, so that it is compiled once instead of once for each command.
     pub(crate) fn send(&mut self, name: &str, mut params: Value) -> Result<Response, Failure> {
+        if self.heeds_shadow && !self.options.has("-f") && !self.options.has("--dry-run") {
+            crate::target::shadow::refuse_live_change(name)?;
+        }
         if let Some(response) = self.forward_to_cluster(name, &params) {
             return response;
         }

@@ -152,17 +152,23 @@ fn run_with_hosts(words: Vec<String>, has_defaults: bool) -> u8 {
 
 /// Runs a command line in the syntax of pcs, and writes its output even if it fails.
 fn run_pcs_command(words: Vec<String>, has_defaults: bool) -> Done {
-    let (options, words) =
+    let (mut options, words) =
         Options::parse(dialect::modernize(habits::translate(words))).map_err(|problem| {
             Failure::Message(format!("{problem}\nHint: 'rhapsody --help' lists the options"))
         })?;
     let words = commands::status::services::expand(words);
+    // `crm` and the low-level tools have chosen their CIB already.
+    if has_defaults {
+        target::shadow::divert(&mut options, &words)?;
+    }
+    let heeds_shadow = has_defaults;
     let has_defaults = has_defaults && !options.has("-f");
     let remote =
         Selection { host: options.value("--host"), context: options.value("--context"), has_defaults }
             .for_command();
     let need = commands::need_of(&words, &options);
     let mut context = Context::new(options);
+    context.heeds_shadow = heeds_shadow;
     let defers_heading = output::result_line::replaces_heading(&context, &words);
     context.remote =
         remote.map(|remote| remote.avoiding(&words).needing(need).deferring_heading(defers_heading));

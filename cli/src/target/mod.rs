@@ -6,6 +6,7 @@ pub mod conf_file;
 pub mod file;
 pub mod hold;
 pub mod live;
+pub mod shadow;
 
 use crate::client::Remote;
 use crate::failure::Failure;

@@ -5,6 +5,7 @@ mod drbd;
 mod exports;
 mod mounts;
 mod notifications;
+mod shadows;
 
 use super::{CIB, TestDir, rhapsody};
 use std::fs;

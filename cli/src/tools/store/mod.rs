@@ -174,7 +174,7 @@ fn send_through_pcsd(pcsd: &Live, request: Request) -> Result<Response, ClientEr
 }
 
 /// Returns whether a resource agent has started this tool.
-fn is_called_by_agent() -> bool {
+pub fn is_called_by_agent() -> bool {
     std::env::var_os("OCF_RESOURCE_INSTANCE").is_some()
 }
 
