@@ -159,6 +159,16 @@ impl Call {
         values_in(&self.before, &["-f", "--file"])
     }
 
+    /// The words among which `podman kube play` has its files. Empty for any other call.
+    pub(crate) fn pod_files(&self) -> impl Iterator<Item = &str> {
+        let words = self.after.iter().map(String::as_str);
+        words.filter(|word| self.verb == "play" && *word != "kube" && !word.starts_with('-'))
+    }
+
+    pub(crate) fn has_word(&self, word: &str) -> bool {
+        self.after.iter().any(|it| it == word)
+    }
+
     fn has_flag(&self, letter: char, long: &str) -> bool {
         self.after.iter().any(|word| match word.strip_prefix('-') {
             Some(letters) if !letters.starts_with('-') => !letters.contains('=') && letters.contains(letter),

@@ -17,6 +17,8 @@ use std::path::Path;
 
 /// None of these ends a container.
 const PLAIN_PROGRAMS: [&str; 8] = ["rm", "rmdir", "true", "echo", "logger", "sleep", "touch", "umount"];
+/// MongoDB's image declares this volume, which only the configuration server of a sharded cluster writes.
+const MONGO_CONFIG_VOLUME: &str = "/data/configdb";
 
 #[derive(Default, Serialize, Deserialize)]
 pub struct Harms {
@@ -40,9 +42,9 @@ pub fn find(host: &Host) -> Harms {
 impl Harms {
     fn add(&mut self, host: &Host, candidate: &Candidate, commands: &Commands) {
         let Some(container) = Container::of(host, candidate) else { return };
-        // `on-failure` is documented to restart only a container that has exited by itself.
-        let restarts =
-            container.options.restart_policy.as_ref().is_some_and(|it| !it.starts_with("on-failure"));
+        // After a power cut, Docker counts its containers as failed. Podman restarts none for `on-failure` at a boot.
+        let acts_at_boot = |policy: &String| !container.is_podman || !policy.starts_with("on-failure");
+        let restarts = container.options.restart_policy.as_ref().is_some_and(acts_at_boot);
         let is_service = commands.start.iter().any(|line| runs_the_service(line, &script_of(host, line)));
         let is_certain = |doubt: &Condition| match doubt.kind {
             Kind::ContainerOutlives => is_service && shows_all_cleanup(commands),
@@ -51,7 +53,7 @@ impl Harms {
         };
         let doubts = container.doubts(candidate).into_iter().filter(is_certain);
         self.found.extend(doubts.map(|doubt| match doubt.kind {
-            Kind::ContainerRestarts => doubt.fix("remove the policy on every node"),
+            Kind::ContainerRestarts => doubt.fix(container.policy_fix.clone()),
             _ => doubt,
         }));
         if !is_service {
@@ -93,6 +95,7 @@ impl Harms {
             serde_json::from_str(&output).unwrap_or_default();
         volumes
             .into_keys()
+            .filter(|path| path != MONGO_CONFIG_VOLUME || call.has_word("--configsvr"))
             .filter(|path| !covered.iter().any(|it| Path::new(it) == Path::new(path)))
             .collect()
     }
@@ -161,6 +164,7 @@ mod tests {
             ("/bin/sh -c trap end TERM; podman run i", "", &[]),
             ("podman run --restart=always i", removes, &[Kind::ContainerRestarts]),
             ("podman run --restart=on-failure i", removes, &[]),
+            ("docker run --restart=on-failure:3 i", "docker rm -f a", &[Kind::ContainerRestarts]),
             ("podman run -v /data i", removes, &[Kind::LocalData]),
             ("podman run -v /var/cache/a -v /app/node_modules i serve -v /data", removes, &[]),
         ] {

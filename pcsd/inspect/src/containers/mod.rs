@@ -8,6 +8,7 @@ pub mod data;
 pub mod harms;
 mod mount_table;
 mod options;
+mod policies;
 
 use super::files::parent;
 use super::host::Host;
@@ -33,6 +34,8 @@ pub struct Container {
     /// The command that would end them.
     removal: String,
     pub options: Options,
+    /// The change that takes the restart policy away.
+    policy_fix: String,
     pub compose_files: Vec<String>,
     /// The start fails if the source of a mount is missing. Docker creates it, and another command of the unit may.
     pub needs_sources: bool,
@@ -95,6 +98,7 @@ impl Container {
             ending: calls.ending(is_inside && is_emptied),
             removal: calls.removal(is_podman),
             options: Options::default(),
+            policy_fix: "remove the policy on every node".to_owned(),
             compose_files: Vec::new(),
             needs_sources: is_podman
                 && commands.around_start.is_empty()
@@ -111,13 +115,19 @@ impl Container {
     }
 
     fn add_options(&mut self, host: &Host, call: &Call, directory: &str) {
-        if !call.is_compose {
-            return self.options.add_call(call, directory);
-        }
         let absolute = |name: &str| match name.starts_with('/') {
             true => name.to_owned(),
             false => format!("{}/{name}", directory.trim_end_matches('/')),
         };
+        for path in call.pod_files().map(absolute) {
+            if let Some(policy) = host.reader.comparable(&path).and_then(|text| policies::of_pods(&text)) {
+                self.options.add_policy(Some(policy));
+                self.policy_fix = format!("give each pod in {path} 'restartPolicy: Never' on every node");
+            }
+        }
+        if !call.is_compose {
+            return self.options.add_call(call, directory);
+        }
         let mut files: Vec<String> = call.compose_files().map(absolute).collect();
         if files.is_empty() {
             let usual = COMPOSE_FILES.map(absolute).into_iter().find(|path| host.reader.entry(path).is_ok());
@@ -127,12 +137,15 @@ impl Container {
                 stem.iter().flat_map(|stem| ["yaml", "yml"].map(|end| format!("{stem}.override.{end}"))),
             );
         }
+        let mut project = policies::Compose::default();
         for path in &files {
             if let Some(text) = host.reader.comparable(path) {
                 self.options.add_compose_file(&text, parent(&files[0]));
+                project.add_file(&text);
                 self.compose_files.push(path.clone());
             }
         }
+        self.options.add_policy(project.policy());
     }
 
     /// The findings that leave no spare proven.
@@ -159,7 +172,7 @@ impl Container {
                 "The container of {unit} has the restart policy '{policy}', so it can start without the cluster, \
                  as at a boot"
             );
-            let fix = format!("remove the policy on every node, and restart {id} at a quiet time");
+            let fix = format!("{}, and restart {id} at a quiet time", self.policy_fix);
             doubts.push(Kind::ContainerRestarts.says(text).of(id).fix(fix));
         }
         if !self.is_inside {

@@ -1,6 +1,7 @@
-//! Reads a container's restart policy and mounts from the options of a call, or from a Compose file.
+//! Reads a container's restart policy and mounts from the options of a call, and its mounts from a Compose file.
 
 use super::calls::Call;
+use super::policies;
 use crate::settings;
 use std::collections::BTreeSet;
 
@@ -28,7 +29,9 @@ pub struct Options {
 impl Options {
     /// Relative paths begin at `directory`.
     pub(crate) fn add_call(&mut self, call: &Call, directory: &str) {
-        call.values(&["--restart"]).for_each(|policy| self.add_policy(policy));
+        self.add_policy(
+            call.values(&["--restart"]).last().filter(|it| policies::restarts(it)).map(str::to_owned),
+        );
         let mounts =
             call.values(&SHORT_MOUNT).map(Mount::short).chain(call.values(&["--mount"]).map(Mount::long));
         mounts.for_each(|mount| self.add_mount(mount, directory));
@@ -59,7 +62,6 @@ impl Options {
                     mounts.extend(item.map(|_| Mount::default()));
                     mounts.last_mut().into_iter().for_each(|mount| mount.set(name, value));
                 }
-                Some(("restart" | "condition", policy)) => self.add_policy(policy),
                 None if list_at.is_some() => mounts.push(Mount::short(entry)),
                 _ => {}
             }
@@ -68,10 +70,8 @@ impl Options {
         mounts.into_iter().for_each(|mount| self.add_mount(mount, directory));
     }
 
-    fn add_policy(&mut self, policy: &str) {
-        if ["always", "unless-stopped", "any"].contains(&policy) || policy.starts_with("on-failure") {
-            self.restart_policy = Some(policy.to_owned());
-        }
+    pub(super) fn add_policy(&mut self, policy: Option<String>) {
+        self.restart_policy = policy.or(self.restart_policy.take());
     }
 
     /// Leaves out a source that has a variable, whose value is not known.
@@ -134,7 +134,7 @@ impl Mount {
     fn set(&mut self, name: &str, value: &str) {
         match name {
             "source" | "src" => value.clone_into(&mut self.source),
-            "target" | "dst" | "destination" => value.clone_into(&mut self.target),
+            "target" | "dst" | "dest" | "destination" => value.clone_into(&mut self.target),
             "type" => self.has_volume_type = value == "volume",
             "read_only" | "readonly" | "ro" => self.is_read_only = value == "true",
             _ => {}
@@ -157,7 +157,7 @@ mod tests {
     #[test]
     fn a_call_has_two_forms_of_mounts() {
         let line = "docker run --restart=no -v /a:/b:z,ro --volume=c:/d -v /anonymous -v $E:/f \
-                    --mount type=bind,src=./g,dst=/h,readonly shop serve -v 3";
+                    --mount type=bind,src=./g,dest=/h,readonly shop serve -v 3";
         let mut options = Options::default();
         options.add_call(&super::super::calls::in_command(line)[0], "/opt");
         assert_eq!(mounts(&options), [("/a", "/b", true), ("c", "/d", false), ("/opt/g", "/h", true)]);
@@ -182,8 +182,6 @@ mod tests {
         let text = "
 services:
   web:
-    # restart: always
-    restart: 'unless-stopped' # why
     volumes:
     - ./site:/site:ro
     - type: volume
@@ -202,7 +200,6 @@ volumes:
             mounts(&options),
             [("/opt/site", "/site", true), ("db", "/db", false), ("/a", "/b", false)]
         );
-        assert_eq!(options.restart_policy.as_deref(), Some("unless-stopped"));
     }
 
     #[test]
