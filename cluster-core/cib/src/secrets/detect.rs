@@ -28,10 +28,14 @@ const SECRET_NAME_PARTS: &[&str] = &[
     "rootpw",
     // Galera's `wsrep_sst_auth` has a user and a password.
     "sst_auth",
-    // Used by Redis.
+    // Used by Redis and Valkey.
     "requirepass",
     "masterauth",
+    "primaryauth",
     "rediscli_auth",
+    "valkeycli_auth",
+    // The key of a RabbitMQ cluster.
+    "erlang_cookie",
     // The options of the SNMP alert agent can contain `-A PASSWORD`.
     "trap_options",
     // The key of an IPMI board.

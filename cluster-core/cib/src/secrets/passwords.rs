@@ -8,7 +8,7 @@ use std::ops::Range;
 /// The rest of the header is secret.
 const HEADERS: [&str; 3] = ["authorization", "cookie", "set-cookie"];
 /// The next word is secret, also without a colon or quotes.
-const KEYWORDS: [&str; 3] = ["bearer", "requirepass", "masterauth"];
+const KEYWORDS: [&str; 4] = ["bearer", "requirepass", "masterauth", "primaryauth"];
 const QUOTES: [char; 2] = ['"', '\''];
 /// One of these stands between the options of a list.
 const SEPARATORS: [char; 4] = [',', ' ', ';', '&'];
@@ -196,7 +196,7 @@ fn in_words(text: &str, kind: Text) -> Vec<Range<usize>> {
         password_options: OPTIONS.iter().filter(|it| text.contains(it.1)).map(|it| it.0).collect(),
         is_database_client: text.starts_with("-u")
             || ["mysql", "maria", " -u"].iter().any(|word| text.contains(word)),
-        is_web_client: kind == Text::Line || text.contains("curl"),
+        is_web_client: kind == Text::Line || ["curl", "etcdctl"].iter().any(|word| text.contains(word)),
     };
     let (mut found, mut previous) = (Vec::new(), "");
     for (offset, word) in words(text) {
@@ -284,7 +284,9 @@ fn of_option(word: &str, previous: &str, programs: &Programs) -> Option<Range<us
     }
     // Short options can be joined, as in `-fsu`.
     let joined = option.strip_prefix('-').and_then(|letters| letters.strip_suffix('u'));
-    let names_user = option == "--user" || joined.is_some_and(|it| it.chars().all(char::is_alphabetic));
+    let names_user = option == "--user"
+        || bare.starts_with("--user=")
+        || joined.is_some_and(|it| it.chars().all(char::is_alphabetic));
     let is_login = programs.is_web_client && names_user;
     from(bare.find(':').filter(|_| is_login)? + 1)
 }

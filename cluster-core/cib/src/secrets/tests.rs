@@ -434,3 +434,18 @@ fn any_text_is_masked_so_that_it_can_be_restored() {
         }
     }
 }
+
+#[test]
+fn the_secrets_of_valkey_rabbitmq_and_etcd_are_found() {
+    for (name, value) in [
+        ("primaryauth", "tiger"),
+        ("erlang_cookie", "tiger"),
+        ("options", "--primaryauth tiger"),
+        ("environment", "VALKEYCLI_AUTH=tiger"),
+        ("line", "etcdctl --user root:tiger get a"),
+        ("line", "etcdctl --user=root:tiger get a"),
+    ] {
+        let found = super::detect::secrets_in(name, value, super::detect::Audience::Writer);
+        assert!(found.iter().any(|it| &value[it.range.clone()] == "tiger"), "{name}={value}");
+    }
+}
