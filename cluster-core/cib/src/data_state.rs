@@ -22,10 +22,11 @@ pub fn is_agents_property_set(id: &str) -> bool {
     id.ends_with("_replication") || id == "SAPHanaSR"
 }
 
-/// Matches promotion scores, the replication state of the PostgreSQL and SAP HANA agents, and pcsd's own attributes.
+/// Matches promotion scores, the replication state of the PostgreSQL, SAP HANA and Db2 agents, and pcsd's own attributes.
 pub fn is_agents_node_attribute(name: &str) -> bool {
     ["master-", "hana_", "lpa_", "rhapsody-"].iter().any(|prefix| name.starts_with(prefix))
         || name.ends_with("-data-status")
+        || (name.starts_with("db2hadr-") && name.ends_with("_reint"))
 }
 
 /// Whether an agent writes the property `name` of the set with this id.
@@ -38,8 +39,11 @@ pub(crate) fn is_agents_property(set_id: &str, name: &str) -> bool {
 pub enum Replacement {
     /// By a copy of any age.
     Copy,
-    /// By a difference. One that changes a single bar and nothing else is what DRBD's handlers send, and is applied.
+    /// By a difference. One that writes a single bar and nothing else is what DRBD's handlers send, and is applied.
+    /// Configuration management sends the deletion of each constraint that it does not know, so that is not applied.
     Patch,
+    /// In an editor, whose user may also delete a single bar.
+    Edit,
 }
 
 /// The bars and records in which a replacement differed from the present configuration.
@@ -61,7 +65,7 @@ impl fmt::Display for Kept {
         f.write_str(
             "DRBD's bars and the agents' records say which node has the newest data, so a restore or a push does \
              not change them. If you have restored the data too, use --data-restored with 'rhapsody cluster \
-             cib-push' or the restore",
+             cib-push' or the restore. To delete a bar, run 'rhapsody constraint delete'",
         )
     }
 }
@@ -78,8 +82,15 @@ pub fn listed(names: &[String]) -> String {
 ///
 /// A cluster without resources knows nothing about any data, so there `new` keeps its own.
 pub fn keep(present: &Cib, new: &mut Cib, replacement: Replacement) -> Option<Kept> {
-    present.children(present.resources()?).next()?;
-    if replacement == Replacement::Patch && only_changed_bar(present, new).is_some() {
+    if !has_resources(present) {
+        return None;
+    }
+    let is_meant = match replacement {
+        Replacement::Copy => false,
+        Replacement::Patch => only_changed_bar(present, new).is_some_and(|id| bars(new).contains_key(&*id)),
+        Replacement::Edit => only_changed_bar(present, new).is_some(),
+    };
+    if is_meant {
         return None;
     }
     let mut kept = Kept::default();
@@ -88,8 +99,20 @@ pub fn keep(present: &Cib, new: &mut Cib, replacement: Replacement) -> Option<Ke
     (kept != Kept::default()).then_some(kept)
 }
 
+pub fn has_resources(cib: &Cib) -> bool {
+    cib.resources().is_some_and(|all| cib.children(all).next().is_some())
+}
+
+/// Removes the records by which agents choose a primary, and returns their names.
+pub fn take_agents_records(cib: &mut Cib) -> Vec<String> {
+    let mut found = records(cib, &|id| ids::find(cib, id).is_some());
+    found.retain(|key, _| !key.name.starts_with("rhapsody-"));
+    found.values().flatten().for_each(|pair| cib.remove(*pair));
+    found.keys().map(Key::to_string).collect()
+}
+
 /// The id of the bar that `new` adds, changes or deletes, if the two configurations differ in nothing else.
-pub fn only_changed_bar(old: &Cib, new: &Cib) -> Option<String> {
+fn only_changed_bar(old: &Cib, new: &Cib) -> Option<String> {
     let (before, after) = (bars(old), bars(new));
     let differs = |id: &&str| {
         before.get(id).map(|bar| meaning(old, *bar)) != after.get(id).map(|bar| meaning(new, *bar))

@@ -99,7 +99,7 @@ fn apply(shell: &mut Shell, original: &Original, edited: &str) -> CommandResult 
     if original.text == edited {
         return Ok(());
     }
-    shell.work()?.replacement.get_or_insert(Replacement::Patch);
+    shell.work()?.replacement.get_or_insert(Replacement::Edit);
     match original.format {
         Format::Commands => apply_commands(shell, &original.text, edited),
         Format::Xml => apply_xml(shell, &original.text, edited),

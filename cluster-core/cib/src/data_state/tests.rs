@@ -74,9 +74,10 @@ fn a_bar_follows_its_mirror_and_goes_with_it() {
 }
 
 #[test]
-fn a_patch_changes_a_bar_only_if_it_changes_nothing_else() {
+fn a_patch_may_only_write_a_bar_and_an_editor_may_delete_one() {
     let (barred, free) = (cib([&primary("n1"), "", CLONE, &bar("n1")]), cib([&primary("n1"), "", CLONE, ""]));
-    assert_eq!(replaced(&barred, free.clone(), Replacement::Patch), (text(&free), [0, 0]));
+    assert_eq!(replaced(&barred, free.clone(), Replacement::Patch), (text(&barred), [1, 0]));
+    assert_eq!(replaced(&barred, free.clone(), Replacement::Edit), (text(&free), [0, 0]));
     assert_eq!(replaced(&free, barred.clone(), Replacement::Patch), (text(&barred), [0, 0]));
     let with_more = cib([&primary("n1"), "", &format!("{CLONE}{OTHER}"), ""]);
     assert_eq!(replaced(&barred, with_more, Replacement::Patch).1, [1, 0]);
@@ -89,6 +90,7 @@ fn the_settings_of_administrators_are_replaced() {
         ("master-db", true),
         ("master-db:0", true),
         ("rhapsody-gap-db", true),
+        ("db2hadr-inst_db_reint", true),
         ("master-site", false),
         ("rhapsody-drain", false),
         ("standby", false),
@@ -97,4 +99,11 @@ fn the_settings_of_administrators_are_replaced() {
         let expected = if is_record { text(&present) } else { text(&new) };
         assert_eq!(replaced(&present, new, Replacement::Copy).0, expected, "{name}");
     }
+}
+
+#[test]
+fn the_agents_records_can_be_taken_without_the_bars() {
+    let mut backup = cib([&primary("n1"), &node("rhapsody-gap-db", "1"), CLONE, &bar("n1")]);
+    assert_eq!(take_agents_records(&mut backup), ["the property db_REPL_INFO"]);
+    assert_eq!((take_agents_records(&mut backup).len(), bars(&backup).len()), (0, 1));
 }

@@ -128,12 +128,8 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<bool, Stop> {
     if work.env.live {
         drop_stale_temporary_constraints(&mut work.cib, &old);
     }
-    // A difference may delete a bar by its id. Only DRBD's handler knows when to write one.
-    let deletes_a_bar = request.diff_against.is_some()
-        && data_state::only_changed_bar(&old, &work.cib)
-            .is_some_and(|id| ids::find(&work.cib, &id).is_none());
     let is_of_present = request.force_flags.0.iter().any(|flag| flag == OF_PRESENT);
-    if !request.force_flags.is_data_restored() && !is_of_present && !deletes_a_bar {
+    if !request.force_flags.is_data_restored() && !is_of_present {
         let warning = keep_data_state(&old, &mut work.cib, Replacement::Copy);
         work.report_all(warning);
     }

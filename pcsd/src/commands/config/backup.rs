@@ -12,7 +12,7 @@ use crate::run::{Ctx, Done, stop_unless};
 use anyhow::anyhow;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use rhapsody_cib::Cib;
-use rhapsody_cib::data_state::Replacement;
+use rhapsody_cib::data_state::{self, Replacement};
 use rhapsody_conf::Conf;
 use rhapsody_ops::cluster::cib_push;
 use rhapsody_ops::resource::tree;
@@ -151,13 +151,35 @@ async fn with_present_data_state(
     }
     let kept = if flags.is_data_restored() {
         None
-    } else {
+    } else if data_state::has_resources(&present) {
         cib_push::keep_data_state(&present, &mut restored, Replacement::Copy)
+    } else {
+        leave_out_records(&mut restored, flags.force())?
     };
     let tarball = if kept.is_some() { tarball::with_cib(&tarball, &restored)? } else { tarball };
     ctx.report_all(kept.into_iter().chain(guards::mirror_warnings(&present, &restored)).collect());
     Ok((tarball, doubts))
 }
+
+/// An empty cluster cannot tell whether the primary has changed since the backup. A wrong record would promote old data.
+fn leave_out_records(restored: &mut Cib, is_forced: bool) -> anyhow::Result<Option<Report>> {
+    let records = data_state::take_agents_records(restored);
+    if records.is_empty() {
+        return Ok(None);
+    }
+    let named = data_state::listed(&records);
+    anyhow::ensure!(
+        is_forced,
+        "the backup records which node was the primary ({named}), and another node may have newer data by now. If \
+         you have restored the data too, add --data-restored. Otherwise add --force, which leaves these records out. \
+         {CHOOSE_PRIMARY}"
+    );
+    let text = format!("Left out: {named}. {CHOOSE_PRIMARY}");
+    Ok(Some(Report::warning(messages::data_state_kept(text, &[], &records))))
+}
+
+const CHOOSE_PRIMARY: &str = "After the restore, start only the node with the newest data, run 'rhapsody quorum \
+    unblock' there, and start the other nodes once that node is promoted";
 
 /// A node that the backup does not know leaves the cluster, and its records must not bring it back into the CIB.
 fn remove_later_members(present: &mut Cib, members: &[String]) {
