@@ -279,3 +279,52 @@ fn the_check_accepts_ties_through_a_volume_group_and_through_another_mirror() {
     ]);
     assert_eq!(advice(&dir), [""; 0]);
 }
+
+/// A group with two disks, followed by the export of a directory.
+fn file_server(export: &str) -> TestDir {
+    with(&[
+        &filesystem("old", "device=/dev/sdb directory=/srv/old group g"),
+        &filesystem("home", "device=/dev/sdc directory=/srv/home group g"),
+        &format!("resource create share ocf:heartbeat:exportfs {export} --force group g"),
+    ])
+}
+
+#[test]
+fn a_mount_can_go_if_the_parameters_name_only_another_one() {
+    for (export, is_accepted) in [
+        ("directory=/srv/home/all tool=/usr/bin/tool", true),
+        ("directory=/srv/home options=log=/srv/old/log", false),
+        ("directory=/srv/home root=/srv", false),
+        ("directory=/srv/homes", false),
+        ("fsid=1", false),
+    ] {
+        let (is_done, reports) = attempt(&file_server(export), "resource delete old", "");
+        assert_eq!(
+            [is_done, reports.contains("no longer has the mount")],
+            [is_accepted; 2],
+            "{export}: {reports}"
+        );
+    }
+    assert!(!attempt(&file_server("directory=/srv/home"), "resource ungroup g", "").0);
+}
+
+#[test]
+fn a_disabled_service_follows_its_mount_point() {
+    let dir = file_server("directory=/srv/home");
+    stdout(&dir, "resource disable g");
+    stdout(&dir, "resource update home directory=/srv/new --force");
+    assert!(!attempt(&dir, "resource enable g", "").0);
+    stdout(&dir, "resource update share directory=/srv/new --force");
+    assert!(!dir.text().contains(RECORD));
+    stdout(&dir, "resource enable g");
+}
+
+#[test]
+fn a_mount_unit_is_guarded_and_can_be_replaced_by_a_file_system() {
+    let dir = with(&["resource create files systemd:srv-data.mount --force", "resource group add g files a"]);
+    assert!(attempt(&dir, "resource delete files", "").1.contains(REFUSAL));
+    let new = filesystem("new", "device=/dev/sdb directory=/srv/data");
+    let (is_done, reports) =
+        attempt(&dir, "batch", &format!("resource delete files\n{new}\nresource group add g new --before a"));
+    assert!(is_done && !reports.contains(REFUSAL), "{reports}");
+}

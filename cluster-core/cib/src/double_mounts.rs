@@ -1,8 +1,9 @@
 //! Finds the disks that two `Filesystem` resources can mount on different nodes, which destroys an ordinary file system.
 
+use crate::constraints::Location;
 use crate::ties::{self, Companies, Tie, Ties};
-use crate::{Cib, Element, disabled, mounts, nvpair};
-use std::collections::BTreeMap;
+use crate::{Cib, Element, bans, disabled, mounts, nvpair};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The types that are made to be mounted on several nodes.
 const SHARED_TYPES: [&str; 6] = ["gfs", "gfs2", "ocfs2", "cvfs", "gpfs", "vxfs"];
@@ -21,11 +22,32 @@ const IDENTIFIERS: [(&str, &str); 8] = [
 
 /// The ids of the enabled file systems on each disk, if nothing keeps them all on one node.
 pub fn find(cib: &Cib) -> BTreeMap<String, Vec<&str>> {
+    find_with_aliases(cib, &BTreeMap::new())
+}
+
+/// The file systems that only one node may mount, each with its block device.
+pub fn exclusive_disks(cib: &Cib) -> impl Iterator<Item = (Element, String)> {
+    mounts::filesystems(cib).into_iter().filter_map(|it| Some((it, exclusive_disk(cib, it)?)))
+}
+
+/// Whether the node may have another disk under the file system's device name.
+pub fn may_be_local_on(cib: &Cib, filesystem: Element, disk: &str, node: &str) -> bool {
+    !names_one_disk(disk) && bans::lasting_on(cib, &[filesystem], node)[0].iter().any(is_for_hardware)
+}
+
+/// The ban of a move is no statement about the hardware.
+fn is_for_hardware(ban: &Location) -> bool {
+    !ban.id().starts_with("cli-")
+}
+
+/// As [`find`], where a node has shown that some names stand for the disk of another name.
+pub fn find_with_aliases<'a>(
+    cib: &'a Cib,
+    aliases: &BTreeMap<String, String>,
+) -> BTreeMap<String, Vec<&'a str>> {
     let mut by_disk: BTreeMap<String, Vec<Element>> = BTreeMap::new();
-    for filesystem in mounts::filesystems(cib) {
-        if let Some(disk) = exclusive_disk(cib, filesystem) {
-            by_disk.entry(disk).or_default().push(filesystem);
-        }
+    for (filesystem, disk) in exclusive_disks(cib) {
+        by_disk.entry(aliases.get(&disk).cloned().unwrap_or(disk)).or_default().push(filesystem);
     }
     by_disk.retain(|_, filesystems| filesystems.len() > 1);
     if by_disk.is_empty() {
@@ -33,15 +55,38 @@ pub fn find(cib: &Cib) -> BTreeMap<String, Vec<&str>> {
     }
     let disabled = disabled::primitives(cib);
     let companies = Companies::new(&Ties::new(cib, Tie::With));
-    by_disk.retain(|_, filesystems| {
+    by_disk.retain(|disk, filesystems| {
         filesystems.retain(|it| !disabled.contains(it));
         filesystems.len() > 1
             && !companies.share_node(&Vec::from_iter(filesystems.iter().map(|&it| (it, false))))
             && !filesystems.iter().all(|&it| has_option(cib, it, "ro"))
+            && (names_one_disk(disk) || !are_pinned(cib, filesystems))
     });
     let ids =
         |filesystems: Vec<Element>| filesystems.into_iter().filter_map(|it| cib.attr(it, "id")).collect();
     by_disk.into_iter().map(|(disk, filesystems)| (disk, ids(filesystems))).collect()
+}
+
+/// Whether the name means the same disk on every node. Each node can have a `/dev/sdb` or a label of its own.
+fn names_one_disk(device: &str) -> bool {
+    let starts = ["disk/by-uuid/", "disk/by-partuuid/", "disk/by-id/", "mapper/mpath", "mapper/3", "drbd"];
+    device.strip_prefix("/dev/").is_some_and(|name| starts.iter().any(|start| name.starts_with(start)))
+}
+
+/// Whether bans leave each file system one node, and each another. That is how a site mounts the nodes' own disks.
+fn are_pinned(cib: &Cib, filesystems: &[Element]) -> bool {
+    let nodes = cib.nodes().into_iter().flat_map(|all| cib.children_named(all, "node"));
+    let mut pinned = BTreeSet::new();
+    let is_own = |node| {
+        let bans = bans::lasting_on(cib, filesystems, node);
+        let is_allowed = |index: &usize| !bans[*index].iter().any(is_for_hardware);
+        match Vec::from_iter((0..filesystems.len()).filter(is_allowed))[..] {
+            [] => true,
+            [only] => pinned.insert(only),
+            _ => false,
+        }
+    };
+    nodes.filter_map(|node| cib.attr(node, "uname")).all(is_own) && pinned.len() == filesystems.len()
 }
 
 /// The block device of a file system that only one node may mount.
@@ -65,7 +110,7 @@ fn has_option(cib: &Cib, filesystem: Element, option: &str) -> bool {
 }
 
 /// One name for the spellings of a block device that can be matched without asking a node.
-fn usual_name(device: &str) -> Option<String> {
+pub fn usual_name(device: &str) -> Option<String> {
     let device = device.trim();
     if let Some((name, directory)) =
         IDENTIFIERS.iter().find_map(|(start, it)| Some((device.strip_prefix(start)?, it)))
@@ -109,7 +154,7 @@ mod tests {
 
     fn is_found(resources: &str, constraints: &str) -> bool {
         let text = format!(
-            "<cib><configuration><resources>{resources}</resources><constraints>{constraints}</constraints>\
+            "<cib><configuration><nodes><node uname='n1'/><node uname='n2'/></nodes><resources>{resources}</resources><constraints>{constraints}</constraints>\
              </configuration></cib>"
         );
         !find(&Cib::parse(&text).unwrap()).is_empty()
@@ -134,6 +179,24 @@ mod tests {
             ("device=/dev/sdb", "device=/dev/sdb target-role=Stopped", false),
         ] {
             assert_eq!(is_found(&(filesystem("a", a) + &filesystem("b", b)), ""), expected, "{a}; {b}");
+        }
+    }
+
+    #[test]
+    fn mounts_that_are_pinned_to_their_own_nodes_have_local_disks() {
+        let ban = |id: &str, rsc: &str, node: &str| {
+            format!("<rsc_location id='{id}' rsc='{rsc}' node='{node}' score='-INFINITY'/>")
+        };
+        let pinned = ban("x", "a", "n2") + &ban("y", "b", "n1");
+        for (device, constraints, expected) in [
+            ("device=/dev/sdb", pinned.clone(), false),
+            ("device=UUID=1-2", pinned.clone(), true),
+            ("device=/dev/drbd0", pinned, true),
+            ("device=/dev/sdb", ban("x", "a", "n2"), true),
+            ("device=/dev/sdb", ban("x", "a", "n2") + &ban("cli-ban-b-on-n1", "b", "n1"), true),
+        ] {
+            let both = filesystem("a", device) + &filesystem("b", device);
+            assert_eq!(is_found(&both, &constraints), expected, "{device} {constraints}");
         }
     }
 

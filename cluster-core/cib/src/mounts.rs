@@ -3,13 +3,12 @@
 //! The CIB does not say which device a mirror has. So a file system belongs to the mirror that its device names, or else
 //! to those to which constraints relate it.
 
+use crate::known_agents::Fact;
 use crate::ties::{self, Tie, Ties};
 use crate::{boolean, nvpair};
 use rhapsody_xml::{Document, Element};
 use std::collections::{HashMap, HashSet};
-
-/// The agents that put another block device on a mirror.
-const LAYERS: [&str; 3] = ["LVM", "LVM-activate", "crypt"];
+use std::path::PathBuf;
 
 /// A file system that is not fully tied to the promoted copy of its mirror.
 #[derive(Debug, Clone, Copy)]
@@ -47,6 +46,27 @@ fn of_agent(doc: &Document, name: &str) -> Vec<Element> {
 /// All `Filesystem` resources, in the order of the CIB.
 pub fn filesystems(doc: &Document) -> Vec<Element> {
     of_agent(doc, "Filesystem")
+}
+
+/// Where a primitive mounts, if it is a `Filesystem` or a mount unit.
+pub fn point(doc: &Document, primitive: Element) -> Option<PathBuf> {
+    match agent(doc, primitive) {
+        "Filesystem" => parameter(doc, primitive, "directory").map(PathBuf::from),
+        unit => point_of_unit(unit).map(PathBuf::from),
+    }
+}
+
+/// The name of a mount unit is its path, with `-` for a slash and `\xNN` for each byte that a name cannot have.
+pub fn point_of_unit(unit: &str) -> Option<String> {
+    let escaped = format!("/{}", unit.strip_suffix(".mount")?.trim_matches('-').replace('-', "/"));
+    let mut parts = escaped.split("\\x");
+    let mut path = Vec::from(parts.next()?);
+    for part in parts {
+        let (byte, rest) = part.split_at_checked(2)?;
+        path.push(u8::from_str_radix(byte, 16).ok()?);
+        path.extend(rest.bytes());
+    }
+    String::from_utf8(path).ok()
 }
 
 /// The primitives of DRBD's agent.
@@ -100,8 +120,9 @@ pub fn on_mirrors(doc: &Document) -> Vec<(Element, Vec<Element>)> {
         let states = loose.dependents((mirror, false), |primitive| passes(agent(doc, primitive))).into_iter();
         states.filter(|(it, is_promoted)| !is_promoted && unnamed.contains(it)).map(|(it, _)| it).collect()
     };
-    let near =
-        Vec::from_iter(mirrors.iter().map(|&mirror| reached(mirror, &|agent| LAYERS.contains(&agent))));
+    let near = Vec::from_iter(
+        mirrors.iter().map(|&mirror| reached(mirror, &|agent| Fact::IsLayer.holds_for(agent))),
+    );
     // The service of one mirror may well start before the file system of another.
     let near_any: HashSet<Element> = near.iter().flatten().copied().collect();
     let strays: HashSet<Element> =
@@ -190,4 +211,20 @@ pub fn untied(doc: &Document) -> Vec<Untied> {
 /// The file systems that have both ties to the promoted copy of a mirror.
 pub fn tied(doc: &Document) -> Vec<Element> {
     pairs(doc).into_iter().filter(|it| it.is_colocated && it.is_ordered).map(|it| it.filesystem).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_mount_unit_has_its_path_in_its_name() {
+        for (unit, point) in [
+            ("srv-data.mount", Some("/srv/data")),
+            (r"srv-my\x20b\xc3\xbcro\x2da.mount", Some("/srv/my büro-a")),
+            ("-.mount", Some("/")),
+            (r"srv\xé.mount", None),
+            ("srv-data.service", None),
+        ] {
+            assert_eq!(super::point_of_unit(unit).as_deref(), point, "{unit}");
+        }
+    }
 }

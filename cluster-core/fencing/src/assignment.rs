@@ -8,16 +8,12 @@ mod tests;
 
 use crate::devices::{self, Device};
 use crate::machine::{self, Machine};
-use crate::node_attributes::node_attributes;
-use crate::{bans, nodes, topology};
-use rhapsody_cib::constraints::Location;
+use crate::{nodes, topology};
+use rhapsody_cib::bans::{self, node_attributes};
 use rhapsody_cib::{Cib, Element, RuleContext};
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
-
-/// The first version of the core that goes by the assignments.
-const FIRST_VERSION: (u32, u32) = (0, 9);
 
 /// Whose machine a device switches, as far as the configuration says.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -63,9 +59,25 @@ impl Assignment {
 pub struct Assigned {
     pub device: String,
     pub assignment: Assignment,
+    known_since: (u32, u32),
 }
 
 impl Assigned {
+    pub fn new(device: &Device, assignment: Assignment) -> Assigned {
+        let known_since = Machine::of(device).map(|machine| machine.known_since).unwrap_or_default();
+        Assigned { device: device.id.clone(), assignment, known_since }
+    }
+
+    /// Whether an embedded core of this version, such as `0.9.0`, goes by this assignment.
+    pub fn is_applied_by(&self, version: &str) -> bool {
+        let mut numbers = version.split('.').map(|number| number.parse::<u32>().ok());
+        numbers
+            .next()
+            .flatten()
+            .zip(numbers.next().flatten())
+            .is_some_and(|version| version >= self.known_since)
+    }
+
     /// Whether the rule denies the device a node for which an older core would use it, and nothing shows that to be right.
     pub fn is_in_doubt(&self) -> bool {
         matches!(self.assignment, Assignment::Unnamed | Assignment::Disputed { .. })
@@ -122,12 +134,6 @@ impl fmt::Display for Assigned {
     }
 }
 
-/// Whether an embedded core of this version, such as `0.8.0`, goes by the assignments.
-pub fn is_applied_by(version: &str) -> bool {
-    let mut numbers = version.split('.').map(|number| number.parse::<u32>().ok());
-    numbers.next().flatten().zip(numbers.next().flatten()).is_some_and(|version| version >= FIRST_VERSION)
-}
-
 /// The enabled devices that address one machine, in the order of the configuration.
 pub fn all(cib: &Cib, now: i64) -> Vec<Assigned> {
     let enabled = devices::elements(cib).filter(|device| !devices::is_disabled(cib, *device, now));
@@ -148,6 +154,7 @@ pub fn all(cib: &Cib, now: i64) -> Vec<Assigned> {
     let assign = |(candidate, claim): (&Candidate, &Claim)| Assigned {
         device: claim.device.to_owned(),
         assignment: claim.judge(&by_machine[&candidate.machine]),
+        known_since: candidate.machine.known_since,
     };
     candidates.iter().zip(&claims).map(assign).collect()
 }
@@ -287,15 +294,11 @@ fn add_bans<'a>(cib: &'a Cib, candidates: &[Candidate], claims: &mut [Claim<'a>]
     if members.len() != 2 || !claims.iter().any(is_unnamed) {
         return;
     }
-    // A ban that ends by itself is part of some work, and says nothing about the wiring.
-    let is_lasting = |ban: &Location| {
-        !ban.rules().flat_map(|rule| cib.descendants(rule)).any(|e| cib.name(e) == "date_expression")
-    };
     let elements: Vec<Element> = candidates.iter().map(|candidate| candidate.element).collect();
     let attributes: BTreeMap<&str, _> =
         members.iter().map(|node| (*node, node_attributes(cib, node, now))).collect();
-    for (claim, mut bans) in claims.iter_mut().zip(bans::of_devices(cib, &elements)) {
-        bans.retain(is_lasting);
+    for (claim, mut bans) in claims.iter_mut().zip(bans::of_resources(cib, &elements)) {
+        bans.retain(|ban| bans::is_lasting(cib, *ban));
         let is_banned =
             |node: &&str| bans.iter().any(|ban| bans::applies_on(cib, *ban, node, &attributes[node], now));
         let banned: BTreeSet<&str> = members.iter().copied().filter(is_banned).collect();

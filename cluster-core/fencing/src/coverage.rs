@@ -3,8 +3,8 @@
 
 use crate::assignment::Assigned;
 use crate::devices::{self, Device};
-use crate::node_attributes::node_attributes;
-use crate::{FenceAction, assignment, bans, nodes, topology};
+use crate::{FenceAction, assignment, nodes, topology};
+use rhapsody_cib::bans::{self, node_attributes};
 use rhapsody_cib::{Cib, Element, RuleContext, Values, sbd};
 use std::collections::BTreeSet;
 
@@ -34,7 +34,7 @@ impl<'a> Coverage<'a> {
         let enabled: Vec<Element> =
             devices::elements(cib).filter(|device| !devices::is_disabled(cib, *device, now)).collect();
         let mut usable = Vec::new();
-        for (&element, bans) in enabled.iter().zip(bans::of_devices(cib, &enabled)) {
+        for (&element, bans) in enabled.iter().zip(bans::of_resources(cib, &enabled)) {
             let read =
                 |node| devices::read_device(cib, element, &RuleContext { node, ..RuleContext::at(now) });
             let allowed = members.iter().copied().zip(&attributes).filter(|(node, attributes)| {

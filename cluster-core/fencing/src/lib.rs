@@ -10,7 +10,6 @@ pub mod bans;
 pub mod coverage;
 pub mod devices;
 mod machine;
-mod node_attributes;
 pub mod nodes;
 pub mod power;
 pub mod race;

@@ -5,7 +5,7 @@ use rhapsody_cib::boolean;
 use std::collections::BTreeMap;
 
 /// The agents that take no plug: theirs is only another name for the address, and only with `port_as_ip`. `fence_drac5`
-/// and `fence_ilo_moonshot` are absent, because they select a blade by the plug.
+/// and `fence_ilo_moonshot` are absent, because they can select a blade by the plug.
 const AGENTS_WITHOUT_PLUG: &[&str] = &[
     "external/ipmi",
     "fence_alom",
@@ -31,6 +31,10 @@ const AGENTS_WITHOUT_PLUG: &[&str] = &[
     "fence_rsa",
     "fence_rsb",
 ];
+
+/// The parameters with which an agent ignores its plug.
+const PLUG_OVERRIDES: [(&str, &str); 3] =
+    [("fence_mpath", "key"), ("fence_scsi", "key"), ("fence_openstack", "uuid")];
 
 /// The parameters that are known to select no machine. Any other may, so it keeps two devices apart.
 const NOT_ADDRESSING: &[&str] = &[
@@ -88,6 +92,8 @@ const SECRET: &str = "lrm://";
 pub(crate) struct Machine {
     agent: String,
     parameters: BTreeMap<String, String>,
+    /// The first version of the core that has recognized it.
+    pub(crate) known_since: (u32, u32),
 }
 
 impl Machine {
@@ -105,14 +111,18 @@ impl Machine {
         let is_fixed = |name: &str| {
             value(device, name).is_some_and(|value| name != argument || !device.maps_a_node_to(value))
         };
-        let has_no_plug = AGENTS_WITHOUT_PLUG.contains(&device.agent.as_str());
+        let is_drac5 = device.agent == "fence_drac5" && device.param("drac_version") == Some("DRAC 5");
+        let has_no_plug = is_drac5 || AGENTS_WITHOUT_PLUG.contains(&device.agent.as_str());
         let is_board = has_no_plug && (is_fixed("ip") || is_fixed("serial_port"));
         // To a plugin of cluster-glue, `port` is the device's network port.
         let has_fixed_plug = is_fixed("plug") && device.agent.starts_with("fence_");
         let selects_otherwise = !matches!(argument, "plug" | "none" | "nodename") && !is_fixed(argument);
-        if selects_otherwise || !(is_board || has_fixed_plug) {
+        let overrides_plug =
+            PLUG_OVERRIDES.iter().any(|(agent, name)| device.agent == *agent && is_fixed(name));
+        if selects_otherwise || !(is_board || has_fixed_plug || overrides_plug) {
             return None;
         }
+        let known_since = if has_fixed_plug || (is_board && !is_drac5) { (0, 9) } else { (0, 10) };
         let is_addressing = |name: &str| {
             !is_cluster_parameter(name)
                 && !NOT_ADDRESSING.contains(&name)
@@ -127,7 +137,8 @@ impl Machine {
             let value = if value == SECRET { format!("{SECRET}{}", device.id) } else { value.clone() };
             (current_name(name).to_owned(), value)
         });
-        let mut machine = Machine { agent: device.agent.clone(), parameters: parameters.collect() };
+        let mut machine =
+            Machine { agent: device.agent.clone(), parameters: parameters.collect(), known_since };
         if let Some((port, agents)) = PROTOCOLS.iter().find(|(_, agents)| agents.contains(&&*device.agent)) {
             machine.agent = agents[0].to_owned();
             machine.parameters.entry("ipport".to_owned()).or_insert_with(|| (*port).to_owned());

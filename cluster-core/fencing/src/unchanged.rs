@@ -1,7 +1,8 @@
 //! Recognizes a change that cannot affect [coverage](crate::coverage) or [assignments](crate::assignment). That costs far
 //! less than reading the devices.
 
-use crate::{bans, devices, nodes};
+use crate::{devices, nodes};
+use rhapsody_cib::bans;
 use rhapsody_cib::{Cib, Element, sbd};
 use std::iter::successors;
 
@@ -29,7 +30,7 @@ fn definitions(cib: &Cib) -> Vec<Element> {
     let mut tops = Vec::from_iter(devices.iter().filter_map(outermost));
     tops.dedup();
     tops.extend(devices.iter().filter_map(|device| cib.template_of(*device)));
-    tops.extend(bans::of_devices(cib, &devices).into_iter().flatten().map(|ban| ban.element()));
+    tops.extend(bans::of_resources(cib, &devices).into_iter().flatten().map(|ban| ban.element()));
     tops.extend(cib.configuration().into_iter().flat_map(|it| cib.children_named(it, "fencing-topology")));
     tops.into_iter().flat_map(|top| cib.descendants(top)).collect()
 }

@@ -125,6 +125,8 @@ table! {
     corosync_conf_in_force = "/run/rhapsody/corosync.conf";
     /// One file for each unit that has ended by itself, so that its next start is watched.
     ended_units = "/run/rhapsody/ended", hidden;
+    /// The units that this boot has held because they require one of the cluster's.
+    held_dependents = "/run/rhapsody-hold/dependents.json", hidden;
     /// Shows that the machine has not booted since an engine switch began.
     switch_boot_marker = "/run/rhapsody/engine-switch", hidden;
     /// The changes that are refused during an engine switch.

@@ -185,9 +185,24 @@ fn an_engine_without_the_rule_is_safe_only_with_a_list_or_levels_for_all() {
 }
 
 #[test]
-fn cores_apply_the_rule_from_0_9_0_on() {
-    assert_eq!(
-        ["0.8.0", "old", "0.9.0", "0.10.1", "1.0.0"].map(is_applied_by),
-        [false, false, true, true, true]
-    );
+fn a_core_applies_the_rule_to_the_devices_that_its_version_knows() {
+    let applied = |device: &str| {
+        let assigned = all(&cib(2, &[device], ""), 0).remove(0);
+        ["0.8.0", "old", "0.9.0", "0.10.1", "1.0.0"].map(|version| assigned.is_applied_by(version))
+    };
+    assert_eq!(applied(BOARD), [false, false, true, true, true]);
+    assert_eq!(applied("fence_mpath key=1"), [false, false, false, true, true]);
+}
+
+#[test]
+fn a_parameter_that_overrides_the_plug_fixes_the_machine() {
+    for (device, expected) in [
+        ("fence_scsi key=1 pcmk_host_list=n1,n2", "a:"),
+        ("fence_openstack uuid=1 pcmk_host_list=n1", "a:n1"),
+        ("fence_mpath pcmk_host_argument=key pcmk_host_map=n1:1;n2:2", "a:n1,n2"),
+        ("fence_other key=1 pcmk_host_list=n1,n2", "a:n1,n2"),
+        ("fence_drac5 ip=a pcmk_host_list=n1,n2", "a:n1,n2"),
+    ] {
+        assert_eq!(counts(&cib(2, &[device], "")), expected, "{device}");
+    }
 }

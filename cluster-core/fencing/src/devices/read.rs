@@ -2,7 +2,7 @@
 
 use super::Device;
 use crate::assignment;
-use crate::node_attributes::node_attributes;
+use rhapsody_cib::bans::node_attributes;
 use rhapsody_cib::{Cib, Element, RuleContext, Values, nvpair, sbd};
 use std::collections::BTreeMap;
 

@@ -28,13 +28,23 @@ pub fn order_does_not_demote(first: &str, then: &str) -> Message {
 
 pub fn service_without_mount(ids: &[String], directory: &str, is_enabled: bool) -> Message {
     let (when, advice) = match is_enabled {
-        true => ("", "delete or disable the service first"),
-        false => (" once enabled", "delete the service, or tie it to a mount before you enable it"),
+        true => ("", "give it another mount there in the same batch"),
+        false => (" once enabled", "tie it to a mount there before you enable it"),
     };
     let (services, point) = (quoted(ids), directory.escape_debug());
     let text = format!(
         "after this change, {services} could run without the mount on {point}{when}, and write to the disk below it; \
-         {advice}"
+         {advice}, or check that it keeps no files there"
+    );
+    without_mount(text, ids, directory)
+}
+
+/// The services lose a mount, and their parameters name only other ones.
+pub fn service_keeps_other_mounts(ids: &[String], directory: &str) -> Message {
+    let (services, point) = (quoted(ids), directory.escape_debug());
+    let text = format!(
+        "{services} no longer has the mount on {point}, which its parameters do not name; check that the service's \
+         own configuration keeps no files there"
     );
     without_mount(text, ids, directory)
 }
@@ -43,8 +53,9 @@ pub fn service_without_mount(ids: &[String], directory: &str, is_enabled: bool) 
 pub fn service_enabled_without_mount(ids: &[String], directory: &str) -> Message {
     let (services, point) = (quoted(ids), directory.escape_debug());
     let text = format!(
-        "{services} has lost its mount on {point} while it was disabled, and would write to the disk below it; first \
-         tie it to a Filesystem there, with a group or with a colocation and an order"
+        "{services} has lost its mount on {point} while it was disabled, and could write to the disk below it; first \
+         tie it to a Filesystem there, with a group or with a colocation and an order, or check that it keeps no \
+         files there"
     );
     without_mount(text, ids, directory)
 }
@@ -64,6 +75,29 @@ pub fn disk_in_two_mounts(disk: &str, ids: &[&str]) -> Message {
         disk.escape_debug()
     );
     Message::new(code::DISK_IN_TWO_MOUNTS, text).with("resource_ids", ids).with("device", disk)
+}
+
+pub fn disk_mounted_at_boot(id: &str, disk: &str, node: &str, point: &str) -> Message {
+    let text = format!(
+        "{node} mounts {} of '{id}' at each boot, also while another node has it, which destroys its file system; \
+         give the entry for {} in /etc/fstab the option noauto, and run 'systemctl daemon-reload' there",
+        disk.escape_debug(),
+        point.escape_debug()
+    );
+    Message::new(code::DISK_USED_ELSEWHERE, text)
+        .with("resource_id", id)
+        .with("device", disk)
+        .with("node", node)
+}
+
+/// The `ids` name the disk in different ways.
+pub fn disk_has_two_names(disk: &str, ids: &[&str]) -> Message {
+    Message { code: code::DISK_USED_ELSEWHERE.as_str().to_owned(), ..disk_in_two_mounts(disk, ids) }
+}
+
+pub fn disk_not_examined(node: &str, reason: &str) -> Message {
+    let text = format!("Unable to tell whether {node} mounts the new disk at boot: {reason}");
+    Message::new(code::DISK_NOT_EXAMINED, text).with("node", node).with("reason", reason)
 }
 
 pub fn mount_not_tied(id: &str) -> Message {

@@ -129,6 +129,12 @@ pub fn clone_without_notify(clone: &str) -> Message {
     Message::new(code::CLONE_WITHOUT_NOTIFY, text).with("clone_id", clone)
 }
 
+/// `undo` is a command without the program's name.
+pub fn meta_attribute_passed_down(id: &str, owner: &str, setting: &str, undo: &str) -> Message {
+    let text = format!("'{id}' keeps {setting} from '{owner}'; to undo that, run 'rhapsody {undo}'");
+    Message::new(code::META_ATTRIBUTE_PASSED_DOWN, text).with("resource_id", id).with("setting", setting)
+}
+
 pub fn notify_turned_on(clone: &str) -> Message {
     let text =
         format!("Clone {clone} gets notify=true, because its agent replicates nothing without notifications");

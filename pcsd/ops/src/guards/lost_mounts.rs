@@ -1,7 +1,8 @@
 //! The mount points that a service has lost while it was disabled.
 //!
 //! Such a loss does no harm yet, so it is not refused. Each primitive keeps it in a meta attribute, and the change that
-//! enables the service is refused. The record goes when the service is tied to a mount again, or enabled regardless.
+//! enables the service is refused. The record goes when the service has its files on a mount again, or is enabled
+//! regardless.
 
 use super::Change;
 use super::mounts::{self, Loss, Mounts};
@@ -22,8 +23,7 @@ pub(super) fn enabled(&Change { old, new, .. }: &Change<'_>) -> Vec<Message> {
         return Vec::new();
     }
     let (disabled, mounts) = (disabled::primitives(new), Mounts::new(new));
-    let losses = missing.iter().map(|(point, primitive)| (point.as_path(), *primitive));
-    let enabled = losses.filter(|loss| !disabled.contains(&loss.1) && !mounts.is_tied(*loss));
+    let enabled = missing.iter().filter(|loss| !disabled.contains(&loss.1) && !mounts.is_repaired(loss));
     mounts::describe(new, enabled, messages::service_enabled_without_mount)
 }
 
@@ -32,11 +32,11 @@ pub(super) fn enabled(&Change { old, new, .. }: &Change<'_>) -> Vec<Message> {
 /// It writes only what follows from this change, whose author may have no right to other resources.
 pub(super) fn record(old: &Cib, new: &mut Cib) -> Vec<Report> {
     let missing = missing(old, new);
-    if missing.is_empty() && rhapsody_cib::mounts::filesystems(old).is_empty() {
+    if missing.is_empty() && mounts::mount_points(old).is_empty() {
         return Vec::new();
     }
     let disabled = disabled::primitives(new);
-    let mut fresh = if disabled.is_empty() { Vec::new() } else { mounts::losses(old, new) };
+    let mut fresh = if disabled.is_empty() { Vec::new() } else { mounts::losses(old, new).harmful };
     fresh.retain(|(_, primitive)| disabled.contains(primitive));
     if missing.is_empty() && fresh.is_empty() {
         return Vec::new();
@@ -44,17 +44,17 @@ pub(super) fn record(old: &Cib, new: &mut Cib) -> Vec<Report> {
 
     let mounts = Mounts::new(new);
     let mut records: BTreeMap<Element, BTreeSet<PathBuf>> = BTreeMap::new();
-    let mut restored: Vec<Loss> = Vec::new();
-    for loss @ (point, primitive) in missing.iter().map(|(point, primitive)| (point.as_path(), *primitive)) {
+    let mut restored: Vec<&Loss> = Vec::new();
+    for loss @ &(ref point, primitive) in &missing {
         let points = records.entry(primitive).or_insert_with(|| recorded(new, primitive));
-        if !disabled.contains(&primitive) || mounts.is_tied(loss) {
+        if !disabled.contains(&primitive) || mounts.is_repaired(loss) {
             points.remove(point);
         } else if points.insert(point.to_owned()) {
             restored.push(loss);
         }
     }
     for (point, primitive) in fresh {
-        records.entry(primitive).or_insert_with(|| recorded(new, primitive)).insert(point.to_owned());
+        records.entry(primitive).or_insert_with(|| recorded(new, primitive)).insert(point);
     }
     let is_enabled = false;
     let warnings = mounts::describe(new, restored.into_iter(), |ids, point| {
@@ -68,7 +68,7 @@ pub(super) fn record(old: &Cib, new: &mut Cib) -> Vec<Report> {
 
 /// The records of `old` that hold there, each with its primitive in `new`. A node of an older release may have enabled
 /// the service, or tied it again, and left its record.
-fn missing(old: &Cib, new: &Cib) -> Vec<(PathBuf, Element)> {
+fn missing(old: &Cib, new: &Cib) -> Vec<Loss> {
     let of_primitive = |primitive| recorded(old, primitive).into_iter().map(move |point| (point, primitive));
     let mut records = Vec::from_iter(ties::primitives(old).flat_map(of_primitive));
     if records.is_empty() {
@@ -76,7 +76,7 @@ fn missing(old: &Cib, new: &Cib) -> Vec<(PathBuf, Element)> {
     }
     let (disabled, mounts, present) =
         (disabled::primitives(old), Mounts::new(old), mounts::primitives_by_id(new));
-    records.retain(|(point, primitive)| disabled.contains(primitive) && !mounts.is_tied((point, *primitive)));
+    records.retain(|loss| disabled.contains(&loss.1) && !mounts.is_repaired(loss));
     records.into_iter().filter_map(|(point, it)| Some((point, *present.get(old.attr(it, "id")?)?))).collect()
 }
 

@@ -8,6 +8,7 @@
 //! found something.
 
 mod consent;
+mod disks;
 mod drbd;
 mod fenced_machines;
 mod fencing;
@@ -52,7 +53,7 @@ pub struct Change<'a> {
     now: i64,
     has_fencing: OnceCell<[bool; 2]>,
     keeps_devices: OnceCell<bool>,
-    lost_mounts: OnceCell<Vec<mounts::Loss<'a>>>,
+    lost_mounts: OnceCell<mounts::Losses>,
     new_assignments: OnceCell<Vec<Assigned>>,
     new_coverage: OnceCell<Coverage<'a>>,
     added_misreads: OnceCell<Vec<Misread>>,
@@ -161,7 +162,7 @@ pub fn complete(old: &Cib, new: &mut Cib) -> Vec<Report> {
 }
 
 /// Sets a meta attribute for all nodes and times, or removes it if the value is empty.
-fn set_meta(cib: &mut Cib, resource: Element, name: &str, value: &str) {
+pub(crate) fn set_meta(cib: &mut Cib, resource: Element, name: &str, value: &str) {
     const KIND: &str = "meta_attributes";
     crate::nvset::unset(cib, resource, KIND, name);
     if !value.is_empty() {

@@ -4,43 +4,24 @@
 
 use super::Change;
 use crate::resource::{check, tree};
+use rhapsody_cib::known_agents::Fact;
 use rhapsody_cib::ties::{self, Companies, State, Tie, Ties};
 use rhapsody_cib::{Cib, Element, disabled, double_mounts, mounts};
 use rhapsody_reports::{Message, messages};
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
-use std::path::Path;
-
-/// The agents for addresses, block devices and notices, which use no files of a service.
-const WITHOUT_FILES: &[&str] = &[
-    "IPaddr",
-    "IPaddr2",
-    "IPsrcaddr",
-    "IPv6addr",
-    "LVM",
-    "LVM-activate",
-    "MailTo",
-    "Raid1",
-    "Route",
-    "SendArp",
-    "aws-vpc-move-ip",
-    "awseip",
-    "awsvip",
-    "azure-lb",
-    "controld",
-    "drbd",
-    "ethmonitor",
-    "gcp-vpc-move-route",
-    "gcp-vpc-move-vip",
-    "iscsi",
-    "lvmlockd",
-    "mdraid",
-    "ping",
-    "portblock",
-];
+use std::path::{Path, PathBuf};
 
 /// A mount point, and a primitive of the new configuration that has lost its tie to that.
-pub(super) type Loss<'a> = (&'a Path, Element);
+pub(super) type Loss = (PathBuf, Element);
+
+/// The losses of one change.
+#[derive(Default)]
+pub(super) struct Losses {
+    pub harmful: Vec<Loss>,
+    /// Those of primitives that [keep their files elsewhere](Mounts::has_files_elsewhere).
+    elsewhere: Vec<Loss>,
+}
 
 pub(super) fn lost_by_enabled(change: &Change<'_>) -> Vec<Message> {
     lost(change, true)
@@ -51,49 +32,56 @@ pub(super) fn lost_by_disabled(change: &Change<'_>) -> Vec<Message> {
 }
 
 fn lost(change: &Change<'_>, are_enabled: bool) -> Vec<Message> {
-    let losses = change.lost_mounts.get_or_init(|| losses(change.old, change.new));
+    let losses = &change.lost_mounts.get_or_init(|| losses(change.old, change.new)).harmful;
     if losses.is_empty() {
         return Vec::new();
     }
     let disabled = disabled::primitives(change.new);
-    let concerned = losses.iter().copied().filter(|(_, it)| disabled.contains(it) != are_enabled);
+    let concerned = losses.iter().filter(|(_, it)| disabled.contains(it) != are_enabled);
     describe(change.new, concerned, |ids, point| messages::service_without_mount(ids, point, are_enabled))
+}
+
+/// A service's own configuration can name more than its parameters do.
+pub(super) fn lost_by_others(change: &Change<'_>) -> Vec<Message> {
+    let losses = change.lost_mounts.get_or_init(|| losses(change.old, change.new));
+    describe(change.new, losses.elsewhere.iter(), messages::service_keeps_other_mounts)
 }
 
 /// One message for each mount point, with the outermost resources around its primitives.
 pub(super) fn describe<'a>(
     cib: &Cib,
-    losses: impl Iterator<Item = Loss<'a>>,
+    losses: impl Iterator<Item = &'a Loss>,
     message: impl Fn(&[String], &str) -> Message,
 ) -> Vec<Message> {
     let mut by_point: BTreeMap<&Path, BTreeSet<String>> = BTreeMap::new();
     for (point, primitive) in losses {
-        by_point.entry(point).or_default().insert(tree::id(cib, tree::top(cib, primitive)));
+        by_point.entry(point).or_default().insert(tree::id(cib, tree::top(cib, *primitive)));
     }
     by_point.into_iter().map(|(point, ids)| message(&Vec::from_iter(ids), &point.to_string_lossy())).collect()
 }
 
 /// Compares by mount point, so that a file system may be renamed or replaced.
-pub(super) fn losses<'a>(old: &'a Cib, new: &Cib) -> Vec<Loss<'a>> {
+pub(super) fn losses(old: &Cib, new: &Cib) -> Losses {
     let points = mount_points(old);
     if points.is_empty() || has_same_ties(old, new) {
-        return Vec::new();
+        return Losses::default();
     }
     let (before, after, present) =
         (Mounts::with_points(old, points), Mounts::new(new), primitives_by_id(new));
     let mut losses = BTreeSet::new();
-    for &point in before.points.keys() {
+    for point in before.points.keys() {
         let (was, is) = (before.users(point), after.users(point));
         for state @ &(primitive, is_promoted) in &was.beside {
             let Some(&now) = old.attr(primitive, "id").and_then(|id| present.get(id)) else { continue };
             let is_kept = is.beside.contains(&(now, is_promoted))
                 && (is.later.contains(&(now, is_promoted)) || !was.later.contains(state));
             if !is_kept && may_use_files(new, now, point) {
-                losses.insert((point, now));
+                losses.insert((point.clone(), now));
             }
         }
     }
-    Vec::from_iter(losses)
+    let (elsewhere, harmful) = losses.into_iter().partition(|loss| after.has_files_elsewhere(loss));
+    Losses { harmful, elsewhere }
 }
 
 /// Whether the resources, constraints and tags differ at most in `target-role`. That is far cheaper than their ties.
@@ -123,11 +111,11 @@ pub(super) fn primitives_by_id(cib: &Cib) -> HashMap<&str, Element> {
 }
 
 /// The file systems at each mount point.
-fn mount_points(cib: &Cib) -> BTreeMap<&Path, Vec<Element>> {
-    let mut points: BTreeMap<&Path, Vec<Element>> = BTreeMap::new();
-    for filesystem in mounts::filesystems(cib) {
-        if let Some(point) = mounts::parameter(cib, filesystem, "directory") {
-            points.entry(Path::new(point)).or_default().push(filesystem);
+pub(super) fn mount_points(cib: &Cib) -> BTreeMap<PathBuf, Vec<Element>> {
+    let mut points: BTreeMap<PathBuf, Vec<Element>> = BTreeMap::new();
+    for primitive in ties::primitives(cib) {
+        if let Some(point) = mounts::point(cib, primitive) {
+            points.entry(point).or_default().push(primitive);
         }
     }
     points
@@ -136,7 +124,7 @@ fn mount_points(cib: &Cib) -> BTreeMap<&Path, Vec<Element>> {
 /// The mount points of a configuration, and what is tied to them.
 pub(super) struct Mounts<'a> {
     cib: &'a Cib,
-    points: BTreeMap<&'a Path, Vec<Element>>,
+    points: BTreeMap<PathBuf, Vec<Element>>,
     with: Ties<'a>,
     after: Ties<'a>,
     companies: OnceCell<Companies>,
@@ -156,13 +144,38 @@ impl<'a> Mounts<'a> {
         Mounts::with_points(cib, mount_points(cib))
     }
 
-    fn with_points(cib: &'a Cib, points: BTreeMap<&'a Path, Vec<Element>>) -> Mounts<'a> {
+    fn with_points(cib: &'a Cib, points: BTreeMap<PathBuf, Vec<Element>>) -> Mounts<'a> {
         let [with, after] = [Tie::With, Tie::After].map(|tie| Ties::new(cib, tie));
         Mounts { cib, points, with, after, companies: OnceCell::new() }
     }
 
+    pub(super) fn is_repaired(&self, loss: &Loss) -> bool {
+        self.is_tied(&loss.0, loss.1) || self.has_files_elsewhere(loss)
+    }
+
+    /// Whether the parameters name a path on another mount of the primitive, and none in or around the lost one.
+    /// Nothing shows where a unit keeps its files.
+    fn has_files_elsewhere(&self, (lost, primitive): &Loss) -> bool {
+        let cib = self.cib;
+        let owners = std::iter::once(*primitive).chain(cib.template_of(*primitive));
+        let blocks =
+            Vec::from_iter(owners.flat_map(|owner| cib.children_named(owner, "instance_attributes")));
+        let parts = || blocks.iter().flat_map(|block| cib.descendants(*block));
+        let values = || parts().filter_map(|pair| cib.attr(pair, "value"));
+        // A path can be one of several words, or follow the name of an option.
+        let words = values().flat_map(|value| value.split([' ', ',', ':', ';', '=', '"', '\'']));
+        let paths = Vec::from_iter(values().chain(words).map(Path::new).filter(|path| path.is_absolute()));
+        let is_on_own_mount = |path: &&Path| {
+            path.ancestors().any(|it| self.points.contains_key(it) && self.is_tied(it, *primitive))
+        };
+        !is_unit(cib, *primitive)
+            && !parts().any(|part| cib.has_attr(part, "id-ref"))
+            && !paths.iter().any(|path| path.starts_with(lost) || lost.starts_with(path))
+            && paths.iter().any(is_on_own_mount)
+    }
+
     /// Whether the primitive, or at least its promoted role, runs only beside a mount there and only after it.
-    pub(super) fn is_tied(&self, (point, primitive): Loss<'_>) -> bool {
+    fn is_tied(&self, point: &Path, primitive: Element) -> bool {
         let Users { beside, later } = self.users(point);
         beside.contains(&(primitive, true)) && later.contains(&(primitive, true))
     }
@@ -195,15 +208,19 @@ fn may_use_files(cib: &Cib, primitive: Element, point: &Path) -> bool {
         |name| mounts::parameter(cib, primitive, name).is_some_and(|it| Path::new(it).starts_with(point));
     match mounts::agent(cib, primitive) {
         // Another file system at the same place needs nothing of this one.
-        "Filesystem" if mounts::parameter(cib, primitive, "directory").map(Path::new) == Some(point) => false,
+        _ if mounts::point(cib, primitive).as_deref() == Some(point) => false,
         "Filesystem" => is_below("device") || is_below("directory"),
         agent => {
             let is_check =
                 [check::SERVICE_CHECK, check::NODE_CHECK].contains(&tree::agent_of(cib, primitive).as_str());
-            let is_unit = cib.attr(primitive, "class").is_some_and(|class| class != "ocf");
-            !((WITHOUT_FILES.contains(&agent) && !is_unit) || is_check || tree::is_stonith(cib, primitive))
+            let uses_none = Fact::UsesNoFiles.holds_for(agent) && !is_unit(cib, primitive);
+            !(uses_none || is_check || tree::is_stonith(cib, primitive))
         }
     }
+}
+
+fn is_unit(cib: &Cib, primitive: Element) -> bool {
+    cib.attr(cib.template_of(primitive).unwrap_or(primitive), "class").is_some_and(|class| class != "ocf")
 }
 
 /// Finds the disks that two nodes could mount at once, if one of their file systems was not at risk before.

@@ -5,14 +5,12 @@ use super::Change;
 use super::relations::{clones, is_promotable, option};
 use crate::configuration::Configuration;
 use crate::resource::tree;
+use rhapsody_cib::known_agents::{Fact, Replication};
 use rhapsody_cib::{Cib, Element, boolean, mounts};
 use rhapsody_reports::{Message, Report, messages};
 use std::collections::HashSet;
 
-/// These agents start and promote without notifications, and say nothing. DRBD's and PAF's refuse to run.
-pub(crate) const NOTIFIED_AGENTS: [&str; 3] = ["redis", "mysql", "mariadb"];
-
-/// A primitive with one of the [`NOTIFIED_AGENTS`], in a promotable clone.
+/// A primitive in a promotable clone, whose agent needs notifications.
 struct Database<'a> {
     id: &'a str,
     is_redis: bool,
@@ -28,8 +26,14 @@ fn databases(cib: &Cib) -> impl Iterator<Item = Database<'_>> {
         tree::primitives_in(cib, clone).into_iter().filter_map(move |primitive| {
             let (id, agent) = (cib.attr(primitive, "id")?, mounts::agent(cib, primitive));
             let is_ocf = cib.attr(primitive, "class").is_none_or(|class| class == "ocf");
-            let database = Database { id, is_redis: agent == "redis", clone, clone_id, notify };
-            (is_ocf && NOTIFIED_AGENTS.contains(&agent)).then_some(database)
+            let database = Database {
+                id,
+                is_redis: Replication::of(agent) == Some(Replication::Redis),
+                clone,
+                clone_id,
+                notify,
+            };
+            (is_ocf && Fact::NeedsNotifications.holds_for(agent)).then_some(database)
         })
     })
 }
@@ -140,6 +144,8 @@ mod tests {
     fn only_a_clone_that_did_not_run_without_notifications_gets_them() {
         for (agent, before, after, is_set, is_refused) in [
             ("redis", "", "promotable=true", true, false),
+            ("valkey", "", "promotable=true", true, false),
+            ("valkey", "promotable=true notify=true", "promotable=true notify=no", false, true),
             ("mysql", "", "promotable=true", true, false),
             ("Stateful", "", "promotable=true", false, false),
             ("redis", "", "interleave=true", false, false),

@@ -39,6 +39,7 @@ pub(super) const GUARDS: &[Guard] = &[
     cib(Policy::Refuse, &["SERVICE_WITHOUT_MOUNT"], mounts::lost_by_enabled),
     cib(Policy::Refuse, &["SERVICE_WITHOUT_MOUNT"], lost_mounts::enabled),
     cib(Policy::Warn, &["SERVICE_WITHOUT_MOUNT"], mounts::lost_by_disabled),
+    cib(Policy::Warn, &["SERVICE_WITHOUT_MOUNT"], mounts::lost_by_others),
     cib(Policy::Refuse, &["DISK_IN_TWO_MOUNTS"], mounts::disks_in_two_mounts),
     cib(Policy::Warn, &["MOUNT_NOT_TIED"], mounts::loosened_filesystems),
     cib(Policy::Warn, &["DRBD_CONSTRAINT_CHANGED"], |change| drbd::changes(change.old, change.new)),
@@ -59,6 +60,9 @@ pub(super) const GUARDS: &[Guard] = &[
     ),
     live(Policy::Refuse, &["ADDRESS_ON_ALTERNATIVE_NAME"], LiveGuard::Interfaces, |change| {
         !change.added_interfaces().is_empty()
+    }),
+    live(Policy::Refuse, &["DISK_USED_ELSEWHERE"], LiveGuard::Disks, |change| {
+        !change.added_disks().is_empty()
     }),
     live(Policy::Refuse, &["UNIT_CONTAINER_UNSAFE"], LiveGuard::Containers, units::adds_unit),
     live(
@@ -112,6 +116,7 @@ pub enum LiveGuard {
     Interfaces,
     Checks,
     WatchdogTimeout,
+    Disks,
     Containers,
     StaleReplicas,
     UncomparedReplicas,

@@ -167,6 +167,8 @@ impl<'a> Planner<'a> {
                 step.request.params()
             };
             let mut outcome = self.batch.run(step.request.name(), params, self.cib, self.env);
+            // A later round gives the members the attributes that are wanted.
+            outcome.reports.retain(|it| it.message.code != "META_ATTRIBUTE_PASSED_DOWN");
             let step = hidden::mask_step(step, &self.plan.unmarked_secrets, &mut outcome.reports);
             self.plan.reports.extend(outcome.reports);
             if !outcome.done {

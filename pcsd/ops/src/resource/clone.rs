@@ -2,11 +2,11 @@
 
 use super::create::{Attributes, pairs};
 use super::{meta_attributes, references, tree};
-use crate::guards::notifications::NOTIFIED_AGENTS;
 use crate::work::{Stop, Work};
 use crate::{ids, nvset};
 use rhapsody_agents_catalog::{AgentName, Metadata};
 use rhapsody_cib::boolean;
+use rhapsody_cib::known_agents::Fact;
 use rhapsody_reports::messages;
 use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
@@ -173,7 +173,7 @@ pub(crate) fn warn_notify(work: &mut Work<'_>, metadata: Option<&Metadata>, clon
     match notified.filter(|_| is_on(meta, "promotable") && !is_on(meta, "notify")) {
         // For these agents it is more than a suggestion, and the guards set it.
         Some(metadata)
-            if metadata.name.rsplit(':').next().is_some_and(|it| NOTIFIED_AGENTS.contains(&it)) => {}
+            if metadata.name.rsplit(':').next().is_some_and(|it| Fact::NeedsNotifications.holds_for(it)) => {}
         Some(_) => work.reports.info(messages::clone_without_notify(clone)),
         None => {}
     }

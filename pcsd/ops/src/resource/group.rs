@@ -1,6 +1,6 @@
 //! `resource create ... group` and `resource group add`: place resources in a group.
 
-use super::{create, references, tree};
+use super::{create, inherited, references, tree};
 use crate::work::{Stop, Work};
 use crate::{ids, sections, values};
 use indexmap::IndexSet;
@@ -40,6 +40,7 @@ pub fn add(work: &mut Work<'_>, request: AddRequest) -> Result<(), Stop> {
     check_emptied_groups(work, target.existing, &resources);
     work.check()?;
     let group = target.get_or_create(&mut work.cib);
+    resources.iter().for_each(|resource| inherited::pass_down(work, *resource, group));
     move_into_group(&mut work.cib, group, &resources, adjacent, request.put_after_adjacent.unwrap_or(true));
     Ok(())
 }

@@ -12,6 +12,7 @@ pub mod create_as_clone;
 mod current_node;
 pub mod failures;
 pub mod group;
+mod inherited;
 mod instance_attributes;
 mod meta_attributes;
 pub mod move_constraints;

@@ -1,6 +1,6 @@
 //! `resource unclone`, `resource ungroup` and `group remove`: take resources out of their clone or group.
 
-use super::{references, tree};
+use super::{inherited, references, tree};
 use crate::sections;
 use crate::work::{Stop, Work};
 use indexmap::IndexSet;
@@ -28,18 +28,14 @@ pub fn unclone(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let Some(clone) = clone else {
         return work.stop(messages::not_a_clone(id));
     };
-    let doc: &mut Document = &mut work.cib;
-    let destination = doc.parent(clone).ok_or(Stop)?;
-    if let Some(group) = tree::group_of(doc, resource) {
-        doc.move_to(resource, destination, tree::LAST);
-        if tree::members(doc, group).is_empty() {
-            references::remove(doc, clone);
-        }
-    } else {
-        for member in tree::members(doc, clone) {
-            doc.move_to(member, destination, tree::LAST);
-        }
-        references::remove(doc, clone);
+    let destination = work.cib.parent(clone).ok_or(Stop)?;
+    let group = tree::group_of(&work.cib, resource);
+    for member in if group.is_some() { vec![resource] } else { tree::members(&work.cib, clone) } {
+        inherited::pass_down(work, member, destination);
+        work.cib.move_to(member, destination, tree::LAST);
+    }
+    if group.is_none_or(|group| tree::members(&work.cib, group).is_empty()) {
+        references::remove(&mut work.cib, clone);
     }
     Ok(())
 }
@@ -71,6 +67,7 @@ pub fn ungroup(work: &mut Work<'_>, request: UngroupRequest) -> Result<(), Stop>
         _ => sections::make(&mut work.cib, "resources"),
     };
     for member in leaving {
+        inherited::pass_down(work, member, destination);
         work.cib.move_to(member, destination, tree::LAST);
     }
     if empties_group {

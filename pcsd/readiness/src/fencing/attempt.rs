@@ -187,7 +187,7 @@ impl Attempt<'_> {
 
 /// The problem of a device that switches one machine, which is not known to be the target.
 fn other_machine(device: &Device, assignment: &Assignment, target: &str) -> Condition {
-    let assigned = Assigned { device: device.id.clone(), assignment: assignment.clone() };
+    let assigned = Assigned::new(device, assignment.clone());
     let create = format!("rhapsody stonith create ID AGENT pcmk_host_list={}", quote(target));
     let (words, line) =
         if assigned.is_in_doubt() { assigned.repair() } else { ("add a device for it with", create) };

@@ -2,15 +2,14 @@
 
 use crate::baseline::Baseline;
 use crate::services;
+use rhapsody_cib::known_agents::Replication;
 use rhapsody_cib::{Cib, Element, Role};
 use rhapsody_reports::conditions::{Advice, Condition, Kind, quote};
 use rhapsody_scheduler::config::{NodeIdx, ResourceIdx};
 use rhapsody_scheduler::observe::Verdict;
 use rhapsody_scheduler::{Cluster, Input};
 
-/// The agents that keep a node attribute which says whether a replica follows its primary.
-const MYSQL_AGENTS: [&str; 2] = ["mysql", "mariadb"];
-/// The default of their parameter `reader_attribute`, which names that attribute.
+/// The default of `reader_attribute`, which names the attribute in which MySQL's agents publish a replica's health.
 const READER_ATTRIBUTE_DEFAULT: &str = "readable";
 
 /// The warning about a replica. `state` is a phrase such as "has stopped or lags".
@@ -63,7 +62,7 @@ fn exit_reason_warning(id: &str, node: &str, reason: &str) -> Condition {
 fn is_mysql_readable(base: &Baseline, primitive: ResourceIdx, node: NodeIdx) -> Option<bool> {
     let Cluster { config, observed, now } = &base.state.cluster;
     let resource = &config[primitive];
-    if !MYSQL_AGENTS.contains(&resource.agent()?.name.as_str()) {
+    if Replication::of(&resource.agent()?.name) != Some(Replication::Mysql) {
         return None;
     }
     let has_primary = !base.services.get(resource.name.as_str())?.promoted.is_empty();

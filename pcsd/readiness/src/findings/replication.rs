@@ -1,6 +1,7 @@
 //! Finds replicated services whose configuration replicates nothing.
 
 use crate::baseline::Baseline;
+use rhapsody_cib::known_agents::Replication;
 use rhapsody_reports::conditions::{Advice, Condition, Kind};
 
 /// The Redis agent learns of the primary only from notifications.
@@ -9,8 +10,9 @@ pub fn findings(base: &Baseline) -> Vec<Condition> {
     let finding = |primitive| {
         let (clone, settings) = config.clone_of(primitive)?;
         let id = config[primitive].name.as_str();
-        let is_affected =
-            config[primitive].agent()?.name == "redis" && settings.promotable && !config[clone].notify;
+        let is_affected = Replication::of(&config[primitive].agent()?.name) == Some(Replication::Redis)
+            && settings.promotable
+            && !config[clone].notify;
         (is_affected && base.services.contains_key(id)).then(|| {
             let text =
                 format!("{id} replicates nothing without notify=true, so a failover loses all its data");

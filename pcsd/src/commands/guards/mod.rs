@@ -2,6 +2,7 @@
 
 pub mod addresses;
 pub mod checks;
+pub mod disks;
 
 use super::stonith::sbd;
 use super::{access, engine, remote_node, rolling};
@@ -31,6 +32,7 @@ pub async fn review(ctx: &Ctx, old: &Cib, new: &Cib, forced: bool, tries_checks:
             LiveGuard::Checks => {}
             // Nothing overrides this one, so it runs with every commit.
             LiveGuard::WatchdogTimeout => {}
+            LiveGuard::Disks => disks::before_change(ctx, old, new, forced).await?,
             LiveGuard::Containers => super::units::containers::before_change(ctx, old, new, forced).await?,
             LiveGuard::StaleReplicas => Box::pin(rolling::stale::check_change(ctx, old, new, forced)).await?,
             // The same comparison has warned of those.

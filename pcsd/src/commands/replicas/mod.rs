@@ -1,6 +1,6 @@
 //! Asks the instances of a replicated service for their positions, and compares them.
 //!
-//! A promotion score does not show that a replica has its primary's data. [`AGENTS`] has the reason for each agent.
+//! A promotion score does not show that a replica has its primary's data. [`Replication`] has the reason for each agent.
 
 pub mod drbd;
 mod gtids;
@@ -17,6 +17,7 @@ use crate::app::{App, agent_surroundings};
 use crate::commands::readiness::planned::agent_name;
 use rhapsody_agents_catalog::Agents;
 use rhapsody_agents_run::local_secrets;
+use rhapsody_cib::known_agents::Replication;
 use rhapsody_engine::tool;
 use rhapsody_readiness::Candidate;
 use rhapsody_scheduler::config::Agent;
@@ -28,29 +29,6 @@ use tokio::process::Command;
 /// A replica that follows closely reaches a position of its primary within this time.
 pub const LAG_MAX: Duration = Duration::from_secs(1);
 const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
-
-/// The provider and name of each agent whose instances can be compared.
-const AGENTS: [(&str, &str, Server); 6] = [
-    // It sets a replica's score once, and a switchover does not wait for the replica.
-    ("heartbeat", "redis", Server::Redis),
-    // These two apply the relay log before a promotion, but compare no positions.
-    ("heartbeat", "mysql", Server::Mysql),
-    ("heartbeat", "mariadb", Server::Mysql),
-    // Its score shows only that the standby was streaming at the last monitor.
-    ("heartbeat", "pgsql", Server::Postgres(postgres::PGSQL)),
-    // It refuses to promote a standby that lacks data, but only after the primary has been demoted.
-    ("heartbeat", "pgsqlms", Server::Postgres(postgres::PAF)),
-    // Without DRBD's fencing, a disconnected secondary keeps a positive score.
-    ("linbit", "drbd", Server::Drbd),
-];
-
-#[derive(Clone, Copy)]
-enum Server {
-    Redis,
-    Mysql,
-    Postgres(postgres::Names),
-    Drbd,
-}
 
 /// The role that the cluster has given an instance.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
@@ -129,30 +107,29 @@ impl Parameters {
     }
 }
 
-/// Sites copy an agent to a provider of their own, so the provider need not match.
-fn row_of(agent: &Agent) -> Option<(&'static str, &'static str, Server)> {
-    AGENTS.into_iter().find(|(_, name, _)| agent.class == "ocf" && agent.name == *name)
+fn replication_of(agent: &Agent) -> Option<Replication> {
+    Replication::of(&agent.name).filter(|_| agent.class == "ocf")
 }
 
 pub fn is_mysql(agent: &Agent) -> bool {
-    matches!(row_of(agent), Some((.., Server::Mysql)))
+    replication_of(agent) == Some(Replication::Mysql)
 }
 
 /// Returns the reason, if the instances of this agent cannot be compared.
 pub fn unsupported(agent: &Agent) -> Option<String> {
-    row_of(agent).is_none().then(|| format!("Rhapsody cannot query the agent {}", agent.name))
+    replication_of(agent).is_none().then(|| format!("Rhapsody cannot query the agent {}", agent.name))
 }
 
 /// Asks the instance on this node.
 pub async fn read(app: &App, instance: &Candidate, role: Role) -> Reading {
     let agent = &instance.agent;
-    let Some((provider, _, server)) = row_of(agent) else {
+    let Some(server) = replication_of(agent) else {
         return Reading::Unsupported(unsupported(agent).unwrap_or_default());
     };
     match query(app, instance, server, role).await {
         Ok(reading) => reading,
         // Another provider's agent may have other parameters.
-        Err(reason) if agent.provider.as_deref() != Some(provider) => Reading::Unsupported(reason),
+        Err(reason) if agent.provider.as_deref() != Some(server.provider()) => Reading::Unsupported(reason),
         Err(reason) => Reading::Failed(reason),
     }
 }
@@ -164,13 +141,14 @@ pub async fn needs_replica(app: &App, instance: &Candidate) -> bool {
     instance.agent.name == "pgsqlms" && ask().await == Ok(true)
 }
 
-async fn query(app: &App, instance: &Candidate, server: Server, role: Role) -> Result<Reading, String> {
+async fn query(app: &App, instance: &Candidate, server: Replication, role: Role) -> Result<Reading, String> {
     let parameters = Parameters::load(app, instance).await?;
     match server {
-        Server::Redis => redis::query(&parameters, role).await,
-        Server::Mysql => mysql::query(&parameters, role).await,
-        Server::Postgres(names) => postgres::query(&parameters, names, role).await,
-        Server::Drbd => drbd::query(&parameters).await,
+        Replication::Redis => redis::query(&parameters, role).await,
+        Replication::Mysql => mysql::query(&parameters, role).await,
+        Replication::Pgsql => postgres::query(&parameters, postgres::PGSQL, role).await,
+        Replication::Paf => postgres::query(&parameters, postgres::PAF, role).await,
+        Replication::Drbd => drbd::query(&parameters).await,
     }
 }
 

@@ -1,9 +1,10 @@
 //! What planned work asks of a node beyond the CIB: the position of a replica, its inhibitors, its clock, the record of
 //! a run, its processes, and what a client would find. `create-service` asks for the findings about its unit,
-//! and a guard for the harms of new units.
+//! and a guard for the harms of new units and disks.
 
 use super::{clients, now, own_name};
 use crate::commands::calls::{CLUSTER_SURVEY_PART, Json, expecting};
+use crate::commands::guards::disks::{self, Disks};
 use crate::commands::replicas::{self, Comparison, LAG_MAX, Reading, Role};
 use crate::commands::resource::simulate;
 use crate::commands::{cib, units};
@@ -50,6 +51,7 @@ pub enum Request {
     Processes(BTreeSet<String>),
     UnitWarnings(String),
     ContainerHarms(Vec<units::containers::NewUnit>),
+    Disks(BTreeSet<String>),
     /// A request of a later version.
     #[serde(untagged, skip_serializing)]
     Unknown(serde::de::IgnoredAny),
@@ -67,6 +69,7 @@ pub enum Response {
     Processes(Vec<Sighting>),
     UnitWarnings(Vec<Condition>),
     ContainerHarms(Harms),
+    Disks(Result<Disks, String>),
 }
 
 /// Compares a replica with its primary. One that is behind is asked once more.
@@ -159,6 +162,11 @@ pub async fn answer(ctx: &Ctx, request: Json<Request>) -> Done<Json<Response>> {
         Request::Processes(ids) => Response::Processes(census::take(ctx, ids).await?),
         Request::ContainerHarms(added) => {
             Response::ContainerHarms(units::containers::examine_locally(ctx, added).await?)
+        }
+        Request::Disks(names) => {
+            let paths = ctx.app.paths.clone();
+            let examined = tokio::task::spawn_blocking(move || disks::examine(&paths, names)).await;
+            Response::Disks(examined.unwrap_or_else(|error| Err(error.to_string())))
         }
         Request::UnitWarnings(id) => Response::UnitWarnings(units::warnings::find_locally(ctx, id).await?),
     }))

@@ -124,7 +124,7 @@ fn host_obstacles(node: &str, version: Option<u8>, fstype: Option<&str>) -> Vec<
 }
 
 /// The fields of each line of a file like fstab.
-fn table(paths: &Paths, path: &str) -> Reply<Vec<Vec<String>>> {
+pub fn table(paths: &Paths, path: &str) -> Reply<Vec<Vec<String>>> {
     let bytes =
         files::read_optional(&paths.at(path)).map_err(|error| format!("cannot read {path}: {error}"))?;
     let text = String::from_utf8_lossy(&bytes.unwrap_or_default()).into_owned();

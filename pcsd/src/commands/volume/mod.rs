@@ -4,7 +4,7 @@ pub mod adopt;
 pub mod attach;
 pub mod diagnosis;
 mod disks;
-mod examination;
+pub mod examination;
 mod host;
 mod meeting;
 mod newest;

@@ -6,6 +6,7 @@ use crate::app::App;
 use crate::commands::replicas::{self, Reading, Role};
 use crate::duties::observer::{self, Interest};
 use rhapsody_cib::ClusterOptions;
+use rhapsody_cib::known_agents::{Fact, Replication};
 use rhapsody_engine::VersionKey;
 use rhapsody_readiness::{Candidate, Layout, candidates};
 use std::collections::BTreeSet;
@@ -49,7 +50,8 @@ impl ReplicaErrors {
 
     /// `None` if they must not be queried, or are not known.
     async fn own_replicas(&mut self, app: &App, version: VersionKey) -> Option<Vec<Candidate>> {
-        if !self.interest.in_any(app, version, &["mysql", "mariadb"]).await.ok()? {
+        let agents = Vec::from_iter(Fact::Replicates(Replication::Mysql).agents());
+        if !self.interest.in_any(app, version, &agents).await.ok()? {
             return None;
         }
         let view = observer::view(app, version).await.ok()?;

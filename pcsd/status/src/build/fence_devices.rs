@@ -10,24 +10,22 @@ pub(super) fn warnings(cib: &Cib, cluster: &Cluster) -> Vec<Condition> {
     // A file may have no nodes yet.
     let devices =
         if cluster.config.nodes.is_empty() { Vec::new() } else { assignment::all(cib, cluster.now) };
-    if devices.is_empty() {
-        return Vec::new();
-    }
-    let older = engine_without_the_rule(cib, cluster);
-    devices.iter().filter_map(|device| warning(device, older.as_deref())).collect()
+    let older =
+        |device: &Assigned| device.needs_the_rule().then(|| engine_without_the_rule(cib, cluster, device))?;
+    devices.iter().filter_map(|device| warning(device, older(device))).collect()
 }
 
-/// The name of a program in this cluster that uses a device for any node.
-fn engine_without_the_rule(cib: &Cib, cluster: &Cluster) -> Option<String> {
+/// The name of a program in this cluster that uses the device for any node.
+fn engine_without_the_rule(cib: &Cib, cluster: &Cluster, device: &Assigned) -> Option<String> {
     if cluster.config.settings.remote_nodes {
         return cib.property("dc-version").map(|_| "Pacemaker".to_owned());
     }
-    let (node, version) = node_versions(cib).into_iter().find(|(_, it)| !assignment::is_applied_by(it))?;
+    let (node, version) = node_versions(cib).into_iter().find(|(_, it)| !device.is_applied_by(it))?;
     Some(format!("Version {version} on {node}"))
 }
 
-fn warning(device: &Assigned, older: Option<&str>) -> Option<Condition> {
-    let (kind, effect) = match (older.filter(|_| device.needs_the_rule()), &device.assignment) {
+fn warning(device: &Assigned, older: Option<String>) -> Option<Condition> {
+    let (kind, effect) = match (older, &device.assignment) {
         (Some(engine), _) => (
             Kind::SamePlug,
             format!("{engine} can switch the wrong machine with it, and a service can then run twice"),

@@ -43,10 +43,7 @@ pub fn obstacle(facts: &Facts, levels: &[TestedLevel]) -> Option<&'static str> {
 fn check_device(facts: &Facts, id: &str, node: &str) -> Result<String, String> {
     let device = facts.device(id).ok_or("it is disabled or does not exist")?;
     if let Some(assignment) = device.assignment.clone().filter(|_| device.is_withheld_from(node)) {
-        return Err(format!(
-            "it may be the wrong machine: {}",
-            Assigned { device: id.to_owned(), assignment }
-        ));
+        return Err(format!("it may be the wrong machine: {}", Assigned::new(device, assignment)));
     }
     if device.excludes(node) {
         return Err(format!("{node} is not in its pcmk_host_list or pcmk_host_map"));
