@@ -60,6 +60,14 @@ pub async fn systemctl(arguments: &[&str], timeout: Duration) -> Result<String> 
     tool::run(Command::new("systemctl").args(arguments), "", timeout).await?.success()
 }
 
+/// Reboots the machine with its kernel. With a prepared `/run/nextroot`, systemd would restart only the user space, and
+/// keep the boot id.
+pub async fn reboot() -> Result<String> {
+    let mut command = Command::new("systemctl");
+    command.arg("reboot").env("SYSTEMCTL_SKIP_AUTO_SOFT_REBOOT", "1");
+    tool::run(&mut command, "", timeout::at_least(ANSWER_TIME)).await?.success()
+}
+
 /// Starts a unit. If a dependency has failed, the error names it, which systemctl's own message does not.
 pub(crate) async fn start(unit: &str) -> Result<()> {
     // A unit that has failed several times in a row would hit its start limit.

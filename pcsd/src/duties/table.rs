@@ -75,6 +75,23 @@ duties! {
         off: "Set `retry-start=false` on the resource, and `fail_open=false` on its checks.",
         without_pcsd: "The other nodes take over. Without any pcsd, the service stays stopped until a cleanup.",
     }
+    StartDependents "start-dependents": crate::commands::units::boot_hold::dependents::StartDependents, wakes [Cib], limit SLOW, may MoveServices {
+        does: "It starts a unit that [the boot has held](../own-service.md#enabled-units) because the unit requires one \
+            of the cluster's. It tries once after each start of the required unit.",
+        cause: "All of the cluster's units that the held unit requires run on this node.",
+        runs_on: "That node.",
+        off: "Disable the dependent unit. That takes effect at the next boot.",
+        without_pcsd: "The dependent unit stays stopped until pcsd is back.",
+    }
+    StopOutsideCopy "stop-outside-copy": crate::commands::units::boot_hold::second_copies::StopSecondCopies, wakes [Cib], limit SLOW, may MoveServices {
+        does: "It stops [a second copy of a unit](../own-service.md#a-second-copy-on-a-stopped-node) on a node whose \
+            cluster is stopped, together with the unit's socket or timer.",
+        cause: "An enabled or triggered unit runs on this node, and a node with quorum shows its resource as running \
+            elsewhere and managed. The units are inspected every 2 s.",
+        runs_on: "The stopped node.",
+        off: "Set `early-monitor=false` or `multiple-active`, or unmanage the resource.",
+        without_pcsd: "The second copy runs until the cluster or pcsd starts on that node.",
+    }
     RollBack "roll-back": resource::undo_log::RollBack, wakes [], limit QUICK, may ChangeCib {
         does: "It removes the temporary constraint of a command. The scheduler may then move the resource back. \
             It also clears the failures of a replaced agent, if pcsd has ended before that had stopped.",

@@ -55,7 +55,7 @@ pub async fn reboot(app: &App, current_boot: &str) -> Result<(), String> {
     files::write_whole(&path, current_boot.as_bytes(), 0o600)
         .map_err(|error| format!("cannot write {}: {error}", path.display()))?;
     tracing::info!("rebooting this node for the rolling reboot");
-    systemd::systemctl(&["reboot"], systemd::ANSWER_TIME).await.map(drop).map_err(|error| error.to_string())
+    systemd::reboot().await.map(drop).map_err(|error| error.to_string())
 }
 
 /// Removes the request to start the cluster at the next boot.

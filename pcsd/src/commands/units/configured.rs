@@ -2,7 +2,8 @@
 
 use super::resources::unit_resources;
 use anyhow::Context;
-use rhapsody_cib::Cib;
+use rhapsody_cib::constraints::{Discovery, Location};
+use rhapsody_cib::{Cib, bans};
 use rhapsody_engine::Engines;
 use rhapsody_host::Paths;
 use rhapsody_host::state::StateFile;
@@ -19,9 +20,19 @@ pub struct Configured {
 }
 
 impl Configured {
-    pub fn of(cib: &Cib) -> Configured {
+    /// Leaves out the units that the cluster neither runs nor probes on this host, as on a node that only gives quorum.
+    /// Early in a boot, the host's name is all that shows which node it is.
+    pub fn of(cib: &Cib, host: &str) -> Configured {
         let mut all = Configured { version: cib.version().base(), ..Configured::default() };
-        for resource in unit_resources(cib) {
+        let resources = Vec::from_iter(unit_resources(cib));
+        let primitives = Vec::from_iter(resources.iter().map(|it| it.primitive));
+        let bans =
+            node_of(cib, host).map(|node| bans::lasting_on(cib, &primitives, node)).unwrap_or_default();
+        let hides = |ban: &Location| ban.discovery().value() == Some(Discovery::Never);
+        for (index, resource) in resources.into_iter().enumerate() {
+            if bans.get(index).is_some_and(|bans| bans.iter().any(hides)) {
+                continue;
+            }
             if resource.is_single { &mut all.single } else { &mut all.cloned }.insert(resource.unit);
         }
         all
@@ -44,7 +55,10 @@ impl Configured {
 
     fn stored(paths: &Paths) -> anyhow::Result<Option<Configured>> {
         let Some(xml) = Engines::new(paths)?.current().stored_cib()? else { return Ok(None) };
-        Ok(Some(Configured::of(&Cib::parse(&xml).context("cannot read the stored configuration")?)))
+        Ok(Some(Configured::of(
+            &Cib::parse(&xml).context("cannot read the stored configuration")?,
+            &paths.host_name(),
+        )))
     }
 
     pub fn learnt(paths: &Paths) -> StateFile<Configured> {
@@ -56,6 +70,14 @@ impl Configured {
         rhapsody_host::files::write_whole(&path, &serde_json::to_vec(self)?, 0o600)
             .with_context(|| format!("cannot write {}", path.display()))
     }
+}
+
+/// The only node that has the host's name, with or without a domain.
+fn node_of<'a>(cib: &'a Cib, host: &str) -> Option<&'a str> {
+    let short = |name: &str| name.split('.').next().map(str::to_ascii_lowercase);
+    let mut nodes =
+        rhapsody_fencing::nodes::members(cib).into_iter().filter(|node| short(node) == short(host));
+    nodes.next().filter(|_| nodes.next().is_none())
 }
 
 #[cfg(test)]
@@ -71,11 +93,33 @@ mod tests {
     }
 
     #[test]
+    fn a_unit_is_left_out_only_where_it_is_neither_run_nor_probed() {
+        for (constraint, host, is_held) in [
+            ("node='n3' score='-INFINITY' resource-discovery='never'", "n3.example.com", false),
+            ("node='n3' score='-INFINITY' resource-discovery='never'", "n1", true),
+            ("node='n3' score='-INFINITY' resource-discovery='never'", "other", true),
+            ("node='n3' score='-INFINITY'", "n3", true),
+            ("node='n3' score='0' resource-discovery='never'", "n3", true),
+        ] {
+            let more = format!(
+                "<nodes><node id='1' uname='n1'/><node id='3' uname='n3'/></nodes>\
+                 <constraints><rsc_location id='l' rsc='r' {constraint}/></constraints><resources>"
+            );
+            let cib = Cib::parse(&xml(1, "web").replace("<resources>", &more)).unwrap();
+            assert_eq!(
+                Configured::of(&cib, host).single.len(),
+                usize::from(is_held),
+                "{constraint} on {host}"
+            );
+        }
+    }
+
+    #[test]
     fn the_newer_source_counts_and_a_damaged_one_is_an_error() {
         let root = tempfile::tempdir().unwrap();
         let paths = Paths::below(root.path());
         let learn = |epoch| {
-            Configured::of(&Cib::parse(&xml(epoch, "late")).unwrap()).store_as_learnt(&paths).unwrap();
+            Configured::of(&Cib::parse(&xml(epoch, "late")).unwrap(), "n1").store_as_learnt(&paths).unwrap();
         };
         let newest = || {
             let (found, outcome) = Configured::newest(&paths);

@@ -67,7 +67,7 @@ impl LearnUnits {
         let Some((version, node)) = newest else { return Ok(()) };
         if version.is_none() || version != known_version {
             let Some(cib) = cib_of(app, &node).await else { return Ok(()) };
-            let units = Configured::of(&cib);
+            let units = Configured::of(&cib, &app.paths.host_name());
             // Only a partition with quorum can show that the cluster has gone back to a lower version.
             if !cib.have_quorum() && Some(units.version) < known_version {
                 return Ok(());
@@ -82,7 +82,7 @@ impl LearnUnits {
 }
 
 /// The running node with the highest version. Pacemaker without IPC tells no version, and then only its CIB has it.
-async fn newest_of(app: &Arc<App>, nodes: &[String]) -> Option<(Option<(u64, u64)>, String)> {
+pub(super) async fn newest_of(app: &Arc<App>, nodes: &[String]) -> Option<(Option<(u64, u64)>, String)> {
     let request = Asked { request: Request::Version };
     let responses =
         peers::call_all(app, nodes, CORE_REQUEST, &request, &User::superuser(), STATUS_TIMEOUT).await;
@@ -93,7 +93,7 @@ async fn newest_of(app: &Arc<App>, nodes: &[String]) -> Option<(Option<(u64, u64
     versions.max()
 }
 
-async fn cib_of(app: &Arc<App>, node: &str) -> Option<Cib> {
+pub(super) async fn cib_of(app: &Arc<App>, node: &str) -> Option<Cib> {
     let (nodes, user) = ([node.to_owned()], User::superuser());
     let (_, xml) =
         peers::call_all(app, &nodes, CLUSTER_CIB, &CibOf::default(), &user, CIB_TIMEOUT).await.pop()?;

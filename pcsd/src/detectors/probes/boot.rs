@@ -58,9 +58,10 @@ impl Starters {
         all
     }
 
+    /// The jobs that a held unit has pulled in stay queued.
     pub fn starts_at_boot(&self, unit: &str) -> bool {
-        let reached = self.upwards(vec![unit], |unit| !self.held.contains(unit));
-        reached.iter().any(|unit| BOOT_TARGETS.contains(unit))
+        !self.held.contains(unit)
+            && self.upwards(vec![unit], |_| true).iter().any(|unit| BOOT_TARGETS.contains(unit))
     }
 
     /// Of a held unit with these starters: a unit that runs after a boot, and pulls it in with each of its restarts.
@@ -92,6 +93,7 @@ mod tests {
         let units = [
             ("proxy.service", "WantedBy=sites.target"),
             ("sites.target", "RequiredBy=multi-user.target"),
+            ("proxy.socket", "RequiredBy=proxy.service"),
             ("a.service", "BoundBy=b.service\nAfter=multi-user.target"),
             ("b.service", "WantedBy=a.service"),
         ];
@@ -104,5 +106,6 @@ mod tests {
         assert_eq!(all.restarter(&starters), Some("proxy.service"));
         all.held.insert("proxy.service".to_owned());
         assert_eq!(all.restarter(&starters), None);
+        assert!(all.starts_at_boot("proxy.socket"));
     }
 }

@@ -49,7 +49,9 @@ fn a_unit_is_held_only_while_it_is_an_uncloned_resource() {
     assert!(!r("cluster check || true").contains("enabled-at-boot"));
     r("property set maintenance-mode=true");
     assert!(!boots());
-    c.shows("n1", "journalctl -b -u 'rhapsody-hold*'", &["web.service does not start at this boot"]);
+    for unit in ["'rhapsody-hold*'", "web"] {
+        c.shows("n1", &format!("journalctl -b -u {unit}"), &["web.service does not start at this boot"]);
+    }
     c.ok("n1", "systemctl is-enabled web && systemctl start web && systemctl is-active web");
 
     r("cluster start --wait=120");
@@ -88,7 +90,7 @@ fn each_kind_of_unit_is_held_and_the_boot_goes_on() {
         ("whole.service", &[ONESHOT, "ExecStart=/bin/true\n[Unit]\nWants=part.service\n", AT_BOOT]),
         ("part.service", &[SERVICE, "[Unit]\nPartOf=whole.service\n"]),
         ("pulled.service", &[SERVICE]),
-        ("puller.service", &[SERVICE, "[Unit]\nRequires=pulled.service\nAfter=pulled.service\n", AT_BOOT]),
+        ("puller.service", &[SERVICE, "[Unit]\nWants=pulled.service\nAfter=pulled.service\n", AT_BOOT]),
         ("pulled.socket", &["[Socket]\nListenStream=8099\n[Install]\nWantedBy=sockets.target\n"]),
         ("srv-held.mount", &[mount, AT_BOOT]),
         ("sshd@trial.service", &[SERVICE, AT_BOOT]),
@@ -124,6 +126,50 @@ fn each_kind_of_unit_is_held_and_the_boot_goes_on() {
         (0..8).all(|it| view.running(&format!("r{it}")) == ["n1"])
     });
     c.shows("n1", "rhapsody cluster check", &["pulled.socket starts at boot"]);
+}
+
+fn a_dependent_unit_follows_the_unit_that_it_requires(engine: &str) {
+    let Some(c) = cluster("dependent", engine) else { return };
+    let requires = "[Unit]\nRequires=db.service\nAfter=db.service\nRequiresMountsFor=/srv/uploads\n";
+    c.on_each(|node| {
+        install(&c, node, "db.service", &[SERVICE]);
+        install(&c, node, "app.service", &[SERVICE, requires, AT_BOOT]);
+        install(&c, node, "srv-uploads.mount", &["[Mount]\nWhat=tmpfs\nWhere=/srv/uploads\nType=tmpfs\n"]);
+        c.ok(node, "systemctl enable app");
+    });
+    c.ok("n1", "rhapsody resource create db systemd:db --wait=120 && rhapsody cluster stop --all");
+    for node in ["n1", "n2"] {
+        c.must(&["crash", node]);
+        c.must(&["boot", node]);
+        await_boot(&c, node);
+        c.ok(node, "! systemctl is-active db app srv-uploads.mount");
+    }
+    c.ok("n1", "rhapsody cluster start --all --wait=120");
+    let runs_on = |node: &str, other: &str| {
+        until(&format!("app runs only on {node}"), Duration::from_secs(120), || {
+            let states = [(node, "app srv-uploads.mount"), (other, "app db")]
+                .map(|(node, units)| c.on(node, &format!("systemctl is-active {units}")).stdout);
+            if states == ["active\nactive\n", "inactive\ninactive\n"] { Ok(()) } else { Err(states.concat()) }
+        });
+    };
+    c.ok("n1", "rhapsody constraint location db prefers n1");
+    runs_on("n1", "n2");
+    c.ok("n1", "rhapsody node standby n1");
+    runs_on("n2", "n1");
+    c.ok("n1", "rhapsody node unstandby n1");
+    runs_on("n1", "n2");
+}
+
+#[test]
+#[ignore = "takes long: make test-long"]
+fn dependent_on_embedded() {
+    a_dependent_unit_follows_the_unit_that_it_requires("embedded");
+}
+
+#[test]
+#[ignore = "takes long: make test-long"]
+fn dependent_on_pacemaker() {
+    a_dependent_unit_follows_the_unit_that_it_requires("pacemaker");
 }
 
 fn an_enabled_cluster_runs_a_unit_once_after_a_power_cut(engine: &str) {
@@ -209,7 +255,7 @@ fn a_stopped_node_learns_on_pacemaker() {
 fn a_stop_ends_the_leftovers_of_an_uncloned_unit() {
     let Some(c) = single_node("leftovers") else { return };
     for (number, (name, mode, options, survives)) in [
-        ("workers", "process", "", false),
+        ("workers", "process", "op stop timeout=20s", false),
         ("unkilled", "none", "op stop timeout=30s", false),
         ("spared", "process", "meta kill-leftovers=false", true),
         ("cloned", "process", "clone", true),
