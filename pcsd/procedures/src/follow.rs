@@ -66,17 +66,17 @@ struct Sighting {
 /// Evaluates each new view of the cluster until its [`Progress`] is final or the deadline has passed.
 /// A cluster in which only crash loops are left counts as idle.
 pub async fn follow(ctx: &Ctx, pace: Pace, evaluate: impl FnMut(&View) -> Progress) -> Done<Outcome> {
-    follow_beside(ctx, pace, BTreeSet::new(), evaluate).await
+    follow_for(ctx, pace, Awaited::AllBut(BTreeSet::new()), evaluate).await
 }
 
-/// Like [`follow`], and it does not wait for the `unrelated` primitives.
-pub(crate) async fn follow_beside(
+/// Like [`follow`], and it waits only for the `awaited` primitives.
+pub(crate) async fn follow_for(
     ctx: &Ctx,
     pace: Pace,
-    unrelated: BTreeSet<String>,
+    awaited: Awaited,
     mut evaluate: impl FnMut(&View) -> Progress,
 ) -> Done<Outcome> {
-    let mut settling = Settling::new(Awaited::AllBut(unrelated));
+    let mut settling = Settling::new(awaited);
     let mut first_seen: Option<Sighting> = None;
     loop {
         let read_began = ctx.instant();

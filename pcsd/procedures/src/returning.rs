@@ -2,12 +2,12 @@
 
 use crate::consent::Consent;
 use crate::drain::{active_drain, undo};
-use crate::follow::{Pace, Progress, follow};
+use crate::follow::{Pace, Progress, follow, follow_for};
 use crate::gate::{self, Change, Step};
 use crate::preferences::{self, OF_DRAIN, Preference, Terms};
 use crate::records::{self, DRAIN, Drain, Instances, SET_BY_DRAIN, STANDBY_REASON};
 use crate::view::{Instance, Placement, View};
-use crate::{Ctx, Done, Stop, update_cib};
+use crate::{Awaited, Ctx, Done, Stop, update_cib};
 use rhapsody_cib::{Cib, Role, duration, ids, nvpair};
 use rhapsody_readiness::{Site, outlook};
 use rhapsody_reports::{Report, messages};
@@ -201,7 +201,8 @@ pub(super) async fn complete(ctx: &Ctx, node: &str, pace: Pace) -> Done {
         }
         progress(view, node, &banned.1)
     };
-    if let Some(reason) = follow(ctx, pace, evaluate).await?.into_failure() {
+    if let Some(reason) = follow_for(ctx, pace, Awaited::On(node.to_owned()), evaluate).await?.into_failure()
+    {
         return Err(if reason == STANDBY_AGAIN {
             ctx.stop(messages::node_return_failed(node, reason))
         } else {
@@ -230,7 +231,8 @@ pub(super) async fn complete(ctx: &Ctx, node: &str, pace: Pace) -> Done {
         move_back(ctx, node, &homes, Hold { preferences, began: record.reason.since }, pace).await?;
     remove_record(ctx, node).await?;
     // The end of the hold may move a promoted role back.
-    let settled = follow(ctx, pace, |_| Progress::Reached(Duration::ZERO)).await?;
+    let settled =
+        follow_for(ctx, pace, Awaited::On(node.to_owned()), |_| Progress::Reached(Duration::ZERO)).await?;
     failure.or(settled.into_failure()).map_or(Ok(()), |reason| Err(fail(reason)))
 }
 
@@ -257,7 +259,7 @@ async fn move_back(
         Some(home) => Progress::Stuck(format!("{} has not moved back to it", home.resource)),
         None => Progress::Reached(Duration::ZERO),
     };
-    Ok(follow(ctx, pace, evaluate).await?.into_failure())
+    Ok(follow_for(ctx, pace, Awaited::On(node.to_owned()), evaluate).await?.into_failure())
 }
 
 /// Removes the record and the constraints of a drain, unless the node is in standby again.

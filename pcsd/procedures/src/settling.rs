@@ -3,7 +3,8 @@
 
 use crate::view::View;
 use crate::{Ctx, Done};
-use rhapsody_cib::Score;
+use rhapsody_cib::ties::{self, Tie, Ties};
+use rhapsody_cib::{Cib, Score};
 use rhapsody_scheduler::{Cluster, Options, schedule};
 use rhapsody_transition::{Action, ActionId};
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,7 +19,7 @@ const LOOP_FAILURES: i32 = 2;
 /// The primitives that a command waits for.
 #[derive(Clone)]
 pub enum Awaited {
-    /// These, and those whose actions follow theirs.
+    /// These, and those that depend on them.
     Only(BTreeSet<String>),
     /// Those that run on this node, or have an action there.
     On(String),
@@ -73,6 +74,10 @@ impl Settling {
     pub(crate) fn examine(&mut self, view: &View) -> Work {
         let actions =
             schedule(&view.cib, &Options { now: view.now, ..Options::default() }).transition.actions;
+        // A start that is running or done has left the graph, so only the configuration still shows its followers.
+        if let (Awaited::Only(ids), None) = (&mut self.awaited, &self.earlier_failures) {
+            add_dependents(&view.cib, ids);
+        }
         self.note_failures(view);
         self.looping = with_followers(&actions, &self.looping);
         if let Awaited::Only(ids) = &mut self.awaited {
@@ -130,6 +135,17 @@ fn repeatable_failures(view: &View) -> BTreeMap<String, i32> {
         }
     }
     counts
+}
+
+fn add_dependents(cib: &Cib, ids: &mut BTreeSet<String>) {
+    let (ties, id_of) =
+        (Ties::new(cib, Tie::Loose), |primitive| cib.attr(primitive, "id").unwrap_or_default());
+    let own = Vec::from_iter(ties::primitives(cib).filter(|primitive| ids.contains(id_of(*primitive))));
+    for primitive in own {
+        ids.extend(
+            ties.dependents((primitive, false), |_| true).into_iter().map(|(it, _)| id_of(it).to_owned()),
+        );
+    }
 }
 
 fn primitive_of(action: &Action) -> Option<&str> {

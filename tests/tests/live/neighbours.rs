@@ -14,6 +14,7 @@ fn commands_end_beside(c: &Cluster, neighbours: &[&str]) {
         "resource create cache ocf:test:neighbour delay=2 --disabled",
         "constraint location shop prefers n1=50",
         "constraint colocation add cache with shop",
+        "constraint order shop then cache",
         "resource create web ocf:test:neighbour clone",
         "resource create looping ocf:test:neighbour delay=1 crashes=yes --disabled",
         "resource create slow ocf:test:neighbour delay=500 --disabled",
@@ -29,7 +30,10 @@ fn commands_end_beside(c: &Cluster, neighbours: &[&str]) {
 
     for command in ["resource restart web-clone n1", "resource restart shop"] {
         c.ok("n1", &format!("{LIMIT} {command}"));
-        c.ok("n1", "test -e /run/neighbour.shop && test -e /run/neighbour.web");
+        c.ok(
+            "n1",
+            "test -e /run/neighbour.shop && test -e /run/neighbour.cache && test -e /run/neighbour.web",
+        );
     }
     c.ok("n1", &format!("{LIMIT} resource move shop"));
     c.ok("n2", "test -e /run/neighbour.shop && test -e /run/neighbour.cache");
@@ -37,6 +41,7 @@ fn commands_end_beside(c: &Cluster, neighbours: &[&str]) {
 
     c.ok("n1", &format!("{LIMIT} node drain n2 --watch 2s"));
     c.ok("n1", "test -e /run/neighbour.shop && test -e /run/neighbour.cache");
+    c.ok("n1", &format!("{LIMIT} node return n2"));
     c.refused("n1", "rhapsody status wait 2", &["did not settle"]);
 }
 

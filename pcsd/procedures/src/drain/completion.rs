@@ -1,7 +1,7 @@
 //! Follows a drain whose standby is set, until it has ended or is undone. Any pcsd can do that from the record.
 
 use super::{active_drain, undo};
-use crate::follow::{Outcome, Pace, Progress, follow_beside};
+use crate::follow::{Outcome, Pace, Progress, follow_for};
 use crate::gate::{self, Kind, Refusal, Step};
 use crate::records::{self, DRAIN, Drain, DrainStart, SET_BY_DRAIN, STANDBY_REASON};
 use crate::returning::{self, Hold};
@@ -174,7 +174,7 @@ async fn await_services(ctx: &Ctx, node: &str, record: &Drain, pace: Pace) -> Do
     // A service that is down anyway must still stop on the node.
     let view = ctx.view().await?;
     let unrelated = record.down.iter().filter(|id| !view.is_active_on(id, node)).cloned().collect();
-    Ok(match follow_beside(ctx, pace, unrelated, |view| progress(view, node)).await? {
+    Ok(match follow_for(ctx, pace, crate::Awaited::AllBut(unrelated), |view| progress(view, node)).await? {
         Outcome::Reached => Ok(()),
         Outcome::TimedOut(reason) => Err(Failure::TimedOut(reason)),
         Outcome::Failed(reason) => Err(Failure::Refused(Refusal { reason, kind: Kind::ServiceFailed })),

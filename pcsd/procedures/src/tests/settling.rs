@@ -57,9 +57,10 @@ fn a_wait_concerns_only_its_own_services() {
 #[test]
 fn a_service_that_starts_after_an_awaited_one_is_awaited_too() {
     let quiet = pair("<rsc_order id='o' first='web' then='job'/>");
-    let mut settling = Settling::new(only("web"));
-    assert_eq!(settling.examine(&edited(&quiet, |cib| ban(cib, "web", "n1"))), Work::Awaited);
-    assert_eq!(settling.examine(&edited(&quiet, |cib| ban(cib, "job", "n2"))), Work::Awaited);
+    let web_is_back = edited(&quiet, |cib| ban(cib, "job", "n2"));
+    assert_eq!(Settling::new(only("web")).examine(&web_is_back), Work::Awaited);
+    let web_moves = edited(&quiet, |cib| ban(cib, "web", "n1"));
+    assert_eq!(Settling::new(only("web")).examine(&web_moves), Work::Awaited);
 }
 
 #[test]

@@ -165,7 +165,7 @@ fn an_undo_after_a_promotion_is_noticed() {
     let notices =
         |seed: &u64| violations(*seed, Some("UndoesAfterPromotion")).iter().any(|text| text.contains("P10"));
     // The known seed avoids a search as long as its run does not change.
-    let seed = [26].into_iter().chain(1..=500).find(notices).expect("the bug went unnoticed");
+    let seed = [62].into_iter().chain(1..=500).find(notices).expect("the bug went unnoticed");
     assert_eq!(violations(seed, None), [""; 0], "seed {seed} fails without the bug too");
     println!("seed {seed}");
 }
