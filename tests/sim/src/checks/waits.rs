@@ -129,7 +129,9 @@ impl Checks {
                     doomed.remove(attempt);
                 }
             }
-            EventData::FenceSucceeded { node, action, .. } if action == "on" => _ = fencings.remove(&node),
+            EventData::FenceSucceeded { node, action, .. } if action == "on" && !doomed.contains(&node) => {
+                _ = fencings.remove(&node)
+            }
             EventData::Fenced { node } | EventData::FenceCancelled { node, .. } => {
                 fencings.remove(&node);
                 doomed.retain(|it| *it != node);
@@ -233,7 +235,8 @@ impl Sample<'_> {
     }
 
     /// Whether a fencing has begun that the action needs. The stop of a move waits for the unfencing that its start needs.
-    /// A resource that needs no fencing waits until the node's silence is certain.
+    /// A resource that needs no fencing waits until the node's silence is certain. After an abort, a clone's family waits
+    /// for the notification that follows a fencing.
     fn awaits_fencing(&self, action: &Action, inputs: &[&Action], since: u64) -> bool {
         let (world, fencings) = (self.world, &self.world.checks.waits.fencings);
         let has_begun = |it: &&Action| {
@@ -244,9 +247,16 @@ impl Sample<'_> {
             let inputs = self.inputs_of(start);
             inputs.iter().any(|input| input.id == action.id) && inputs.iter().any(is_unfencing)
         };
+        let notifies_family = |it: &&Action| {
+            let ids = it.resource.as_ref().zip(action.resource.as_ref());
+            it.task == "notify"
+                && ids.is_some_and(|(notified, own)| are_tied(world, &notified.id, &own.id))
+                && self.inputs_of(it).iter().any(has_begun)
+        };
         !fencings.is_empty()
             && (inputs.iter().chain([&action]).any(has_begun)
                 || self.actions.values().filter(|it| activates(&it.task)).any(waits_for_start)
+                || self.actions.values().any(notifies_family)
                 || (activates(&action.task)
                     && world.now <= since + world.plan.tolerated_ms(world.plan.token_ms)))
     }

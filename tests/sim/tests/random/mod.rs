@@ -28,9 +28,10 @@ fn from_env(name: &str) -> Option<u64> {
     std::env::var(name).ok().and_then(|text| text.parse().ok())
 }
 
-/// The number of runs of a test whose full number is `full`.
+/// The number of runs of a test whose full number is `full`. `RHAPSODY_SEED_PERCENT=n` takes only the first of them.
 fn seed_count(full: u64) -> u64 {
-    from_env("RHAPSODY_SEEDS").unwrap_or(if crate::wants_all_seeds() { full } else { 50 })
+    let share = full * from_env("RHAPSODY_SEED_PERCENT").unwrap_or(100) / 100;
+    from_env("RHAPSODY_SEEDS").unwrap_or(if crate::wants_all_seeds() { share } else { 50 })
 }
 
 /// Runs the seeds on all cores until `seen` returns false.

@@ -65,11 +65,14 @@ fn every_replacement_keeps_the_bar_and_the_record() {
         assert!(said.contains("Kept as the cluster has it"), "{command}: {said}");
         assert_eq!(state(&c), (true, "n2".to_owned()), "{command}");
     }
-    let unfence = format!(
+    let only_the_bar = format!(
         "cd /run && cibadmin -Q > now.xml && cp now.xml new.xml && rhapsody -f new.xml constraint delete {BAR}; \
-         crm_diff --no-version -o now.xml -n new.xml | cibadmin --patch --xml-pipe"
+         crm_diff --no-version -o now.xml -n new.xml | cibadmin --patch --xml-pipe && \
+         rhapsody cluster cib-push new.xml diff-against=now.xml"
     );
-    c.ok("n1", &unfence);
+    c.ok("n1", &only_the_bar);
+    assert_eq!(state(&c), (true, "n2".to_owned()));
+    c.ok("n1", &format!("cibadmin -D -X \"<rsc_location id='{BAR}'/>\""));
     assert_eq!(state(&c), (false, "n2".to_owned()));
     c.ok("n1", &format!("rhapsody config checkpoint restore {number} --data-restored"));
     assert_eq!(state(&c), (false, "n1".to_owned()));
@@ -119,6 +122,21 @@ fn a_restore_on_a_stale_node_keeps_the_newest_bar_and_record() {
     assert_eq!(state(&c), (true, "n2".to_owned()));
     restore("--data-restored");
     assert_eq!(state(&c), (false, "n1".to_owned()));
+}
+
+#[test]
+#[ignore = "needs namespaces: make test-long"]
+fn an_empty_cluster_takes_the_bar_of_a_backup_but_no_record() {
+    if !can_run_live() {
+        return;
+    }
+    let c = cluster("emptied", 2);
+    go_on_alone(&c, "n2");
+    c.ok("n2", "rhapsody config backup /run/old && rhapsody cluster destroy --all --yes");
+    c.refused("n2", "rhapsody config restore /run/old.tar.bz2", &["--data-restored", "db_REPL_INFO"]);
+    c.ok("n2", "rhapsody config restore /run/old.tar.bz2 --force && rhapsody cluster start --all --wait");
+    let restored = c.ok("n1", "cibadmin -Q");
+    assert!(restored.contains(BAR) && !restored.contains("db_REPL_INFO"), "{restored}");
 }
 
 #[test]

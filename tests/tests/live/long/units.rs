@@ -158,6 +158,11 @@ fn a_dependent_unit_follows_the_unit_that_it_requires(engine: &str) {
     runs_on("n2", "n1");
     c.ok("n1", "rhapsody node unstandby n1");
     runs_on("n1", "n2");
+
+    // The upgrade of a package restarts its enabled unit.
+    c.ok("n2", "rhapsody cluster stop && systemctl add-wants multi-user.target db && systemctl restart db");
+    runs_on("n1", "n2");
+    c.shows("n2", "journalctl -b -u db", &["because the cluster runs it on n1"]);
 }
 
 #[test]
