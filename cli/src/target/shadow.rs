@@ -3,7 +3,7 @@
 use crate::Done;
 use crate::failure::Failure;
 use crate::options::Options;
-use rhapsody_requests::Effect;
+use rhapsody_requests::{self as requests, Effect};
 use rhapsody_text::printable;
 
 /// The shadow's name. An agent can inherit the variable from the shell that has started the cluster.
@@ -35,11 +35,27 @@ pub fn divert(options: &mut Options, words: &[String]) -> Done {
     Ok(())
 }
 
+/// The commands that write the CIB in several steps, and so are declared as actions. Those that only end such work are
+/// absent, because a forgotten variable must not block them.
+const STEPWISE_CHANGES: [&str; 11] = [
+    requests::RESOURCE_DISABLE_SAFE.name,
+    requests::RESOURCE_MOVE_AUTOCLEAN.name,
+    requests::RESOURCE_RESTART.name,
+    requests::RESOURCE_RELOCATE_RUN.name,
+    requests::RESOURCE_RELOCATE_CLEAR.name,
+    requests::NODE_DRAIN.name,
+    requests::NODE_RETURN.name,
+    requests::CLUSTER_REBOOT.name,
+    requests::CLUSTER_REBOOT_RESUME.name,
+    requests::CLUSTER_REHEARSE.name,
+    requests::VOLUME_CREATE.name,
+];
+
 /// Refuses a command of pcsd that changes the live CIB while a shadow is in use.
 pub fn refuse_live_change(command: &str) -> Done {
-    match name()
-        .filter(|_| rhapsody_requests::declaration(command).is_some_and(|it| it.effect == Effect::Cib))
-    {
+    let is_change = STEPWISE_CHANGES.contains(&command)
+        || requests::declaration(command).is_some_and(|it| it.effect == Effect::Cib);
+    match name().filter(|_| is_change) {
         Some(name) => Err(Failure::Message(format!(
             "this command changes the live CIB, and cannot work on the shadow CIB '{}'; unset CIB_shadow first",
             printable::line(&name)

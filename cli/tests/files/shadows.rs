@@ -20,6 +20,7 @@ fn a_change_goes_into_the_shadow_and_names_it() {
         (&[("CIB_shadow", "")][..], change, ""),
         (&[trial, ("OCF_RESOURCE_INSTANCE", "a")], change, ""),
         (&[("CIB_shadow", "other")], change, "unable to read the shadow CIB 'other'"),
+        (&[trial], "resource move a", "cannot work on the shadow CIB 'trial'"),
         (&[trial], &format!("--host n1 {change}"), "unset CIB_shadow"),
     ] {
         let (is_done, reports) = run(&dir, variables, line);
